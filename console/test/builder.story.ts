@@ -3,8 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { type Api, apiOf, home } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { send } from "./world";
 
 const colour = readFileSync(join(home, "../examples/colour/journey.yaml"), "utf8");

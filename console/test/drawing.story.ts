@@ -1,8 +1,9 @@
 // The drawing of a journey: its ends, its zoom levels, and that a large one can be moved.
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 
 let browser: Browser;
 
@@ -66,6 +67,7 @@ test("500 stages with 1,000 arrows are moved without being drawn again", async (
   }
   const each = ((await script()) - before) / moves;
   await page.mouse.up();
+  await session.detach();
   expect(each).toBeLessThan(16);
   expect(user.errors).toEqual([]);
 });

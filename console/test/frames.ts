@@ -2,8 +2,9 @@
 // on what else runs there, so it is measured by hand: `npm run frames`.
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
+import { launch } from "./browser";
 import { startSojourn } from "./server";
-import { launch, User } from "./user";
+import { User } from "./user";
 import { publish, send, workspace } from "./world";
 
 const stages = 500;

@@ -1,8 +1,9 @@
 // Journeys as a whole: one that nobody needs any more.
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { publish, run } from "./world";
 
 let browser: Browser;

@@ -1,8 +1,9 @@
 // The operator of the cluster: is all well, what is in trouble, and changes after a dry run.
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { apiOf, type Sojourn, startReceiver, startSojourn } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { fail, run } from "./world";
 
 let browser: Browser;

@@ -2,9 +2,10 @@
 import { gzipSync } from "node:zlib";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { built } from "./built";
 import { startSojourn } from "./server";
-import { bothThemes, everybodyLeaves, launch, longRun, User } from "./user";
+import { bothThemes, everybodyLeaves, longRun, User } from "./user";
 import { send, publish, workspace } from "./world";
 
 let browser: Browser;

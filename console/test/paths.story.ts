@@ -2,8 +2,9 @@
 import { readFile } from "node:fs/promises";
 import type { Browser, Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { apiOf } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { publish, run, send, type Step } from "./world";
 
 let browser: Browser;

@@ -3,8 +3,9 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, test } from "vitest";
+import { launch } from "./browser";
 import { home, type Receiver, type Sojourn, startReceiver, startSojourn } from "./server";
-import { launch, User } from "./user";
+import { User } from "./user";
 import { seed, workspace } from "./world";
 
 const folder = join(home, "pictures");

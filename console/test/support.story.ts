@@ -1,8 +1,9 @@
 // The day of a support person: find a customer, see why nothing happens, and help.
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { type Api, apiOf, startReceiver } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { fail, publish, run, send, workspace } from "./world";
 
 let browser: Browser;

@@ -1,27 +1,13 @@
 // Somebody who uses the console: what they click is counted, and what goes wrong in their browser is kept.
-import { existsSync } from "node:fs";
-import axe from "axe-core";
-import { type Browser, type BrowserContext, chromium, type Locator, type Page } from "playwright-core";
-import { useBuilt } from "./built";
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import type axe from "axe-core";
+import type { Browser, Disposable, Locator, Page } from "playwright-core";
+import type { TestContext } from "vitest";
+import { returnTab, takeTab } from "./browser";
 
-// The headless shell first: the whole browser builds a window with all its parts for each user.
-const places = [
-  process.env.CHROMIUM,
-  "/usr/bin/chromium-headless-shell",
-  "/usr/bin/chromium",
-  "/usr/bin/chromium-browser",
-  "/usr/bin/google-chrome",
-];
-
-/** A page of a story lives for seconds: emulating a GPU and optimising its scripts cost more than they save. */
-const shortLived = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev"];
-
-export function launch(flags = shortLived): Promise<Browser> {
-  const executablePath = places.find((path) => path !== undefined && existsSync(path));
-  if (executablePath === undefined)
-    throw new Error("no Chromium: install Debian's chromium-headless-shell, or set CHROMIUM");
-  return chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-dev-shm-usage", ...flags] });
-}
+const axeSource = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 interface Options {
   /** What the console knows as their name; empty: it asks. */
@@ -45,9 +31,18 @@ export const longRun = process.env.SOJOURN_LOAD !== undefined;
 
 const open = new Set<User>();
 
-/** After each story: nobody stays, also where it failed. */
-export async function everybodyLeaves() {
-  await Promise.all([...open].map((user) => user.leave()));
+/** After each story: nobody stays. One that failed may still be clicking, so its tabs are closed. */
+export async function everybodyLeaves({ task }: TestContext) {
+  await Promise.all([...open].map((user) => (task.result?.state === "pass" ? user.handOver() : user.leave())));
+}
+
+/** Runs in each page before its scripts: a new user finds nothing stored but their name. */
+function resetStorage({ id, name }: { id: string; name: string }) {
+  if (location.protocol !== "http:" || localStorage.getItem("test-user") === id) return;
+  sessionStorage.clear();
+  localStorage.clear();
+  localStorage.setItem("test-user", id);
+  if (name !== "") localStorage.setItem("name", name);
 }
 
 export class User {
@@ -56,27 +51,16 @@ export class User {
 
   private constructor(
     readonly page: Page,
-    private readonly context: BrowserContext,
+    private readonly initScript: Disposable,
     private readonly base: string,
   ) {}
 
   static async with(browser: Browser, base: string, options: Options = {}) {
     const { name = "Kim", width = 1280, height = 800, dark = false } = options;
-    const context = await browser.newContext({
-      viewport: { width, height },
-      colorScheme: dark ? "dark" : "light",
-      reducedMotion: "reduce",
-      locale: "en-GB",
-      timezoneId: "Europe/Amsterdam",
-    });
-    if (process.env.BUILT) await useBuilt(context);
-    await context.addInitScript((known) => {
-      if (location.protocol === "http:" && known !== "" && localStorage.getItem("name") === null)
-        localStorage.setItem("name", known);
-    }, name);
-    const page = await context.newPage();
-    page.setDefaultTimeout(30_000);
-    const user = new User(page, context, base);
+    const page = await takeTab(browser);
+    await page.setViewportSize({ width, height });
+    await page.emulateMedia({ colorScheme: dark ? "dark" : "light" });
+    const user = new User(page, await page.addInitScript(resetStorage, { id: randomUUID(), name }), base);
     open.add(user);
     page.on("console", (message) => {
       if (message.type() === "error" || message.type() === "warning") user.errors.push(message.text());
@@ -118,7 +102,12 @@ export class User {
   /** What axe finds on the page as it is. */
   async barriers(themes: readonly Theme[] = longRun ? bothThemes : ["light"]): Promise<string[]> {
     const found: string[] = [];
-    if (!(await this.page.evaluate(() => "axe" in globalThis))) await this.page.evaluate(axe.source);
+    if (!(await this.page.evaluate(() => "axe" in globalThis))) {
+      // not page.evaluate, whose `eval` compiles it again for each page
+      const session = await this.page.context().newCDPSession(this.page);
+      await session.send("Runtime.evaluate", { expression: axeSource });
+      await session.detach();
+    }
     for (const colorScheme of themes) {
       await this.page.emulateMedia({ colorScheme });
       const results = await this.page.evaluate(async (runOnly) => {
@@ -136,6 +125,13 @@ export class User {
 
   leave() {
     open.delete(this);
-    return this.context.close();
+    return this.page.close();
+  }
+
+  /** Leaves the tab to the next story. */
+  async handOver() {
+    open.delete(this);
+    await this.initScript.dispose();
+    await returnTab(this.page);
   }
 }

@@ -1,8 +1,9 @@
 // Work that journeys have for people, what their e-mails say, and signals of applications with a form of their own.
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
+import { launch } from "./browser";
 import { type Api, apiOf } from "./server";
-import { everybodyLeaves, launch, User } from "./user";
+import { everybodyLeaves, User } from "./user";
 import { publish, run, send } from "./world";
 
 let browser: Browser;
