@@ -294,6 +294,3 @@ impl Standalone {
         .await)
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -2,6 +2,7 @@
 
 mod cluster_commands;
 mod cluster_sending;
+mod command_lines;
 mod commands;
 mod sending;
 mod world;

@@ -272,6 +272,17 @@ impl Catalog {
         let Some(change) = judge(&self.machine.state()).map_err(ChangeError::Refused)? else {
             return Ok(None);
         };
+        self.propose(change, actor, until, turn).await.map(Some)
+    }
+
+    /// Not generic: its task would be compiled again for each kind of change.
+    async fn propose(
+        &self,
+        change: stored::catalog_change::Change,
+        actor: &str,
+        until: Instant,
+        turn: tokio::sync::OwnedMutexGuard<()>,
+    ) -> Result<u64, ChangeError> {
         let message = stored::CatalogChange {
             change: Some(change),
             at: clock::wall().0,
@@ -307,7 +318,7 @@ impl Catalog {
             let why = String::from_utf8_lossy(&proposed.reply).into_owned();
             return Err(ChangeError::Refused(why));
         }
-        Ok(Some(proposed.at.index))
+        Ok(proposed.at.index)
     }
 }
 

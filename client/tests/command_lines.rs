@@ -1,7 +1,7 @@
 //! Command lines: what is understood, and what is reported when it is not.
 
-use super::*;
 use clap::{CommandFactory as _, Parser as _};
+use sojourn_client::cli::{Exit, Output, Standalone};
 
 fn parse(line: &str) -> Result<Standalone, clap::Error> {
     Standalone::try_parse_from(std::iter::once("sojourn").chain(line.split_whitespace()))
