@@ -6,21 +6,26 @@ use sojourn_proto::v1::HealthLevel::{Degraded, Notice, Unavailable};
 use sojourn_proto::v1::{self, ClusterStatus, HealthLevel, HealthProblem, NodeStatus, ShardStatus};
 use std::collections::BTreeSet;
 
-/// All kinds; each has a line in the metrics.
-pub const KINDS: [&str; 12] = [
-    "suspended",
-    "no_owner",
-    "no_room",
-    "no_catalog_owner",
-    "node_away",
-    "under_replicated",
-    "layout_differs",
-    "disk_short",
-    "certificate",
-    "node_warning",
-    "change_paused",
-    "versions_differ",
-];
+/// Their names are public: programs and alerts match on them.
+#[derive(Clone, Copy, strum::Display, strum::VariantNames)]
+#[strum(serialize_all = "snake_case")]
+enum Kind {
+    Suspended,
+    NoOwner,
+    NoRoom,
+    NoCatalogOwner,
+    NodeAway,
+    UnderReplicated,
+    LayoutDiffers,
+    DiskShort,
+    Certificate,
+    NodeWarning,
+    ChangePaused,
+    VersionsDiffer,
+}
+
+/// The names of all kinds; each has a line in the metrics.
+pub const KINDS: &[&str] = <Kind as strum::VariantNames>::VARIANTS;
 /// A certificate is reported so many microseconds before it expires.
 const CERTIFICATE_WARNING: i64 = 14 * 86_400_000_000;
 
@@ -30,14 +35,13 @@ struct Problems(Vec<HealthProblem>);
 impl Problems {
     fn add(
         &mut self,
-        kind: &str,
+        kind: Kind,
         level: HealthLevel,
         text: impl Into<String>,
         advice: impl Into<String>,
     ) {
-        debug_assert!(KINDS.contains(&kind));
         self.0.push(HealthProblem {
-            kind: kind.to_owned(),
+            kind: kind.to_string(),
             level: level.into(),
             text: text.into(),
             advice: advice.into(),
@@ -87,7 +91,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
                 .map(|lack| format!("; it lacks {lack}")),
         );
         problems.add(
-            "suspended",
+            Kind::Suspended,
             Unavailable,
             text,
             "once the old cluster is stopped: `sojourn cluster begin-restored`",
@@ -99,7 +103,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             listed("node", &status.catalog_voters)
         );
         problems.add(
-            "no_catalog_owner",
+            Kind::NoCatalogOwner,
             Degraded,
             "the catalog has no owner: nothing can be published or changed",
             advice,
@@ -115,7 +119,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             change.id
         );
         problems.add(
-            "change_paused",
+            Kind::ChangePaused,
             Notice,
             "a change is paused, and no other begins meanwhile",
             advice,
@@ -137,7 +141,7 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             Vec::from_iter(versions).join(", ")
         );
         problems.add(
-            "versions_differ",
+            Kind::VersionsDiffer,
             Notice,
             text,
             "finish the upgrade; `sojourn cluster nodes` shows which are left",
@@ -155,11 +159,11 @@ fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {
         let advice = format!(
             "start it, with --join and the address of a running node if addresses have changed; if it is lost: `sojourn cluster remove {id}`"
         );
-        return problems.add("node_away", Degraded, text, advice);
+        return problems.add(Kind::NodeAway, Degraded, text, advice);
     }
     if node.disk_short {
         problems.add(
-            "disk_short",
+            Kind::DiskShort,
             Degraded,
             format!("the disk of node {id} is nearly full"),
             "free some space, or enlarge the disk",
@@ -176,7 +180,7 @@ fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {
             date(node.certificate_until)
         );
         problems.add(
-            "certificate",
+            Kind::Certificate,
             Degraded,
             text,
             "replace its files; the node reads them without a restart",
@@ -184,7 +188,7 @@ fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {
     }
     for warning in &node.warnings {
         problems.add(
-            "node_warning",
+            Kind::NodeWarning,
             Degraded,
             format!("node {id}: {warning}"),
             "it ends by itself once its cause is gone",
@@ -245,7 +249,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             ),
         };
         problems.add(
-            "no_owner",
+            Kind::NoOwner,
             Unavailable,
             format!("shards without an owner here: {unowned}"),
             advice,
@@ -259,7 +263,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             listed("node", &short)
         );
         problems.add(
-            "no_room",
+            Kind::NoRoom,
             Unavailable,
             text,
             "free some space, or enlarge the disks",
@@ -292,7 +296,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
         } else {
             "replicas are catching up, or are closed: `sojourn cluster shards` shows which"
         };
-        problems.add("under_replicated", Degraded, text, advice);
+        problems.add(Kind::UnderReplicated, Degraded, text, advice);
     } else if status.catalog_voters.len() < wanted_replicas(status) {
         let text = format!(
             "the catalog is under-replicated, with {} of {} voters",
@@ -300,7 +304,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             wanted_replicas(status)
         );
         problems.add(
-            "under_replicated",
+            Kind::UnderReplicated,
             Degraded,
             text,
             "new nodes become voters by themselves once they have caught up",
@@ -308,7 +312,7 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
     }
     if let Some(differing) = shards(&differs).filter(|_| !is_changing) {
         problems.add(
-            "layout_differs",
+            Kind::LayoutDiffers,
             Degraded,
             format!("shards with other members than the layout says: {differing}"),
             APPLY,

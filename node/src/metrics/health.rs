@@ -35,7 +35,10 @@ pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
     gauge(
         "sojourn_problems",
         "Problems that cluster status shows",
-        &problems::KINDS.map(|kind| (format!("{{kind=\"{kind}\"}}"), count(kind))),
+        &problems::KINDS
+            .iter()
+            .map(|&kind| (format!("{{kind=\"{kind}\"}}"), count(kind)))
+            .collect::<Vec<_>>(),
     );
     let under = problems::under_replicated(status).count() as i64;
     gauge(

@@ -402,6 +402,18 @@ const NAMES: &[Row] = &[
     ),
 ];
 
+const _: () = {
+    let mut rest: &[_] = NAMES;
+    while let [(_, _, name, kind, _), others @ ..] = rest {
+        let total = matches!(name.as_bytes().last_chunk(), Some(b"_total"));
+        assert!(
+            total == matches!(kind, Counter),
+            "counters, and only they, end in _total"
+        );
+        rest = others;
+    }
+};
+
 /// What the old families hold, in Prometheus' text format, one family for each quantity.
 pub fn text(families: &[MetricFamily]) -> String {
     let mut found: BTreeMap<(&str, &str), Vec<&Metric>> = BTreeMap::new();
@@ -419,7 +431,6 @@ pub fn text(families: &[MetricFamily]) -> String {
         let Some(metrics) = found.get(&(*family, *what)) else {
             continue;
         };
-        debug_assert_eq!(name.ends_with("_total"), *kind == Counter, "{name}");
         let kind = if *kind == Counter { "counter" } else { "gauge" };
         // writing to a String cannot fail
         let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");

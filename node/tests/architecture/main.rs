@@ -4,6 +4,7 @@
 mod arrows;
 mod documents;
 mod examples;
+mod profiles;
 mod readme;
 mod released;
 mod vectors;
