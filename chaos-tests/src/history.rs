@@ -69,7 +69,7 @@ pub struct Attempt {
 
 /// What a linearizable read of a customer's latest execution showed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub struct Place {
+pub struct ExecutionRead {
     /// The run; 0: there is none.
     pub run: u32,
     /// Its events so far.
@@ -88,7 +88,7 @@ pub struct Look {
     /// When it was answered.
     pub ended: u64,
     /// What it saw, and the index in the shard's log at which that was true; else why there is no answer.
-    pub saw: Result<(Place, u64), String>,
+    pub saw: Result<(ExecutionRead, u64), String>,
 }
 
 /// What the clients did.
@@ -179,12 +179,12 @@ pub fn signal_of(entry: &TimelineEntry) -> Option<&str> {
 }
 
 /// Where an execution was after a record: its run and how many events it had. `None`: no event of any.
-pub fn place_after(entry: &TimelineEntry) -> Option<Place> {
+pub fn place_after(entry: &TimelineEntry) -> Option<ExecutionRead> {
     let last = |part: &sojourn_client::wire::ExecutionEvents| {
         let run = part.execution.rsplit('-').next()?.parse().ok()?;
         // they are counted from 0
         let events = part.events.iter().map(|e| e.number).max()? + 1;
-        Some(Place { run, events })
+        Some(ExecutionRead { run, events })
     };
     entry.parts.iter().filter_map(last).max()
 }

@@ -18,7 +18,7 @@ const AGAIN: Duration = Duration::from_millis(200);
 type Claims = BTreeMap<(u32, u64), BTreeMap<u64, Instant>>;
 
 #[derive(Default)]
-struct Seen {
+struct OwnerObservations {
     claims: Claims,
     answers: u64,
     wrong: Vec<String>,
@@ -35,7 +35,7 @@ pub struct Audit {
 
 /// Asks until it is dropped or finished.
 pub struct Auditor {
-    seen: Arc<Mutex<Seen>>,
+    seen: Arc<Mutex<OwnerObservations>>,
     asking: JoinSet<()>,
     pause: Duration,
 }
@@ -56,7 +56,7 @@ impl Auditor {
     /// One that asks no node yet, and then every so often.
     pub fn every(pause: Duration) -> Auditor {
         Auditor {
-            seen: Arc::new(Mutex::new(Seen::default())),
+            seen: Arc::new(Mutex::new(OwnerObservations::default())),
             asking: JoinSet::new(),
             pause,
         }
@@ -112,7 +112,7 @@ impl Auditor {
     }
 }
 
-impl Seen {
+impl OwnerObservations {
     /// A node, asked at `asked`, claimed to own a shard in a term.
     fn claims(&mut self, of: (u32, u64), node: u64, asked: Instant) {
         let claims = self.claims.entry(of).or_default();
@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn two_owners_of_a_term_are_wrong_unless_the_higher_one_follows() {
-        let mut seen = Seen::default();
+        let mut seen = OwnerObservations::default();
         seen.claims((0, 1), 1, Instant::now());
         seen.claims((0, 1), 2, Instant::now());
         seen.claims((0, 2), 1, Instant::now());

@@ -137,7 +137,7 @@ impl Stderr {
 pub struct Server {
     setup: Setup,
     folder: tempfile::TempDir,
-    running: Option<Running>,
+    running: Option<LiveProcess>,
     /// Kept over restarts, so that a client that goes on finds it again.
     addresses: Addresses,
     /// What it called itself last.
@@ -146,13 +146,13 @@ pub struct Server {
     faults: Option<Faults>,
 }
 
-struct Running {
+struct LiveProcess {
     child: Child,
     /// What it says of itself; taken once it has.
     startup: Option<oneshot::Receiver<Startup>>,
 }
 
-impl Drop for Running {
+impl Drop for LiveProcess {
     fn drop(&mut self) {
         // ours, by its id; it may be gone already
         let _ = self.child.kill();
@@ -213,7 +213,7 @@ impl Server {
             bail!("the server runs already");
         }
         let (child, startup) = self.spawn()?;
-        self.running = Some(Running {
+        self.running = Some(LiveProcess {
             child,
             startup: Some(startup),
         });

@@ -31,7 +31,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// A checkpoint that takes longer hangs: sled has ways of never returning from a flush. Only a restart helps then.
 const HANGS_AFTER: Duration = Duration::from_secs(600);
 
-// All groups of a node share one checkpoint store. One bad chunk of one group condemns all of it at the next start, and then
+// All groups of a node share one checkpoint store. One bad chunk of one group marks it all corrupt at the next start, and then
 // every group is made again from its history.
 
 /// When a replica asks for a checkpoint; applying waits at twice these bytes.

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn this_proposal_stands_for_ever() {
+    fn this_proposal_never_changes() {
         // The ring is computed on every node: a change of its hashing would move every shard of every cluster.
         let placed = Ring::new(&nodes(5, 5), VIRTUAL_NODES).propose(8, 3);
         assert_eq!(

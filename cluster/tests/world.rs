@@ -19,7 +19,7 @@ const GROUPS: u64 = 3;
 type Acknowledged = Arc<Mutex<BTreeMap<(GroupId, String), Position>>>;
 
 #[derive(Default, Debug)]
-struct Seen {
+struct Observations {
     acknowledged: usize,
     unknown: usize,
     from_checkpoint: usize,
@@ -35,7 +35,7 @@ struct World {
     checkpoints: Arc<SimCheckpoints>,
     histories: BTreeMap<GroupId, Arc<Mutex<History>>>,
     acknowledged: Acknowledged,
-    seen: Seen,
+    seen: Observations,
 }
 
 impl World {
@@ -47,7 +47,7 @@ impl World {
             checkpoints: Arc::new(SimCheckpoints::new()),
             histories: (0..GROUPS).map(|n| (GroupId(n), Arc::default())).collect(),
             acknowledged: Arc::default(),
-            seen: Seen::default(),
+            seen: Observations::default(),
         }
     }
 
@@ -201,7 +201,7 @@ async fn propose(
     }
 }
 
-fn crash_often(seed: u64, rounds: u64) -> Seen {
+fn crash_often(seed: u64, rounds: u64) -> Observations {
     let mut world = World::new(seed);
     for round in 0..rounds {
         world.round(round);
@@ -211,7 +211,7 @@ fn crash_often(seed: u64, rounds: u64) -> Seen {
 
 #[test]
 fn what_was_acknowledged_outlives_every_crash() {
-    let mut sum = Seen::default();
+    let mut sum = Observations::default();
     let seeds = if std::env::var_os("SOJOURN_LOAD").is_some() {
         12
     } else {

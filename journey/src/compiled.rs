@@ -24,7 +24,7 @@ pub struct Compiled {
     /// Number of each stage by name.
     pub by_name: BTreeMap<String, usize>,
     /// Entry rules, in order.
-    pub entry: Vec<Entry>,
+    pub entry: Vec<CompiledEntry>,
     /// Exit rules, in order.
     pub exit: Vec<Exit>,
     /// The goal.
@@ -214,7 +214,7 @@ pub enum Trigger {
 
 /// One entry rule.
 #[derive(Debug)]
-pub struct Entry {
+pub struct CompiledEntry {
     /// `entry/0`.
     pub place: String,
     /// Any of these types.

@@ -17,7 +17,7 @@ pub struct Order {
 
 /// Where a customer may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Place {
+enum JourneyPosition {
     /// They have not entered yet.
     Before,
     /// In the stage of this number.
@@ -30,11 +30,11 @@ enum Place {
 pub fn order(journey: &Compiled) -> Order {
     let kinds = &journey.listens;
     let starts = kinds.iter().filter(|kind| enters(journey, kind));
-    let stages = (0..journey.stages.len()).map(Place::Stage);
+    let stages = (0..journey.stages.len()).map(JourneyPosition::Stage);
     // for each place what concerns it, and where that leads
-    let mut concerns: BTreeMap<Place, BTreeSet<&String>> = BTreeMap::new();
-    let mut led: BTreeMap<&String, BTreeSet<Place>> = BTreeMap::new();
-    for place in stages.chain([Place::Before, Place::After]) {
+    let mut concerns: BTreeMap<JourneyPosition, BTreeSet<&String>> = BTreeMap::new();
+    let mut led: BTreeMap<&String, BTreeSet<JourneyPosition>> = BTreeMap::new();
+    for place in stages.chain([JourneyPosition::Before, JourneyPosition::After]) {
         for kind in kinds {
             let to = leads(journey, place, kind);
             if !to.is_empty() {
@@ -67,16 +67,16 @@ fn enters(journey: &Compiled, kind: &str) -> bool {
 
 /// Where a signal of this type leads from here; a customer of whom a pattern has seen one signal more stays. Nowhere: nothing
 /// there concerns it.
-fn leads(journey: &Compiled, from: Place, kind: &str) -> Vec<Place> {
-    let first = Place::Stage(0);
+fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPosition> {
+    let first = JourneyPosition::Stage(0);
     let mut to = Vec::new();
     let number = match from {
-        Place::Before if enters(journey, kind) => return vec![first],
-        Place::After if enters(journey, kind) && journey.reentry != Reentry::Never => {
+        JourneyPosition::Before if enters(journey, kind) => return vec![first],
+        JourneyPosition::After if enters(journey, kind) && journey.reentry != Reentry::Never => {
             return vec![first];
         }
-        Place::Before | Place::After => return to,
-        Place::Stage(number) => number,
+        JourneyPosition::Before | JourneyPosition::After => return to,
+        JourneyPosition::Stage(number) => number,
     };
     let stage = &journey.stages[number];
     if stage.end.is_some() {
@@ -86,13 +86,13 @@ fn leads(journey: &Compiled, from: Place, kind: &str) -> Vec<Place> {
         to.extend([first, from]);
     }
     if journey.exit.iter().any(|exit| has(&exit.on, kind)) {
-        to.push(Place::After);
+        to.push(JourneyPosition::After);
     }
     for way in &stage.transitions {
         match &way.trigger {
-            Trigger::Any(kinds) if has(kinds, kind) => to.push(Place::Stage(way.to)),
+            Trigger::Any(kinds) if has(kinds, kind) => to.push(JourneyPosition::Stage(way.to)),
             Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } if has(kinds, kind) => {
-                to.extend([Place::Stage(way.to), from]);
+                to.extend([JourneyPosition::Stage(way.to), from]);
             }
             Trigger::Absent {
                 kind: away, after, ..
@@ -108,11 +108,11 @@ fn has(kinds: &[String], kind: &str) -> bool {
 }
 
 /// These places, and those to which customers come from there without a signal.
-fn by_itself(journey: &Compiled, from: BTreeSet<Place>) -> BTreeSet<Place> {
-    let mut open: Vec<Place> = from.iter().copied().collect();
+fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<JourneyPosition> {
+    let mut open: Vec<JourneyPosition> = from.iter().copied().collect();
     let mut found = from;
     while let Some(place) = open.pop() {
-        let Place::Stage(number) = place else {
+        let JourneyPosition::Stage(number) = place else {
             continue;
         };
         for to in without_signal(journey, &journey.stages[number]) {
@@ -124,9 +124,9 @@ fn by_itself(journey: &Compiled, from: BTreeSet<Place>) -> BTreeSet<Place> {
     found
 }
 
-fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<Place> {
+fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
     if stage.end.is_some() {
-        return vec![Place::After];
+        return vec![JourneyPosition::After];
     }
     let waits_for_none = |way: &&Transition| {
         !matches!(
@@ -135,14 +135,18 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<Place> {
         )
     };
     let ways = stage.transitions.iter().filter(waits_for_none);
-    let ways = ways.map(|way| Place::Stage(way.to));
+    let ways = ways.map(|way| JourneyPosition::Stage(way.to));
     let deadlines = stage.deadlines.iter().filter_map(|deadline| deadline.to);
     let passed = journey.deadlines.iter();
-    let passed = passed.map(|deadline| deadline.to.map_or(Place::After, Place::Stage));
+    let passed = passed.map(|deadline| {
+        deadline
+            .to
+            .map_or(JourneyPosition::After, JourneyPosition::Stage)
+    });
     let exits = journey.exit.iter().filter(|exit| exit.on.is_empty());
-    ways.chain(deadlines.map(Place::Stage))
+    ways.chain(deadlines.map(JourneyPosition::Stage))
         .chain(passed)
-        .chain(exits.map(|_| Place::After))
+        .chain(exits.map(|_| JourneyPosition::After))
         .collect()
 }
 

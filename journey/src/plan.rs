@@ -1,7 +1,7 @@
 //! Whom one signal concerns: which executions of the customer, and which journeys it enters. Only journeys whose entry
 //! names the signal's type are looked at, and those in which the customer has a run.
 
-use crate::compiled::{Compiled, Entry, Reentry};
+use crate::compiled::{Compiled, CompiledEntry, Reentry};
 use crate::customer::{Customer, CustomerChange, Run};
 use crate::expr::{Miss, Scope};
 use crate::limits;
@@ -363,7 +363,7 @@ fn entry_of<'c>(
     customer: &Customer,
     signal: &Signal,
     at: Time,
-) -> Result<Option<&'c Entry>, String> {
+) -> Result<Option<&'c CompiledEntry>, String> {
     let scope = Scope {
         signal: Some(signal),
         customer,

@@ -53,7 +53,7 @@ mod write;
 
 use form::{ActionEnd, Step, Test};
 pub use next::{Next, NextSignal};
-pub use trial::{Cause, Entry, Trial, TriedStep, TriedTest, try_out};
+pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out};
 
 /// The time at which a test begins, when it does not say.
 pub const DEFAULT_START: &str = "2026-01-05T09:00:00Z";
@@ -118,7 +118,7 @@ pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> 
     let file = read(text)?;
     let mut tests = Vec::new();
     for test in &file.tests {
-        tests.push(Running::run(test, text, compiled)?);
+        tests.push(TestRun::run(test, text, compiled)?);
     }
     Ok(TestReport { tests })
 }
@@ -147,7 +147,7 @@ fn problem(line: u64, column: u64, message: String) -> Problem {
 }
 
 /// One test while it runs.
-struct Running<'c> {
+struct TestRun<'c> {
     /// The text of the file, which has the values as they were written.
     text: &'c str,
     compiled: &'c Arc<Compiled>,
@@ -182,7 +182,7 @@ struct Noted {
     shown: Option<trial::Shown>,
 }
 
-impl<'c> Running<'c> {
+impl<'c> TestRun<'c> {
     /// A test before its first step.
     fn begin(
         test: &Spanned<Test>,
@@ -218,7 +218,7 @@ impl<'c> Running<'c> {
                 _ => {}
             }
         });
-        let mut running = Running {
+        let mut running = TestRun {
             text,
             compiled,
             simulation,
@@ -237,7 +237,7 @@ impl<'c> Running<'c> {
         text: &'c str,
         compiled: &'c Arc<Compiled>,
     ) -> Result<TestResult, Problem> {
-        let mut running = Running::begin(test, text, compiled)?;
+        let mut running = TestRun::begin(test, text, compiled)?;
         let mut failures = Vec::new();
         for (number, step) in test.value.steps.iter().enumerate() {
             let (line, column) = (step.referenced.line(), step.referenced.column());

@@ -202,9 +202,9 @@ pub async fn open_catalog(
                 .map_err(|e| NodeError::other(&e))?;
         } else {
             // where it is now; with an older data folder, that it is
-            let portrait = me.announcement(folder);
+            let announcement = me.announcement(folder);
             let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
-                join::announced(cluster, &portrait)
+                join::announced(cluster, &announcement)
             });
             noted.await.map_err(|e| NodeError::other(&e))?;
         }

@@ -4,7 +4,7 @@
 //!
 //! Knows nothing of what goes wrong meanwhile.
 
-use crate::history::{Answer, Attempt, History, JOURNEY, Look, Place, SOURCE};
+use crate::history::{Answer, Attempt, ExecutionRead, History, JOURNEY, Look, SOURCE};
 use crate::hook::Hook;
 use crate::invariants::latest;
 use anyhow::{Context, Result};
@@ -184,13 +184,13 @@ impl Shared {
         let saw = match read.await {
             Ok(answer) => {
                 let index = answer.position.map_or(0, |p| p.index);
-                let place = answer.execution.map(|e| Place {
+                let place = answer.execution.map(|e| ExecutionRead {
                     run: e.run,
                     events: e.events,
                 });
                 Ok((place.unwrap_or_default(), index))
             }
-            Err(error) if error.is_not_found() => Ok((Place::default(), 0)),
+            Err(error) if error.is_not_found() => Ok((ExecutionRead::default(), 0)),
             Err(error) => Err(error.to_string()),
         };
         let look = Look {

@@ -55,7 +55,7 @@ pub enum Verdict {
 
 /// What happened in a world, in numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct WorldCounts {
     /// Appends, signals or commands that were acknowledged.
     pub acknowledged: u64,
     /// Reads that were answered.
@@ -90,7 +90,7 @@ pub struct Ended {
     /// How.
     pub verdict: Verdict,
     /// What happened in it.
-    pub seen: Seen,
+    pub seen: WorldCounts,
 }
 
 /// A world.
@@ -536,7 +536,7 @@ impl World {
             Some(common) => common.books.digest(digest),
             None => digest,
         };
-        let mut seen = Seen {
+        let mut seen = WorldCounts {
             faults: self.faults,
             delivered,
             lost,
@@ -544,7 +544,7 @@ impl World {
             digest,
             fired,
             settled,
-            ..Seen::default()
+            ..WorldCounts::default()
         };
         seen.faults
             .insert("backup restored", self.backups.lock().restored);

@@ -334,7 +334,7 @@ impl Net {
     fn open(self: &Arc<Net>, from: NodeId, to: NodeId) -> Result<SnapshotOut, TransportError> {
         let (parts, mut given) = mpsc::channel(PARTS);
         let (replies, answers) = mpsc::channel(PARTS);
-        let (heard, mut hearing) = mpsc::unbounded_channel();
+        let (heard, mut arriving) = mpsc::unbounded_channel();
         let id = {
             let mut state = self.state.lock();
             if state.cut.contains(&(from, to)) || !state.ports.contains_key(&to) {
@@ -362,7 +362,7 @@ impl Net {
         });
         let net = self.clone();
         tokio::spawn(async move {
-            while let Some(answer) = hearing.recv().await {
+            while let Some(answer) = arriving.recv().await {
                 let broken = answer.is_err();
                 if replies.send(answer).await.is_err() || broken {
                     break;

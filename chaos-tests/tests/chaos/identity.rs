@@ -65,7 +65,7 @@ async fn nodes_with_one_start_line_wait_for_init_and_begin_one_cluster() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_whoever_starts_first() -> Result<()> {
+async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts() -> Result<()> {
     let mut cluster = Cluster::start(2, small()).await?;
     let advice = format!("--join {}", cluster.node(1).addresses().peer);
     cluster.kill(0)?;

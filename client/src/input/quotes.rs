@@ -12,7 +12,7 @@ pub(super) struct Quotes<R> {
     separator: u8,
     /// What makes the next quote a part of the text.
     escape: Option<u8>,
-    place: Place,
+    place: RowState,
     last: u8,
     /// The line of the next byte, from 1.
     line: u64,
@@ -25,7 +25,7 @@ pub(super) struct Quotes<R> {
 
 /// Where in a row the next byte is, as the `csv` crate sees it.
 #[derive(Clone, Copy, PartialEq)]
-enum Place {
+enum RowState {
     /// At the begin of a value.
     Begin,
     /// In a value without quotes around it; others in it are text.
@@ -49,7 +49,7 @@ impl<R: Read> Quotes<R> {
             raw,
             separator,
             escape,
-            place: Place::Begin,
+            place: RowState::Begin,
             last: b'\n',
             line,
             opened: 0,
@@ -63,23 +63,25 @@ impl<R: Read> Quotes<R> {
         self.length += 1;
         let last = std::mem::replace(&mut self.last, byte);
         self.place = match (self.place, byte) {
-            (Place::Quoted, _) if self.escape == Some(byte) => Place::Escaped,
-            (Place::Escaped, _) => Place::Quoted,
-            (Place::Quoted, b'"') if last == b'\\' => Place::Doubtful,
-            (Place::Quoted, b'"') => Place::Closed,
-            (Place::Quoted, _) if self.length > LONGEST => {
+            (RowState::Quoted, _) if self.escape == Some(byte) => RowState::Escaped,
+            (RowState::Escaped, _) => RowState::Quoted,
+            (RowState::Quoted, b'"') if last == b'\\' => RowState::Doubtful,
+            (RowState::Quoted, b'"') => RowState::Closed,
+            (RowState::Quoted, _) if self.length > LONGEST => {
                 return Some(self.open(&format!("is not closed within {} MiB", LONGEST >> 20)));
             }
-            (Place::Quoted, _) | (Place::Closed | Place::Doubtful, b'"') => Place::Quoted,
-            (Place::Begin, b'"') => {
-                (self.opened, self.length) = (self.line, 0);
-                Place::Quoted
+            (RowState::Quoted, _) | (RowState::Closed | RowState::Doubtful, b'"') => {
+                RowState::Quoted
             }
-            (_, b'\r' | b'\n') => Place::Begin,
-            (_, byte) if byte == self.separator => Place::Begin,
-            (Place::Closed | Place::Blank, b' ' | b'\t') => Place::Blank,
-            (Place::Doubtful, b' ' | b'\t') => Place::Doubtful,
-            (Place::Doubtful, _) => {
+            (RowState::Begin, b'"') => {
+                (self.opened, self.length) = (self.line, 0);
+                RowState::Quoted
+            }
+            (_, b'\r' | b'\n') => RowState::Begin,
+            (_, byte) if byte == self.separator => RowState::Begin,
+            (RowState::Closed | RowState::Blank, b' ' | b'\t') => RowState::Blank,
+            (RowState::Doubtful, b' ' | b'\t') => RowState::Doubtful,
+            (RowState::Doubtful, _) => {
                 return Some(format!(
                     "on line {} a quote follows a backslash, and text goes on behind it; if the backslash makes the quote a part \
                      of the text, say --escape '\\'",
@@ -87,11 +89,11 @@ impl<R: Read> Quotes<R> {
                 ));
             }
             // on one line nothing is lost by it
-            (Place::Closed | Place::Blank, _) if self.opened < self.line => {
+            (RowState::Closed | RowState::Blank, _) if self.opened < self.line => {
                 let closed = format!("is closed on line {}, where a value goes on", self.line);
                 return Some(self.open(&closed));
             }
-            _ => Place::Plain,
+            _ => RowState::Plain,
         };
         self.line += u64::from(byte == b'\n');
         None
@@ -120,7 +122,7 @@ impl<R: Read> Read for Quotes<R> {
                     break;
                 }
             }
-            if count == 0 && !buffer.is_empty() && self.place == Place::Quoted {
+            if count == 0 && !buffer.is_empty() && self.place == RowState::Quoted {
                 self.wrong = Some(self.open("is never closed"));
             }
             if self.wrong.is_none() {

@@ -26,7 +26,7 @@ pub(crate) struct Spool {
     count: u64,
     /// The rows in memory, one after the other.
     text: Vec<u8>,
-    places: Vec<(Place, Range)>,
+    places: Vec<(RowPlace, Range)>,
     /// Those that were in memory before, each in order.
     parts: Vec<File>,
     /// Whether rows of equal times are turned round: decided once for all, by the rows that first fill the memory.
@@ -36,7 +36,7 @@ pub(crate) struct Spool {
 
 /// Where a row goes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct RowPlace {
     /// A hash; 0 where customers do not matter.
     customer: u64,
     time: i64,
@@ -96,7 +96,7 @@ impl Spool {
                 customer = customer_of(signal);
             }
         }
-        let place = Place {
+        let place = RowPlace {
             customer,
             time: self.time,
             order: self.count,
@@ -105,7 +105,7 @@ impl Spool {
         write(file, row, &mut self.text);
         self.places.push((place, (begin, self.text.len())));
         self.count += 1;
-        if self.text.len() + self.places.len() * size_of::<(Place, Range)>() > self.memory {
+        if self.text.len() + self.places.len() * size_of::<(RowPlace, Range)>() > self.memory {
             self.put_aside().map_err(of_temporary_files)?;
         }
         Ok(())
@@ -192,12 +192,12 @@ pub(crate) struct Spooled {
 enum Rows {
     Memory {
         text: Vec<u8>,
-        places: std::vec::IntoIter<(Place, Range)>,
+        places: std::vec::IntoIter<(RowPlace, Range)>,
     },
     Files {
         files: Vec<Part>,
         /// The first row of each file.
-        next: BinaryHeap<Reverse<(Place, usize)>>,
+        next: BinaryHeap<Reverse<(RowPlace, usize)>>,
     },
 }
 
@@ -210,7 +210,7 @@ struct Part {
 
 impl Part {
     /// Reads the next row; says where it goes.
-    fn advance(&mut self) -> io::Result<Option<Place>> {
+    fn advance(&mut self) -> io::Result<Option<RowPlace>> {
         if self.file.fill_buf()?.is_empty() {
             return Ok(None);
         }
@@ -218,7 +218,7 @@ impl Part {
             let mut bytes = [0; 8];
             self.file.read_exact(&mut bytes).map(|()| bytes)
         };
-        let place = Place {
+        let place = RowPlace {
             customer: u64::from_le_bytes(number()?),
             time: i64::from_le_bytes(number()?),
             order: u64::from_le_bytes(number()?),

@@ -67,7 +67,7 @@ pub(crate) struct Submit {
     pub room: Option<OwnedSemaphorePermit>,
 }
 
-struct Entry {
+struct QueuedSignal {
     workspace: Arc<str>,
     signal: v1::Signal,
     bytes: usize,
@@ -110,7 +110,7 @@ struct Load {
 /// All signals that have no final answer yet.
 #[derive(Default)]
 pub(crate) struct SignalQueue {
-    entries: HashMap<u64, Entry>,
+    entries: HashMap<u64, QueuedSignal>,
     customers: HashMap<u64, VecDeque<u64>>,
     routes: Routes,
     /// By link. The earliest submitted goes first: a caller that waits for answers in order waits least.
@@ -219,7 +219,7 @@ impl SignalQueue {
         self.deadlines.push(Reverse((submit.deadline, number)));
         self.entries.insert(
             number,
-            Entry {
+            QueuedSignal {
                 workspace: submit.workspace,
                 signal: submit.signal,
                 bytes,

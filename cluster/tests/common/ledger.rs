@@ -15,7 +15,7 @@ pub struct Line {
 }
 
 #[derive(Default)]
-struct Book {
+struct LedgerState {
     lines: BTreeMap<String, Line>,
     changed: BTreeSet<String>,
     applied: Option<Position>,
@@ -31,7 +31,7 @@ pub struct History {
 
 #[derive(Default)]
 pub struct Ledger {
-    book: Mutex<Book>,
+    book: Mutex<LedgerState>,
     /// Outlives the machine, as a disk would.
     pub history: Arc<Mutex<History>>,
     pub keep_history: AtomicBool,
@@ -244,7 +244,7 @@ impl Machine for Shared {
     }
 
     fn restore_begin(&self) {
-        *self.0.book.lock() = Book::default();
+        *self.0.book.lock() = LedgerState::default();
     }
 
     fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String> {
@@ -262,9 +262,9 @@ impl Machine for Shared {
         let Some(manifest) = history.manifest else {
             return Ok(None);
         };
-        *self.0.book.lock() = Book {
+        *self.0.book.lock() = LedgerState {
             lines: history.lines,
-            ..Book::default()
+            ..LedgerState::default()
         };
         Ok(Some(Rebuilt { manifest }))
     }

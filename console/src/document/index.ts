@@ -6,7 +6,7 @@ export type { Change } from "./changes";
 export { add, move, remove, rename, same, set, unset } from "./edit";
 export { type Line, lines } from "./lines";
 export { at, pathOf, titleOf, tried, within } from "./model";
-export type { Journey, Opener, Rule, Stage, Way } from "./model";
+export type { Journey, Trigger, Rule, Stage, Way } from "./model";
 export type { Path, Span, Value } from "./nodes";
 export { read, spanOf } from "./read";
 export type { Reading } from "./read";

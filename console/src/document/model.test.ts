@@ -26,7 +26,7 @@ test("the colour example as people see it", () => {
     "Abandoned lost",
     "Expired lost",
   ]);
-  expect(loan.stages[0]?.ways.map((w) => [w.number, w.opener, w.to, w.text])).toEqual([
+  expect(loan.stages[0]?.ways.map((w) => [w.number, w.trigger, w.to, w.text])).toEqual([
     [
       1,
       "signal",

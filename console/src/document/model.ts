@@ -3,7 +3,7 @@ import { find, nodeOf } from "./nodes";
 import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
 
 /** What opens a way: a signal, a time, a condition that comes to hold, or only somebody by hand. */
-export type Opener = "signal" | "time" | "condition" | "hand";
+export type Trigger = "signal" | "time" | "condition" | "hand";
 
 export interface Way {
   /** Where its text is, with the comments that belong to it. */
@@ -12,7 +12,7 @@ export interface Way {
   path: Path;
   /** Its place in the text, from 1; deadlines are counted after the transitions. */
   number: number;
-  opener: Opener;
+  trigger: Trigger;
   to: string;
   /** What opens it, in words: *docs.file.uploaded or desk.ticket.closed*. */
   text: string;
@@ -100,7 +100,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
         number: index + 1,
         to,
         deadline: false,
-        ...openerOf(way.value),
+        ...triggerOf(way.value),
       });
   }
   const transitions = list(child(item.value, "transitions")).length;
@@ -114,7 +114,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
       number,
       to,
       deadline: true,
-      opener: "time",
+      trigger: "time",
       signals: [],
       text: `after ${wait(child(deadline.item.value, "after")) ?? "…"}`,
     });
@@ -139,7 +139,7 @@ function doesOf(stage: Node): string[] {
   return [...new Set(kinds)];
 }
 
-function openerOf(way: Node): { opener: Opener; text: string; signals: string[] } {
+function triggerOf(way: Node): { trigger: Trigger; text: string; signals: string[] } {
   const at = (key: string) => child(way, key);
   const within = wait(at("within"));
   const limit = within === undefined ? "" : ` within ${within}`;
@@ -153,24 +153,24 @@ function openerOf(way: Node): { opener: Opener; text: string; signals: string[] 
   const all = words(at("all"));
   const sequence = words(at("sequence"));
   const absent = word(at("absent"));
-  if (on.length > 0) return { opener: "signal", signals: on, text: on.join(" or ") + tests };
-  if (all.length > 0) return { opener: "signal", signals: all, text: `all of ${all.join(", ")}${limit}${tests}` };
+  if (on.length > 0) return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
+  if (all.length > 0) return { trigger: "signal", signals: all, text: `all of ${all.join(", ")}${limit}${tests}` };
   if (sequence.length > 0)
-    return { opener: "signal", signals: sequence, text: `${sequence.join(", then ")}${limit}${tests}` };
+    return { trigger: "signal", signals: sequence, text: `${sequence.join(", then ")}${limit}${tests}` };
   if (absent !== undefined) {
     const since = word(at("after"));
     return {
-      opener: "time",
+      trigger: "time",
       signals: [absent, ...(since === undefined ? [] : [since])],
       text: `no ${absent}${limit}${since === undefined ? "" : ` after ${since}`}${tests}`,
     };
   }
   const after = wait(at("after"));
-  if (after !== undefined) return { opener: "time", signals: [], text: `after ${after}${tests}` };
+  if (after !== undefined) return { trigger: "time", signals: [], text: `after ${after}${tests}` };
   const point = word(at("at"));
-  if (point !== undefined) return { opener: "time", signals: [], text: `at ${point}${tests}` };
-  if (when !== undefined) return { opener: "condition", signals: [], text: `when ${when}` };
-  return { opener: "hand", signals: [], text: "by hand" };
+  if (point !== undefined) return { trigger: "time", signals: [], text: `at ${point}${tests}` };
+  if (when !== undefined) return { trigger: "condition", signals: [], text: `when ${when}` };
+  return { trigger: "hand", signals: [], text: "by hand" };
 }
 
 function ruleOf(item: Item, path: Path): Rule {
@@ -183,7 +183,7 @@ function ruleOf(item: Item, path: Path): Rule {
 
 /** The ways of a stage in the order in which they are tried: those that a signal or time opens, then conditions, then by hand. */
 export function tried(ways: readonly Way[]): Way[][] {
-  const group = (openers: Opener[]) => ways.filter((w) => openers.includes(w.opener));
+  const group = (triggers: Trigger[]) => ways.filter((w) => triggers.includes(w.trigger));
   return [group(["signal", "time"]), group(["condition"]), group(["hand"])].filter((g) => g.length > 0);
 }
 

@@ -65,8 +65,8 @@ function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: str
     .flatMap((stage) => stage.ways)
     .find((one) => path.length > 0 && within(one.path, path) && within(path, one.path));
   if (written) {
-    const short = written.opener === "condition" ? "" : (written.text.split(", if ")[0] ?? "");
-    return { sign: written.opener, text: short };
+    const short = written.trigger === "condition" ? "" : (written.text.split(", if ")[0] ?? "");
+    return { sign: written.trigger, text: short };
   }
   if (way.waitsFor.length > 0) return { sign: "signal", text: way.waitsFor.join(", ") };
   const absent = absentOf(way);

@@ -18,7 +18,7 @@ pub enum May {
 
 /// What an attempt says of the endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Seen {
+pub enum EndpointHealth {
     /// It took it.
     Done,
     /// It answered that it does not want this one: it lives.
@@ -116,7 +116,7 @@ impl Breaker {
     pub fn ended(
         &mut self,
         (trial, webhook): (bool, u64),
-        seen: Seen,
+        seen: EndpointHealth,
         limit: u32,
         pause: Duration,
         now: Instant,
@@ -125,8 +125,8 @@ impl Breaker {
             return;
         }
         match seen {
-            Seen::Done | Seen::Declined => *self = Breaker::default(),
-            Seen::Failing { error, rest } => {
+            EndpointHealth::Done | EndpointHealth::Declined => *self = Breaker::default(),
+            EndpointHealth::Failing { error, rest } => {
                 self.failures = self.failures.saturating_add(1);
                 self.error = error;
                 self.since.get_or_insert(now);
@@ -145,13 +145,13 @@ impl Breaker {
                     other => other,
                 };
             }
-            Seen::Gone { error } => {
+            EndpointHealth::Gone { error } => {
                 self.failures = self.failures.saturating_add(1);
                 self.error = error;
                 self.state = State::Disabled;
             }
-            Seen::Unsent if trial => self.state = State::Open { until: now },
-            Seen::Unsent => {}
+            EndpointHealth::Unsent if trial => self.state = State::Open { until: now },
+            EndpointHealth::Unsent => {}
         }
     }
 }
@@ -206,13 +206,13 @@ mod tests {
         (trial, NUMBER.fetch_add(1, Ordering::Relaxed))
     }
 
-    fn failing() -> Seen {
+    fn failing() -> EndpointHealth {
         resting(0)
     }
 
     /// It asked for so many seconds of rest.
-    fn resting(seconds: u64) -> Seen {
-        Seen::Failing {
+    fn resting(seconds: u64) -> EndpointHealth {
+        EndpointHealth::Failing {
             error: "refused".into(),
             rest: Duration::from_secs(seconds),
         }
@@ -226,7 +226,7 @@ mod tests {
             breaker.ended(another(false), failing(), 3, PAUSE, start);
         }
         assert_eq!(breaker.may(start), May::Now, "two are not three");
-        breaker.ended(another(false), Seen::Declined, 3, PAUSE, start);
+        breaker.ended(another(false), EndpointHealth::Declined, 3, PAUSE, start);
         assert_eq!(breaker.failures(), 0, "one that answers lives");
         for _ in 0..3 {
             breaker.ended(another(false), failing(), 3, PAUSE, start);
@@ -248,7 +248,7 @@ mod tests {
 
         let later = until + PAUSE;
         assert!(breaker.begin());
-        breaker.ended(another(true), Seen::Done, 3, PAUSE, later);
+        breaker.ended(another(true), EndpointHealth::Done, 3, PAUSE, later);
         assert_eq!((breaker.may(later), breaker.failures()), (May::Now, 0));
         assert!(!breaker.begin());
     }
@@ -283,7 +283,7 @@ mod tests {
         assert_eq!(breaker.may(after(400)), May::At(after(401)));
         assert_eq!(breaker.away(after(401)), Duration::from_secs(401));
         assert!(breaker.begin());
-        breaker.ended(another(true), Seen::Done, 3, PAUSE, after(401));
+        breaker.ended(another(true), EndpointHealth::Done, 3, PAUSE, after(401));
         assert_eq!(breaker.away(after(500)), Duration::ZERO);
     }
 
@@ -292,8 +292,14 @@ mod tests {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         let error = "410 Gone".to_owned();
-        breaker.ended(another(false), Seen::Gone { error }, 3, PAUSE, start);
-        breaker.ended(another(false), Seen::Done, 3, PAUSE, start);
+        breaker.ended(
+            another(false),
+            EndpointHealth::Gone { error },
+            3,
+            PAUSE,
+            start,
+        );
+        breaker.ended(another(false), EndpointHealth::Done, 3, PAUSE, start);
         breaker.ended(another(false), resting(1), 3, PAUSE, start);
         assert_eq!(breaker.may(start + PAUSE * 1_000), May::Wait);
         assert_eq!(
@@ -309,7 +315,7 @@ mod tests {
         breaker.ended(another(false), failing(), 1, PAUSE, start);
         let then = start + PAUSE;
         assert!(breaker.begin());
-        breaker.ended(another(true), Seen::Unsent, 1, PAUSE, then);
+        breaker.ended(another(true), EndpointHealth::Unsent, 1, PAUSE, then);
         assert_eq!(breaker.may(then), May::Now);
         assert!(breaker.begin());
     }

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_noted_anew_has_the_place_of_its_new_time() {
+    fn what_is_noted_again_has_the_place_of_its_new_time() {
         let mut due = DueQueue::default();
         for hash in [1, 2, 3] {
             due.note(hash, Some(AT_ONCE));

@@ -12,7 +12,7 @@ pub use relay::{Relay, RelayConfig};
 
 use super::attempt::{ActionContext, Attempt, retry};
 use super::backoff::Backoff;
-use super::breaker::Seen;
+use super::breaker::EndpointHealth;
 use super::signal;
 use crate::catalog::TextKind;
 use compose::EmailAction;
@@ -73,14 +73,14 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     let turn = relay.turn(attempt).await;
     match relay.send(message).await {
         Ok(detail) => {
-            turn.ended(Seen::Done);
+            turn.ended(EndpointHealth::Done);
             notify(context, attempt, "email.sent", BTreeMap::new()).await;
             AttemptResult::Done { detail }
         }
         Err(SendError::Relay { error, lives }) => {
             let seen = match lives {
-                true => Seen::Declined,
-                false => Seen::Failing {
+                true => EndpointHealth::Declined,
+                false => EndpointHealth::Failing {
                     error: error.clone(),
                     rest: Duration::ZERO,
                 },
@@ -89,7 +89,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
             retry(attempt, error, &relay.backoff(), Duration::ZERO)
         }
         Err(SendError::Recipient(error)) => {
-            turn.ended(Seen::Declined);
+            turn.ended(EndpointHealth::Declined);
             refused(context, attempt, error).await
         }
     }

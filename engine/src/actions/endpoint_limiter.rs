@@ -4,7 +4,7 @@
 //!
 //! It knows nothing of actions: what waits here is owed by the states, and a new owner queues it again.
 
-use super::breaker::{Breaker, Bucket, May, Seen, State};
+use super::breaker::{Breaker, Bucket, EndpointHealth, May, State};
 use parking_lot::Mutex;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
@@ -94,7 +94,7 @@ pub struct Turn {
     /// What is attempted; of its own, unless specified.
     webhook: u64,
     endpoint: v1::Endpoint,
-    seen: Option<Seen>,
+    seen: Option<EndpointHealth>,
 }
 
 /// One that waits to enter the queue, counted until dropped.
@@ -260,20 +260,22 @@ impl Turn {
     }
 
     /// The attempt has ended.
-    pub fn ended(mut self, seen: Seen) {
+    pub fn ended(mut self, seen: EndpointHealth) {
         self.seen = Some(seen);
     }
 }
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        let seen = self.seen.take().unwrap_or(Seen::Unsent);
+        let seen = self.seen.take().unwrap_or(EndpointHealth::Unsent);
         let mut inner = self.limiter.inner.lock();
         inner.running -= 1;
         match seen {
-            Seen::Done => inner.done += 1,
-            Seen::Declined | Seen::Failing { .. } | Seen::Gone { .. } => inner.failed += 1,
-            Seen::Unsent => {}
+            EndpointHealth::Done => inner.done += 1,
+            EndpointHealth::Declined
+            | EndpointHealth::Failing { .. }
+            | EndpointHealth::Gone { .. } => inner.failed += 1,
+            EndpointHealth::Unsent => {}
         }
         let endpoint = &self.endpoint;
         let limit = or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
@@ -332,8 +334,8 @@ mod tests {
         }
     }
 
-    fn failing() -> Seen {
-        Seen::Failing {
+    fn failing() -> EndpointHealth {
+        EndpointHealth::Failing {
             error: "refused".into(),
             rest: Duration::ZERO,
         }
@@ -358,7 +360,7 @@ mod tests {
                 let turn = turn(place, &endpoint(3)).await.expect("an endpoint");
                 order.lock().push(n);
                 tokio::time::sleep(Duration::from_millis(5)).await;
-                turn.ended(Seen::Done);
+                turn.ended(EndpointHealth::Done);
             });
             tokio::task::yield_now().await;
         }
@@ -376,7 +378,7 @@ mod tests {
         assert!(futures::poll!(&mut second).is_pending());
         let state = limiter.state(&endpoint(1), Default::default());
         assert_eq!((state.running, state.waiting), (1, 1));
-        first.ended(Seen::Done);
+        first.ended(EndpointHealth::Done);
         assert!(second.await.is_some());
     }
 
@@ -398,7 +400,7 @@ mod tests {
         trial.ended(failing());
         let trial = next.await.expect("a turn");
         assert_eq!(start.elapsed(), Duration::from_secs(2), "after another");
-        trial.ended(Seen::Done);
+        trial.ended(EndpointHealth::Done);
         let state = limiter.state(&endpoint, Default::default());
         assert_eq!(state.breaker(), v1::Breaker::Closed);
         turn(limiter.enqueue(), &endpoint).await.expect("a turn");
@@ -427,7 +429,7 @@ mod tests {
         let mut next = Box::pin(turn(limiter.enqueue(), &endpoint(1)));
         assert!(futures::poll!(&mut gone).is_pending());
         assert!(futures::poll!(&mut next).is_pending());
-        running.ended(Seen::Done);
+        running.ended(EndpointHealth::Done);
         drop(gone);
         assert!(next.await.is_some());
     }
@@ -477,7 +479,7 @@ mod tests {
     async fn one_that_is_gone_gets_nothing_until_it_is_put_again_as_it_was() {
         let limiter: Arc<EndpointLimiter> = Arc::default();
         let first = turn(limiter.enqueue(), &endpoint(8)).await.expect("a turn");
-        first.ended(Seen::Gone {
+        first.ended(EndpointHealth::Gone {
             error: "410 Gone".into(),
         });
         let (tx, rx) = tokio::sync::watch::channel(endpoint(8));
@@ -534,7 +536,7 @@ mod tests {
         let start = Instant::now();
         for _ in 0..12 {
             let turn = turn(limiter.enqueue(), &endpoint).await.expect("a turn");
-            turn.ended(Seen::Done);
+            turn.ended(EndpointHealth::Done);
         }
         // four at once, eight more in two seconds
         let took = start.elapsed();

@@ -2,7 +2,7 @@
 
 use super::attempt::{Attempt, defer, retry};
 use super::backoff::{Backoff, LASTS};
-use super::breaker::Seen;
+use super::breaker::EndpointHealth;
 use super::endpoint_limiter::Ticket;
 use super::endpoints::{Endpoints, Sender};
 use super::signature::sign;
@@ -19,7 +19,7 @@ struct Failed {
     /// How long the receiver asked to be left alone.
     rest: Duration,
     /// What it says of the endpoint.
-    seen: Seen,
+    seen: EndpointHealth,
 }
 
 /// Nothing was sent.
@@ -28,7 +28,7 @@ fn unsent(error: impl Into<String>) -> Failed {
         error: error.into(),
         counts: true,
         rest: Duration::ZERO,
-        seen: Seen::Unsent,
+        seen: EndpointHealth::Unsent,
     }
 }
 
@@ -59,7 +59,7 @@ pub(super) async fn run(
     let backoff = Backoff::of(&endpoint);
     match send(&endpoints.sender(&endpoint), attempt, body).await {
         Ok(detail) => {
-            turn.ended(Seen::Done);
+            turn.ended(EndpointHealth::Done);
             AttemptResult::Done { detail }
         }
         Err(Failed {
@@ -69,7 +69,7 @@ pub(super) async fn run(
             seen,
         }) => {
             let away = turn.away();
-            let gone = matches!(seen, Seen::Gone { .. });
+            let gone = matches!(seen, EndpointHealth::Gone { .. });
             if gone {
                 endpoints.gone(workspace, &endpoint, &error);
             }
@@ -113,7 +113,7 @@ async fn send(sender: &Sender<'_>, attempt: &Attempt, body: Vec<u8>) -> Result<S
         Failed {
             counts: true,
             rest: Duration::ZERO,
-            seen: Seen::Failing {
+            seen: EndpointHealth::Failing {
                 error: error.clone(),
                 rest: Duration::ZERO,
             },
@@ -162,7 +162,7 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
         S::GONE => Failed {
             counts: true,
             rest,
-            seen: Seen::Gone {
+            seen: EndpointHealth::Gone {
                 error: error.clone(),
             },
             error,
@@ -170,7 +170,7 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
         S::TOO_MANY_REQUESTS | S::SERVICE_UNAVAILABLE => Failed {
             counts: false,
             rest,
-            seen: Seen::Failing {
+            seen: EndpointHealth::Failing {
                 error: error.clone(),
                 rest,
             },
@@ -182,12 +182,12 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
             seen: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
                 // those of a gateway are of all requests, the others may be of this one alone
                 let all = matches!(status, S::BAD_GATEWAY | S::GATEWAY_TIMEOUT);
-                Seen::Failing {
+                EndpointHealth::Failing {
                     error: error.clone(),
                     rest: if all { rest } else { Duration::ZERO },
                 }
             } else {
-                Seen::Declined
+                EndpointHealth::Declined
             },
             error,
         },
@@ -271,9 +271,12 @@ mod tests {
     fn an_answer_says_something_of_the_action_and_of_the_endpoint() {
         let minute = Duration::from_secs(60);
         let of = |status| answered("http://localhost/", status, "", minute);
-        let rests = |seen: &Seen| match seen {
-            Seen::Failing { rest, .. } => Some(*rest),
-            Seen::Done | Seen::Declined | Seen::Gone { .. } | Seen::Unsent => None,
+        let rests = |seen: &EndpointHealth| match seen {
+            EndpointHealth::Failing { rest, .. } => Some(*rest),
+            EndpointHealth::Done
+            | EndpointHealth::Declined
+            | EndpointHealth::Gone { .. }
+            | EndpointHealth::Unsent => None,
         };
         for (status, counts, all_rest) in [
             (S::TOO_MANY_REQUESTS, false, Some(minute)),
@@ -291,6 +294,6 @@ mod tests {
             assert_eq!(rests(&failed.seen), all_rest, "{status}");
         }
         let gone = of(S::GONE);
-        assert!(matches!(gone.seen, Seen::Gone { .. }));
+        assert!(matches!(gone.seen, EndpointHealth::Gone { .. }));
     }
 }

@@ -87,7 +87,7 @@ enum State {
     Awake(ActorRef<Request>),
 }
 
-struct Entry {
+struct ActiveCustomer {
     in_flight: Arc<InFlight>,
     state: State,
     used: Instant,
@@ -127,7 +127,7 @@ impl Hasher for TakeHash {
 #[derive(Default)]
 struct Inner {
     session: Option<Arc<Session>>,
-    customers: HashMap<CustomerKey, Entry, ByHash>,
+    customers: HashMap<CustomerKey, ActiveCustomer, ByHash>,
     by_actor: HashMap<ActorId, CustomerKey>,
     /// Customers of whom something was under way when the leadership ended, or their actor was stopped.
     left: HashMap<CustomerKey, Arc<InFlight>, ByHash>,
@@ -287,7 +287,7 @@ impl ActiveCustomers {
                 }
             }
             None => {
-                let entry = Entry {
+                let entry = ActiveCustomer {
                     in_flight,
                     state: State::Waking(vec![request]),
                     used: Instant::now(),
@@ -339,7 +339,7 @@ impl ActiveCustomers {
         };
         let mine = matches!(
             inner.customers.get(&customer),
-            Some(Entry { state: State::Awake(now), .. }) if now.get_id() == actor
+            Some(ActiveCustomer { state: State::Awake(now), .. }) if now.get_id() == actor
         );
         if mine {
             inner.customers.remove(&customer);
@@ -362,7 +362,7 @@ impl ActiveCustomers {
             .map(|(key, _)| key.clone())
             .collect();
         for key in stale {
-            if let Some(Entry {
+            if let Some(ActiveCustomer {
                 state: State::Awake(actor),
                 in_flight,
                 ..
@@ -394,7 +394,7 @@ impl ActiveCustomers {
             if used > since && i >= beyond {
                 break;
             }
-            if let Some(Entry {
+            if let Some(ActiveCustomer {
                 state: State::Awake(actor),
                 ..
             }) = inner.customers.remove(&key)

@@ -7,7 +7,7 @@ use sojourn_journey::plan::JourneyState;
 use sojourn_journey::receipt::fate;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::simulate::{Key, PartOutcome, Recorded};
-use sojourn_journey::testfile::{Cause, Entry, Next, NextSignal, TriedStep};
+use sojourn_journey::testfile::{Cause, Next, NextSignal, TrialDecision, TriedStep};
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 
@@ -100,7 +100,7 @@ fn recorded_to(workspace: &str, recorded: &Recorded) -> v1::TriedAction {
     }
 }
 
-fn entry_to(workspace: &str, entry: &Entry) -> v1::TimelineEntry {
+fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
     use v1::timeline_entry::cause::Cause as To;
     let cause = match &entry.cause {
         Cause::Signal(signal) => To::Signal(signal_to(signal)),

@@ -72,7 +72,7 @@ pub(super) struct Faults {
     /// `None`: there are no files, in a simulated world.
     dir: Option<PathBuf>,
     failed: watch::Sender<Option<Failure>>,
-    condemned: Mutex<Option<Damaged>>,
+    corrupt: Mutex<Option<Damaged>>,
 }
 
 impl Faults {
@@ -80,7 +80,7 @@ impl Faults {
         Faults {
             dir: dir.map(Path::to_owned),
             failed: watch::channel(None).0,
-            condemned: Mutex::default(),
+            corrupt: Mutex::default(),
         }
     }
 
@@ -90,11 +90,11 @@ impl Faults {
 
     pub(super) fn mark_corrupt(&self, why: String) {
         let damaged = self.damaged("comparing it with log and checkpoints", why);
-        self.condemned.lock().get_or_insert(damaged);
+        self.corrupt.lock().get_or_insert(damaged);
     }
 
     pub(super) fn sound(&self) -> Result<(), Damaged> {
-        self.condemned.lock().clone().map_or(Ok(()), Err)
+        self.corrupt.lock().clone().map_or(Ok(()), Err)
     }
 
     pub(super) fn damaged(&self, doing: &str, why: String) -> Damaged {

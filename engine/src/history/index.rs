@@ -8,7 +8,7 @@
 use super::engine;
 use super::fault::Damaged;
 use super::store::{Store, be32, be64};
-use super::waiting::{Batch, Place, RunKey};
+use super::waiting::{Batch, RecordPosition, RunKey};
 use bytes::{BufMut, Bytes};
 use prost::Message;
 use sojourn_journey::time::{Span, Time};
@@ -264,7 +264,7 @@ pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String>
 }
 
 /// The place of an encoded unmatched signal.
-pub(super) fn place_of(signal: &Bytes) -> Result<Place, String> {
+pub(super) fn place_of(signal: &Bytes) -> Result<RecordPosition, String> {
     let signal = stored::UnmatchedSignal::decode(signal.clone())
         .map_err(|e| format!("an unmatched signal cannot be decoded: {e}"))?;
     Ok((signal.index, signal.sub))

@@ -6,7 +6,7 @@ use super::Keep;
 use super::engine::Space;
 use super::fault::Damaged;
 use super::store::{DAY_PREFIX, Store, be32, be64, options};
-use super::waiting::{Place, Receipts};
+use super::waiting::{Receipts, RecordPosition};
 use sojourn_journey::time::Time;
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
@@ -106,7 +106,7 @@ impl Store {
     ///
     /// # Errors
     /// It cannot be read.
-    pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<Place>, Damaged> {
+    pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, Damaged> {
         let days: Vec<Space> = self.days.lock().values().rev().cloned().collect();
         for keyspace in days {
             let found = self.faults.reading("reading receipts", || {

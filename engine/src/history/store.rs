@@ -179,7 +179,7 @@ impl Store {
         self.faults.mark_corrupt(why);
     }
 
-    /// Why it was condemned, if it was.
+    /// Why it was marked corrupt, if it was.
     ///
     /// # Errors
     /// That is the answer.
@@ -191,7 +191,7 @@ impl Store {
     /// sync. What another node gave already is not written again; a mark never goes back.
     ///
     /// # Errors
-    /// Refused by the file system, or condemned. What was written is not known then, and nothing more is taken.
+    /// Refused by the file system, or marked corrupt. What was written is not known then, and nothing more is taken.
     pub fn write(
         &self,
         shard: u16,

@@ -15,7 +15,7 @@ use super::fault::Damaged;
 use super::index::{FORMAT, ended_key, evicted_key, join_unmatched, place_of, unmatched_key};
 use super::receipts::receipt_key;
 use super::store::be64;
-use super::waiting::Place;
+use super::waiting::RecordPosition;
 use crate::bugs;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -70,7 +70,7 @@ struct Taking {
     mark: Option<Bytes>,
 }
 
-type Receipts = BTreeMap<u32, Vec<(u128, Place)>>;
+type Receipts = BTreeMap<u32, Vec<(u128, RecordPosition)>>;
 
 fn marker(shard: u16, kind: u8) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
@@ -249,7 +249,7 @@ impl Store {
                 let place = place_of(signal).ok()?;
                 (place.0 > has).then_some((place, signal))
             });
-            let signals: Vec<(Place, &Bytes)> = signals.collect();
+            let signals: Vec<(RecordPosition, &Bytes)> = signals.collect();
             if let Some((first, _)) = signals.first() {
                 let key = unmatched_key(shard, *first);
                 let value = join_unmatched(some.at, signals.iter().map(|(_, s)| *s));
@@ -473,7 +473,7 @@ impl Store {
     /// [`Self::take_piece`], or by the next checkpoint of the shard.
     ///
     /// # Errors
-    /// Refused by the file system, or condemned.
+    /// Refused by the file system, or marked corrupt.
     pub fn forget_shard(&self, shard: u16) -> Result<(), Damaged> {
         self.sound()?;
         let writer = self.writer(shard);

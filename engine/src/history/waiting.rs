@@ -9,10 +9,10 @@ use std::sync::Arc;
 const RECORD_OVERHEAD: u64 = 160;
 
 /// Where a signal's record is: (log index, place in the entry).
-pub type Place = (u64, u32);
+pub type RecordPosition = (u64, u32);
 
 /// Receipts by id hash.
-pub type Receipts = HashMap<u128, Place>;
+pub type Receipts = HashMap<u128, RecordPosition>;
 
 /// Where an execution that ended is kept: customer hash, hash of journey and instance key, run.
 pub type RunKey = (u64, u64, u32);
@@ -128,7 +128,7 @@ impl Waiting {
     }
 
     /// The place of a signal's record, if it waits.
-    pub fn receipt(&self, hash: u128) -> Option<Place> {
+    pub fn receipt(&self, hash: u128) -> Option<RecordPosition> {
         let taken = self.taken.as_ref().and_then(|t| t.receipts.get(&hash));
         taken.or_else(|| self.now.receipts.get(&hash)).copied()
     }

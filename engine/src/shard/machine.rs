@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 /// What a watcher sees: a decision as it was applied.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct WatchedDecision {
     /// The shard.
     pub shard: u16,
     /// Log index.
@@ -47,7 +47,7 @@ pub struct ShardMachine {
     /// Receives every decision with its verdict, while this node owns the shard.
     pub actions: Mutex<Option<mpsc::UnboundedSender<AppliedDecision>>>,
     /// Receives every applied decision, while there are watchers.
-    pub watchers: broadcast::Sender<Seen>,
+    pub watchers: broadcast::Sender<WatchedDecision>,
     /// The catalog position that the shard has applied.
     pub catalog: watch::Sender<u64>,
     /// How long receipts are kept.
@@ -197,7 +197,7 @@ impl ShardMachine {
                 });
             }
             if matches!(verdict, Verdict::Applied { .. }) && self.watchers.receiver_count() > 0 {
-                let _ = self.watchers.send(Seen {
+                let _ = self.watchers.send(WatchedDecision {
                     shard: self.shard,
                     index,
                     decision,

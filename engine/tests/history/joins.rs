@@ -9,7 +9,7 @@ use tokio::sync::mpsc::{self, error::TryRecvError};
 const CUSTOMERS: usize = 40;
 
 /// One who joins has everything, and goes on as all others do.
-fn joined(world: &mut World, joins: &Place) {
+fn joined(world: &mut World, joins: &TestReplica) {
     world.follow_all(joins);
     joins.is_like(&world.first, CUSTOMERS);
     // those away come back on what the new one knows, and some leave once more
@@ -17,7 +17,9 @@ fn joined(world: &mut World, joins: &Place) {
         .filter(|n| {
             let state = joins.machine.state.lock();
             matches!(
-                state.look(Place::hash_of(*n)).expect("it can be read"),
+                state
+                    .look(TestReplica::hash_of(*n))
+                    .expect("it can be read"),
                 Look::Evicted { .. }
             )
         })
@@ -25,7 +27,11 @@ fn joined(world: &mut World, joins: &Place) {
     assert!(!evicted.is_empty());
     let mine: Vec<_> = evicted
         .iter()
-        .map(|n| read::bucket(joins, Place::hash_of(*n)).expect("there").1)
+        .map(|n| {
+            read::bucket(joins, TestReplica::hash_of(*n))
+                .expect("there")
+                .1
+        })
         .collect();
     assert!(mine.iter().all(Option::is_some));
     world.send(evicted.clone(), "shop.opened");
@@ -56,7 +62,7 @@ fn one_who_joins_has_everything() {
     let snapshot = world.first.checkpoint();
     // what follows is in memory only, there and here
     world.send(30..35, "shop.opened");
-    let joins = Place::new();
+    let joins = TestReplica::new();
     assert_eq!(joins.machine.history_upto(), None);
     let bytes = joins.take(&world.first, snapshot.0);
     assert!(bytes > 700_000, "{bytes} bytes in several pieces");
@@ -67,7 +73,7 @@ fn one_who_joins_has_everything() {
 
     // and it gives all of it to the next one
     let snapshot = joins.checkpoint();
-    let next = Place::new();
+    let next = TestReplica::new();
     next.take(&joins, snapshot.0);
     next.install(&snapshot).expect("it is installed");
     joined(&mut world, &next);
@@ -78,7 +84,7 @@ fn one_who_was_away_gets_the_rest_only() {
     let mut world = World::new();
     world.shop.padding = 2_000;
     world.usual();
-    let back = Place::new();
+    let back = TestReplica::new();
     world.follow(&back, 9);
     back.checkpoint();
     world.first.checkpoint();
@@ -100,7 +106,7 @@ fn one_who_was_away_gets_the_rest_only() {
     // who came back is not left over in the index
     assert!(
         back.store()
-            .evicted(SHARD, Place::hash_of(6))
+            .evicted(SHARD, TestReplica::hash_of(6))
             .is_ok_and(|a| a.is_none())
     );
 }
@@ -116,18 +122,19 @@ fn history_may_be_ahead_of_the_state() {
     world.send([7, 3], "leaves");
     world.send([1], "shop.sang");
     let ahead = world.first.checkpoint();
-    let joins = Place::new();
+    let joins = TestReplica::new();
     joins.take(&world.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
     assert!(joins.machine.history_is_whole());
 
     // it shows nothing that it has not applied; of those whom it cannot show it says that it is behind
-    let reference = Place::new();
+    let reference = TestReplica::new();
     world.follow(&reference, snapshot.0.index);
     for n in 0..CUSTOMERS {
-        let hash = Place::hash_of(n);
-        let records = |of: &Place| read::records(of, hash, 0).expect("they can be read").len();
+        let hash = TestReplica::hash_of(n);
+        let records =
+            |of: &TestReplica| read::records(of, hash, 0).expect("they can be read").len();
         assert_eq!(records(&joins), records(&reference));
         match read::bucket(&joins, hash) {
             Ok((bucket, _)) => {
@@ -144,9 +151,9 @@ fn history_may_be_ahead_of_the_state() {
         }
     }
     for n in [6, 7] {
-        assert!(read::bucket(&joins, Place::hash_of(n)).is_err());
+        assert!(read::bucket(&joins, TestReplica::hash_of(n)).is_err());
     }
-    let ended = |of: &Place| {
+    let ended = |of: &TestReplica| {
         let all = (u64::MAX, u64::MAX, u32::MAX);
         let ended = read::ended(of, (0, 0, 0), all, usize::MAX).expect("they can be read");
         ended.into_iter().map(|e| e.key).collect::<Vec<_>>()
@@ -167,7 +174,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
     let mut world = World::new();
     world.shop.padding = 6_000;
     world.usual();
-    let back = Place::new();
+    let back = TestReplica::new();
     world.follow(&back, 9);
     back.checkpoint();
     world.usual();
@@ -181,12 +188,13 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
         back.machine.take_history(piece).expect("it is taken");
     }
     // nothing of it counts, and nothing of it is shown
-    let reference = Place::new();
+    let reference = TestReplica::new();
     world.follow(&reference, 9);
     assert_eq!(back.machine.history_upto(), Some(position(9)));
     for n in 0..CUSTOMERS {
-        let hash = Place::hash_of(n);
-        let records = |of: &Place| read::records(of, hash, 0).expect("they can be read").len();
+        let hash = TestReplica::hash_of(n);
+        let records =
+            |of: &TestReplica| read::records(of, hash, 0).expect("they can be read").len();
         assert_eq!(records(&back), records(&reference));
     }
     // the log comes instead, a checkpoint in the middle, and another process
@@ -220,8 +228,8 @@ fn what_was_taken_by_half_is_replaced_by_another_one_s() {
     let mut world = World::new();
     world.shop.padding = 6_000;
     // the two make their checkpoints at other places, so what they give is cut differently
-    let second = Place::new();
-    let back = Place::new();
+    let second = TestReplica::new();
+    let back = TestReplica::new();
     world.usual();
     world.follow(&back, 6);
     back.checkpoint();
@@ -250,7 +258,7 @@ fn what_was_taken_by_half_is_replaced_by_another_one_s() {
 fn a_checkpoint_of_one_s_own_may_come_before_the_snapshot() {
     let mut world = World::new();
     world.usual();
-    let back = Place::new();
+    let back = TestReplica::new();
     world.follow(&back, 3);
     back.checkpoint();
     // applied and not yet in its history when it takes that of another
@@ -273,7 +281,7 @@ fn what_was_taken_serves_to_rebuild() {
     let mut world = World::new();
     world.usual();
     let snapshot = world.first.checkpoint();
-    let joins = Place::new();
+    let joins = TestReplica::new();
     joins.take(&world.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     let joins = joins.reopen();
@@ -290,7 +298,7 @@ fn what_was_taken_serves_to_rebuild() {
 fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
     let mut world = World::new();
     world.usual();
-    let back = Place::new();
+    let back = TestReplica::new();
     world.follow(&back, 6);
     back.checkpoint();
     let before = back.everything(CUSTOMERS);
@@ -313,7 +321,7 @@ fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
 fn while_a_state_comes_the_one_before_is_read() {
     let mut world = World::new();
     world.usual();
-    let back = Place::new();
+    let back = TestReplica::new();
     world.follow(&back, 6);
     back.checkpoint();
     world.follow(&back, 9);
@@ -353,7 +361,7 @@ fn a_forgotten_shard_can_be_joined_again() {
     let mut world = World::new();
     world.usual();
     let snapshot = world.first.checkpoint();
-    let place = Place::new();
+    let place = TestReplica::new();
     place.take(&world.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
     let mut gone = place.reopen();
@@ -365,7 +373,7 @@ fn a_forgotten_shard_can_be_joined_again() {
         gone.machine.restore_begin();
         gone.machine.restore_end(None).expect("nothing to restore");
         for n in 0..CUSTOMERS {
-            let hash = Place::hash_of(n);
+            let hash = TestReplica::hash_of(n);
             let records = gone
                 .store()
                 .records(SHARD, hash, 0)

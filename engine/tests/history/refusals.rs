@@ -176,7 +176,7 @@ fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
             }),
         ),
     ];
-    let place = Place::new();
+    let place = TestReplica::new();
     for (words, bad) in cases {
         let why = place
             .machine
@@ -208,7 +208,7 @@ fn pieces_come_in_order_and_all_of_them() {
     let pieces = world.first.pieces(None, snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
     assert!(pieces.iter().all(|p| p.len() < 300 << 10));
-    let place = Place::new();
+    let place = TestReplica::new();
     let take = |n: usize| place.machine.take_history(&pieces[n]);
     let taken = || place.machine.history_taken(snapshot.0);
     assert!(take(1).is_err_and(|why| why.contains("none is being taken")));
@@ -265,7 +265,7 @@ fn receipts_of_days_that_are_over_are_not_taken() {
     let piece = opened(&world.first.pieces(None, snapshot.0)[0]);
     let ids = world.first.ids();
     for (day, kept) in [(12, false), (u32::MAX, true)] {
-        let place = Place::new();
+        let place = TestReplica::new();
         let piece = with(&piece, |item| {
             if let Item::Receipts(receipts) = item {
                 receipts.day = day;
@@ -304,7 +304,7 @@ fn what_is_given_is_of_the_moment_when_it_began() {
         .history_after(None, snapshot.0)
         .expect("it has it")
         .expect("it keeps history");
-    let place = Place::new();
+    let place = TestReplica::new();
     let first = given.next_piece().expect("read").expect("a piece");
     place.machine.take_history(&first).expect("it is taken");
     // meanwhile those away come back, others leave, it makes checkpoints, and a day of receipts expires
@@ -326,7 +326,7 @@ fn what_is_given_is_of_the_moment_when_it_began() {
     place.machine.history_taken(snapshot.0).expect("all of it");
     assert_eq!(place.machine.history_upto(), Some(snapshot.0));
     place.install(&snapshot).expect("it is installed");
-    let reference = Place::new();
+    let reference = TestReplica::new();
     world.follow(&reference, snapshot.0.index);
     place.is_like(&reference, 30);
     world.follow_all(&place);

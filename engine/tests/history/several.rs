@@ -90,7 +90,7 @@ impl Machine for Refusing {
 
 struct Node {
     id: NodeId,
-    place: Place,
+    place: TestReplica,
     machine: Arc<Refusing>,
     host: Host,
     transport: Arc<PeerTransport>,
@@ -101,7 +101,7 @@ struct Node {
 type Voters = Option<Vec<NodeId>>;
 
 impl Node {
-    async fn start(id: NodeId, place: Place, voters: Voters, refuse: u64) -> Node {
+    async fn start(id: NodeId, place: TestReplica, voters: Voters, refuse: u64) -> Node {
         let config = HostConfig {
             dir: place.dir.path().to_owned(),
             node: id,
@@ -144,7 +144,7 @@ impl Node {
     }
 
     /// Everything in memory goes; the disk stays.
-    async fn stop(self) -> Place {
+    async fn stop(self) -> TestReplica {
         self.host.close().await;
         let Node {
             place,
@@ -235,7 +235,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     shop.padding = 8_000;
     let mut nodes = Vec::new();
     for id in [1, 2] {
-        nodes.push(Node::start(id, Place::blank(), Some(vec![1, 2]), u64::MAX).await);
+        nodes.push(Node::start(id, TestReplica::blank(), Some(vec![1, 2]), u64::MAX).await);
     }
     acquaint(&nodes);
     usual(&nodes, &mut shop).await;
@@ -244,7 +244,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     owner(&nodes).await.checkpoint_and_purge().await;
     send(&nodes, &mut shop, &[0, 1, 2], "shop.sang").await;
 
-    nodes.push(Node::start(3, Place::blank(), None, 4).await);
+    nodes.push(Node::start(3, TestReplica::blank(), None, 4).await);
     acquaint(&nodes);
     let leads = owner(&nodes).await.group.clone();
     leads.add_learner(3, soon()).await.expect("added");

@@ -49,12 +49,12 @@ pub fn keep() -> Keep {
 }
 
 /// A replica and its disk.
-pub struct Place {
+pub struct TestReplica {
     pub dir: TempDir,
     pub machine: Arc<ShardMachine>,
 }
 
-impl Replica for Place {
+impl Replica for TestReplica {
     fn shard(&self) -> u16 {
         self.machine.shard
     }
@@ -69,10 +69,10 @@ impl Replica for Place {
 /// A chunk after the other, and the position that they cover.
 pub type Snapshot = (Position, Vec<Vec<u8>>);
 
-impl Place {
+impl TestReplica {
     /// A replica on an empty disk, which replays from the first entry.
-    pub fn new() -> Place {
-        let place = Place::blank();
+    pub fn new() -> TestReplica {
+        let place = TestReplica::blank();
         place.machine.restore_begin();
         let restored = place.machine.restore_end(None);
         restored.expect("nothing to restore");
@@ -80,18 +80,18 @@ impl Place {
     }
 
     /// A replica on an empty disk that has not been opened yet.
-    pub fn blank() -> Place {
+    pub fn blank() -> TestReplica {
         let dir = tempfile::tempdir().expect("a folder");
         let machine = open(&dir);
-        Place { dir, machine }
+        TestReplica { dir, machine }
     }
 
     /// The same disk in another process: nothing is left in memory, and no state is taken back yet.
-    pub fn reopen(self) -> Place {
-        let Place { dir, machine } = self;
+    pub fn reopen(self) -> TestReplica {
+        let TestReplica { dir, machine } = self;
         drop(machine);
         let machine = open(&dir);
-        Place { dir, machine }
+        TestReplica { dir, machine }
     }
 
     pub fn store(&self) -> &Arc<Store> {
@@ -128,7 +128,7 @@ impl Place {
     }
 
     /// Takes another one's history up to a position; answers how many bytes came.
-    pub fn take(&self, from: &Place, upto: Position) -> usize {
+    pub fn take(&self, from: &TestReplica, upto: Position) -> usize {
         let pieces = from.pieces(self.machine.history_upto(), upto);
         for piece in &pieces {
             self.machine.take_history(piece).expect("it is taken");
@@ -152,7 +152,7 @@ impl Place {
     }
 
     pub fn hash_of(n: usize) -> u64 {
-        customer_hash("default", &Place::key(n))
+        customer_hash("default", &TestReplica::key(n))
     }
 
     /// Everything that can be read of customers up to `n`, and what all of them have together.
@@ -162,7 +162,7 @@ impl Place {
         let mut receipts = Vec::new();
         let mut customers = Vec::new();
         for n in 0..n {
-            let hash = Place::hash_of(n);
+            let hash = TestReplica::hash_of(n);
             let records = read::records(self, hash, 0).expect("they can be read");
             for record in &records {
                 let decision = Decision::decode(&record.bytes).expect("a decision");
@@ -214,7 +214,7 @@ impl Place {
 
     /// The same.
     #[track_caller]
-    pub fn is_like(&self, other: &Place, n: usize) {
+    pub fn is_like(&self, other: &TestReplica, n: usize) {
         let (mine, theirs) = (self.everything(n), other.everything(n));
         assert_eq!(mine.receipts, theirs.receipts);
         assert_eq!(mine.unmatched, theirs.unmatched);
@@ -313,7 +313,7 @@ impl Shop {
 
     /// Decides a signal, or that the customer leaves.
     pub fn decide(&mut self, on: &impl Replica, n: usize, kind: &str) -> Decision {
-        let key = Place::key(n);
+        let key = TestReplica::key(n);
         let hash = customer_hash("default", &key);
         let (bucket, returned) = read::bucket(on, hash).expect("it can be read");
         let known = customer_of(&bucket, "default", &key);
@@ -404,7 +404,7 @@ impl Shop {
 /// The log of the shard, and the replica that is up to date.
 pub struct World {
     pub shop: Shop,
-    pub first: Place,
+    pub first: TestReplica,
     pub log: Vec<(u64, Bytes)>,
     next: u64,
 }
@@ -427,7 +427,7 @@ impl World {
     pub fn new() -> World {
         World {
             shop: Shop::new(),
-            first: Place::new(),
+            first: TestReplica::new(),
             log: Vec::new(),
             next: 3,
         }
@@ -448,12 +448,12 @@ impl World {
     }
 
     /// A replica applies the log from where it is up to an index.
-    pub fn follow(&self, replica: &Place, to: u64) {
+    pub fn follow(&self, replica: &TestReplica, to: u64) {
         World::replay(&self.log, replica, to);
     }
 
     /// A replica applies a log from where it is up to an index.
-    pub fn replay(log: &[(u64, Bytes)], replica: &Place, to: u64) {
+    pub fn replay(log: &[(u64, Bytes)], replica: &TestReplica, to: u64) {
         let applied = replica.applied();
         for (index, body) in log {
             if *index > applied && *index <= to {
@@ -463,7 +463,7 @@ impl World {
         }
     }
 
-    pub fn follow_all(&self, replica: &Place) {
+    pub fn follow_all(&self, replica: &TestReplica) {
         self.follow(replica, u64::MAX);
     }
 
@@ -476,7 +476,7 @@ impl World {
     }
 }
 
-impl Place {
+impl TestReplica {
     /// The ids of all signals in its history, and their places.
     pub fn ids(&self) -> Vec<(u64, u128)> {
         let mut ids = Vec::new();

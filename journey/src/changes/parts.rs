@@ -2,7 +2,8 @@
 
 use super::{Change, ChangeKind};
 use crate::compiled::{
-    Action, Body, Compiled, Deadline, Entry, Exit, Reentry, Stage, Transition, Trigger, Variable,
+    Action, Body, Compiled, CompiledEntry, Deadline, Exit, Reentry, Stage, Transition, Trigger,
+    Variable,
 };
 use crate::expr::Expression;
 use crate::graph::trigger;
@@ -205,7 +206,7 @@ fn deadlines(journey: &Compiled, deadlines: &[Deadline]) -> Vec<Part> {
     parts.collect()
 }
 
-fn entry((number, rule): (usize, &Entry)) -> Part {
+fn entry((number, rule): (usize, &CompiledEntry)) -> Part {
     let fields = vec![
         stated("on ", rule.on.join(" or ")),
         asks("where", rule.where_.as_ref()),

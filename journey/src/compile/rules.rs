@@ -1,7 +1,7 @@
 //! What belongs to the journey as a whole: entry, exit, goal, deadlines, re-entry, variables.
 
 use super::{Builder, MAX_LISTED, MAX_VARIABLES, listed};
-use crate::compiled::{Deadline, Entry, Exit, Goal, Reentry, Variable, VariableKind};
+use crate::compiled::{CompiledEntry, Deadline, Exit, Goal, Reentry, Variable, VariableKind};
 use crate::definition::{self, Several};
 use crate::limits;
 use crate::problem::nearest;
@@ -9,7 +9,7 @@ use crate::time::Span;
 use std::collections::BTreeSet;
 
 impl Builder<'_> {
-    pub(super) fn entry(&mut self, journey: &definition::Journey) -> Option<Vec<Entry>> {
+    pub(super) fn entry(&mut self, journey: &definition::Journey) -> Option<Vec<CompiledEntry>> {
         let rules = listed(journey.entry.as_ref());
         self.at_most(rules.len(), MAX_LISTED, "entry rules", &journey.place);
         let entries: Vec<_> = rules
@@ -21,7 +21,7 @@ impl Builder<'_> {
                     self.test(rule.where_.as_ref()),
                     self.test(rule.when.as_ref()),
                 );
-                Some(Entry {
+                Some(CompiledEntry {
                     place: format!("entry/{i}"),
                     on,
                     where_: where_?,

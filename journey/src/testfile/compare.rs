@@ -1,7 +1,7 @@
 //! What a step expects against what there is after it.
 
 use super::form::{Expect, Step};
-use super::{Did, Running, span, time};
+use super::{Did, TestRun, span, time};
 use crate::document::Written;
 use crate::execution::Execution;
 use crate::owed::next_due;
@@ -10,7 +10,7 @@ use crate::value::Value;
 use crate::why::{Waiting, past, why};
 use std::collections::BTreeMap;
 
-impl Running<'_> {
+impl TestRun<'_> {
     pub(super) fn compare(
         &self,
         step: &Step,

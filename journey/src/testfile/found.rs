@@ -1,9 +1,9 @@
 //! What a test would expect of a step that finds what this one found.
 
 use super::form::{Expect, Step};
-use super::trial::Entry;
+use super::trial::TrialDecision;
 use super::write::Fields;
-use super::{Did, Running};
+use super::{Did, TestRun};
 use crate::event::EventKind;
 use crate::execution::{Execution, Status};
 use crate::owed::next_due;
@@ -13,13 +13,13 @@ use crate::value::Value;
 use serde_json::{Map, Value as Json};
 use std::collections::{BTreeMap, BTreeSet};
 
-impl Running<'_> {
+impl TestRun<'_> {
     pub(super) fn found(
         &self,
         step: &Step,
         did: &Did,
         from: usize,
-        entries: &[Entry],
+        entries: &[TrialDecision],
     ) -> Result<Fields, String> {
         let mut found = Fields::new();
         let expected = step.expect.as_ref();
@@ -101,7 +101,7 @@ type Named<'a, V> = std::vec::IntoIter<(&'a String, &'a V)>;
 /// The variables that the step changed, and all values that it expected something of.
 fn named<'a>(
     state: &'a Execution,
-    entries: &'a [Entry],
+    entries: &'a [TrialDecision],
     expected: Option<&'a Expect>,
 ) -> (
     Named<'a, Value>,

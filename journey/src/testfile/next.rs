@@ -1,6 +1,6 @@
 //! What a further step of a test could be.
 
-use super::Running;
+use super::TestRun;
 use super::form::Step;
 use crate::compiled::{FactPath, Reentry};
 use crate::execution::{Execution, Timer};
@@ -120,7 +120,7 @@ fn effective_due(state: &Execution) -> Option<Time> {
     state.timers.iter().filter(of_now).map(|t| t.due).min()
 }
 
-impl Running<'_> {
+impl TestRun<'_> {
     /// What can come after a step, or at first.
     pub(super) fn next(&self, last: Option<&Step>) -> Result<Next, String> {
         let state = last.map_or(Ok(None), |step| self.execution(step, &[]))?;

@@ -2,7 +2,7 @@
 //! found as its expectations. For people who write a journey; what a test expects is compared as always.
 
 use super::next::Next;
-use super::{Noted, Running, problem, read, write};
+use super::{Noted, TestRun, problem, read, write};
 use crate::compiled::Compiled;
 use crate::decide::{AttemptResult, Input};
 use crate::event::{Event, EventKind};
@@ -60,7 +60,7 @@ pub struct TriedStep<'a> {
     /// Why something done by hand was refused.
     pub refused: Option<&'a str>,
     /// What happened, in order.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<TrialDecision>,
     /// Actions that would have been done.
     pub actions: &'a [Recorded],
     /// The execution that the step is about, explained; `None` before one started.
@@ -73,7 +73,7 @@ pub struct TriedStep<'a> {
 
 /// One decision: what made it, and its events by execution.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Entry {
+pub struct TrialDecision {
     /// What made it.
     pub cause: Cause,
     /// When it was decided.
@@ -140,7 +140,7 @@ impl Cause {
 /// What a step made, noted while it runs.
 #[derive(Default)]
 pub(super) struct Shown {
-    entries: Vec<Entry>,
+    entries: Vec<TrialDecision>,
     /// Of all events so far.
     bytes: usize,
 }
@@ -160,9 +160,9 @@ impl Shown {
             // of the simulation, not of the journey
             return;
         }
-        let same = |last: &&mut Entry| last.at == event.at && last.cause.is(input);
+        let same = |last: &&mut TrialDecision| last.at == event.at && last.cause.is(input);
         let Some(entry) = self.entries.last_mut().filter(same) else {
-            self.entries.push(Entry {
+            self.entries.push(TrialDecision {
                 cause: Cause::of(input),
                 at: event.at,
                 occurred: event.occurred,
@@ -225,7 +225,7 @@ pub fn try_out<S>(
             steps: Vec::new(),
             next: Next::default(),
         };
-        let ended = Running::begin(test, text, compiled).and_then(|mut running| {
+        let ended = TestRun::begin(test, text, compiled).and_then(|mut running| {
             tried.start = running.start;
             write::test(&mut again, &test.value);
             running.noted.borrow_mut().shown = Some(Shown {
@@ -276,7 +276,7 @@ fn full(noted: &Rc<RefCell<Noted>>) -> Option<String> {
     noted.borrow().shown.as_ref().and_then(Shown::full)
 }
 
-impl Running<'_> {
+impl TestRun<'_> {
     /// Makes a step; answers what `show` made of it, and what a test would expect that finds the same.
     fn try_step<S>(
         &mut self,

@@ -194,7 +194,7 @@ fn the_latest_failed_actions_are_kept_as_many_as_may_be() {
 }
 
 #[test]
-fn a_delay_at_a_field_is_armed_anew_only_when_its_time_becomes_another() {
+fn a_delay_at_a_field_is_armed_again_only_when_its_time_changes() {
     let journey = stage(
         "    transitions:\n      - { to: two, after: 9d }\n      - { to: end, after: { field: Crm.Deal.Due, offset: -1d } }\n      - { to: two, when: 'Crm.Deal.Won == true' }",
     );

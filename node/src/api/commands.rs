@@ -3,7 +3,7 @@
 use super::executions::{ExecutionsService, Found, Target, find, target};
 use crate::errors::{self, status_of};
 use crate::forward::context::CallContext;
-use crate::forward::to_owner::{Kind, Seen, applied};
+use crate::forward::to_owner::{Kind, ReadFreshness, applied};
 use prost::Message;
 use sojourn_engine::actors::{CustomerKey, ExecutionKey, Input, Reply};
 use sojourn_engine::shard::owner::Shard;
@@ -130,7 +130,7 @@ impl ExecutionsService {
 
 /// The execution in the state that is applied here.
 fn as_it_is(shard: &Arc<Shard>, target: &Target) -> Result<Found, Status> {
-    let seen = Seen {
+    let seen = ReadFreshness {
         position: v1::Position {
             shard: shard.number.into(),
             index: shard.context.state.lock().applied,

@@ -5,7 +5,7 @@ use super::executions::{Target, find_customer, reading, unreadable};
 use crate::api::context::{ApiContext, identifier, workspace};
 use crate::errors;
 use crate::forward::context::CallContext;
-use crate::forward::to_owner::{Seen, customers};
+use crate::forward::to_owner::{ReadFreshness, customers};
 use crate::service::serve;
 use sojourn_engine::convert::event::status_to;
 use sojourn_engine::convert::value::{identifier_to, value_to};
@@ -133,7 +133,7 @@ fn found(customer: &CustomerState) -> v1::FoundCustomer {
     }
 }
 
-fn shown(of: &CustomerState, seen: &Seen) -> v1::GetCustomerResponse {
+fn shown(of: &CustomerState, seen: &ReadFreshness) -> v1::GetCustomerResponse {
     let customer = &of.customer;
     let attributes = customer.attributes.iter().map(|(name, attribute)| {
         let info = v1::FactInfo {
@@ -201,7 +201,7 @@ impl CustomersService {
         let key = identifier("customer", request.customer.clone())?;
         let target = Arc::new(Target::of_customer(workspace(&request.workspace)?, key));
         let shard = self.api.shards.of(target.hash);
-        let here = |shard, seen: Seen| {
+        let here = |shard, seen: ReadFreshness| {
             let target = target.clone();
             reading(move || {
                 let found = find_customer(shard, &seen, &target)?;

@@ -4,7 +4,7 @@ use super::commands::Order;
 use crate::api::context::{ApiContext, identifier, workspace};
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
-use crate::forward::to_owner::{Seen, executions};
+use crate::forward::to_owner::{ReadFreshness, executions};
 use crate::service::serve;
 use sojourn_engine::actors::CustomerKey;
 use sojourn_engine::convert::api::{execution_to, why_to};
@@ -219,7 +219,11 @@ pub(super) async fn reading<T: Send + 'static>(
 }
 
 /// Finds an execution in this node's replica, which may be read as `seen` says.
-pub(super) fn find(shard: Arc<Shard>, seen: &Seen, target: &Target) -> Result<Found, Status> {
+pub(super) fn find(
+    shard: Arc<Shard>,
+    seen: &ReadFreshness,
+    target: &Target,
+) -> Result<Found, Status> {
     let (bucket, _) = read::bucket(&*shard, target.hash).map_err(|e| unreadable(&e))?;
     let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;
     let Some((customer, execution)) = found else {
@@ -238,7 +242,7 @@ pub(super) fn find(shard: Arc<Shard>, seen: &Seen, target: &Target) -> Result<Fo
 /// Finds a customer in this node's replica, who need not have an execution: one that was refused has records too.
 pub(super) fn find_customer(
     shard: Arc<Shard>,
-    seen: &Seen,
+    seen: &ReadFreshness,
     target: &Target,
 ) -> Result<Known, Status> {
     let (bucket, _) = read::bucket(&*shard, target.hash).map_err(|e| unreadable(&e))?;
@@ -332,7 +336,7 @@ impl ExecutionsService {
         let request = request.into_inner();
         let target = Arc::new(target(request.execution.clone())?);
         let shard = self.api.shards.of(target.hash);
-        let here = |shard, seen: Seen| {
+        let here = |shard, seen: ReadFreshness| {
             let target = target.clone();
             reading(move || {
                 let found = find(shard, &seen, &target)?;
@@ -379,7 +383,7 @@ impl ExecutionsService {
         let request = request.into_inner();
         let asked = Arc::new(super::timeline::Asked::of(&request)?);
         let shard = self.api.shards.of(asked.target.hash);
-        let here = |shard, seen: Seen| {
+        let here = |shard, seen: ReadFreshness| {
             let asked = asked.clone();
             reading(move || super::timeline::timeline(shard, &seen, &asked))
         };
@@ -399,7 +403,7 @@ impl ExecutionsService {
         let request = request.into_inner();
         let target = Arc::new(target(request.execution.clone())?);
         let shard = self.api.shards.of(target.hash);
-        let here = |shard, seen: Seen| {
+        let here = |shard, seen: ReadFreshness| {
             let target = target.clone();
             reading(move || why(&find(shard, &seen, &target)?))
         };

@@ -33,16 +33,16 @@ const ENDED: usize = 1_024;
 const PAGE_TIME: Duration = Duration::from_secs(1);
 
 /// The place of an execution in the list: customers by hash, the executions of each by journey and run.
-pub(super) type Place = (u64, u64, u32);
+pub(super) type ListPosition = (u64, u64, u32);
 
-fn place(hash: u64, e: &Execution) -> Place {
+fn place(hash: u64, e: &Execution) -> ListPosition {
     (hash, slot_hash(&e.journey, e.instance.as_deref()), e.run)
 }
 
 /// Where a page ended: shard, place within it, and the hash of the filter that it belongs to.
 struct Token {
     shard: u16,
-    after: Place,
+    after: ListPosition,
     filter: u64,
 }
 
@@ -145,7 +145,7 @@ pub async fn list(
             // its time is over: this shard comes with the next page
             return Ok(v1::ListExecutionsResponse {
                 executions,
-                next_page_token: at(Place::default()).write(),
+                next_page_token: at(ListPosition::default()).write(),
                 ..Default::default()
             });
         }
@@ -219,13 +219,13 @@ pub(super) fn bytes_of(executions: &[v1::Execution]) -> usize {
 struct Scanned {
     found: Vec<v1::Execution>,
     /// The page is full, or its time is over: this is where it ended.
-    stopped: Option<Place>,
+    stopped: Option<ListPosition>,
 }
 
 fn scan(
     shard: &Arc<Shard>,
     filter: &Filter,
-    after: Option<Place>,
+    after: Option<ListPosition>,
     room: usize,
     until: Instant,
 ) -> Result<Scanned, ReadError> {
@@ -248,10 +248,10 @@ fn scan(
 pub(super) fn walk(
     shard: &Arc<Shard>,
     filter: &Filter,
-    after: Option<Place>,
+    after: Option<ListPosition>,
     until: Instant,
-    mut each: impl FnMut(Place, &Execution) -> bool,
-) -> Result<Option<Place>, ReadError> {
+    mut each: impl FnMut(ListPosition, &Execution) -> bool,
+) -> Result<Option<ListPosition>, ReadError> {
     let mut after = after;
     let mut known: Option<(u64, Arc<Bucket>)> = None;
     loop {
@@ -271,7 +271,7 @@ pub(super) fn walk(
         let (first, last, all) = (*first, *last, slots.len() < SCAN);
         let lowest = after.unwrap_or_default().max((first, 0, 0));
         let mut end = (last, u64::MAX, u32::MAX);
-        let mut executions: Vec<(Place, Arc<Execution>)> = Vec::new();
+        let mut executions: Vec<(ListPosition, Arc<Execution>)> = Vec::new();
         if filter.may_have_ended() {
             let ended = read::ended(&**shard, lowest, end, ENDED)?;
             if ended.len() == ENDED {
@@ -283,7 +283,7 @@ pub(super) fn walk(
                 .filter(|e| e.workspace == filter.workspace);
             executions.extend(ours.map(|e| (e.key, e.execution)));
         }
-        let wanted = |place: &Place| after.is_none_or(|a| *place > a) && *place <= end;
+        let wanted = |place: &ListPosition| after.is_none_or(|a| *place > a) && *place <= end;
         let mut over: Vec<(u64, CustomerState)> = Vec::new();
         for (hash, slot) in slots {
             let bucket = slot.open()?.unwrap_or_default();
@@ -320,10 +320,10 @@ pub(super) fn walk(
 fn unindexed(
     shard: &Shard,
     over: &[(u64, CustomerState)],
-    known: &[(Place, Arc<Execution>)],
-    wanted: impl Fn(&Place) -> bool,
-) -> Result<Vec<(Place, Arc<Execution>)>, ReadError> {
-    let places: HashSet<Place> = known.iter().map(|(place, _)| *place).collect();
+    known: &[(ListPosition, Arc<Execution>)],
+    wanted: impl Fn(&ListPosition) -> bool,
+) -> Result<Vec<(ListPosition, Arc<Execution>)>, ReadError> {
+    let places: HashSet<ListPosition> = known.iter().map(|(place, _)| *place).collect();
     let mut found = Vec::new();
     for (hash, customer) in over {
         for run in customer.customer.runs.iter().filter(|r| !r.is_active()) {

@@ -3,7 +3,7 @@
 use super::every_shard::every_shard;
 use super::executions::{reading, unreadable};
 use super::filter::{Filter, deadline};
-use super::list::{Place, another_list, walk};
+use super::list::{ListPosition, another_list, walk};
 use crate::api::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
@@ -27,7 +27,7 @@ use tonic::{Code, Status};
 struct Rank {
     without: bool,
     time: i64,
-    place: Place,
+    place: ListPosition,
 }
 
 /// By which time, and in which direction.
@@ -38,7 +38,7 @@ pub(super) struct Order {
 }
 
 impl Order {
-    fn rank(self, time: Option<i64>, place: Place) -> Rank {
+    fn rank(self, time: Option<i64>, place: ListPosition) -> Rank {
         let forward = time.unwrap_or_default();
         Rank {
             without: time.is_none(),
@@ -48,7 +48,7 @@ impl Order {
         }
     }
 
-    fn of(self, place: Place, e: &Execution) -> Rank {
+    fn of(self, place: ListPosition, e: &Execution) -> Rank {
         use v1::ExecutionOrder as By;
         let time = match self.by {
             By::Unspecified => None,

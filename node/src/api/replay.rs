@@ -172,7 +172,7 @@ fn of_shard(
     Ok(response)
 }
 
-type Place = (u64, Identifier);
+type CustomerPosition = (u64, Identifier);
 
 /// The customers whose executions started last, so many at most; whether there are more.
 fn customers(
@@ -180,9 +180,9 @@ fn customers(
     asked: &Asked,
     limit: usize,
     until: Instant,
-) -> Result<(Vec<Place>, bool), Status> {
-    let mut started: BTreeMap<Place, i64> = BTreeMap::new();
-    let mut last: BTreeSet<(i64, Place)> = BTreeSet::new();
+) -> Result<(Vec<CustomerPosition>, bool), Status> {
+    let mut started: BTreeMap<CustomerPosition, i64> = BTreeMap::new();
+    let mut last: BTreeSet<(i64, CustomerPosition)> = BTreeSet::new();
     let mut more = false;
     let stopped = walk(shard, &asked.filter, None, until, |(hash, ..), e| {
         let place = (hash, e.customer.clone());

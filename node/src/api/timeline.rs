@@ -2,7 +2,7 @@
 
 use super::executions::{Target, find, find_customer, target, unreadable};
 use crate::errors;
-use crate::forward::to_owner::Seen;
+use crate::forward::to_owner::ReadFreshness;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::convert::event::event_to;
@@ -72,7 +72,7 @@ impl Asked {
 /// One page of an execution's timeline, or of all of a customer's, from this node's replica.
 pub(super) fn timeline(
     shard: Arc<Shard>,
-    seen: &Seen,
+    seen: &ReadFreshness,
     asked: &Asked,
 ) -> Result<v1::TimelineResponse, Status> {
     let (page, filter, after) = (asked.page, asked.filter, asked.after);

@@ -26,9 +26,9 @@ use tonic::Status;
 const PAGE_TIME: Duration = Duration::from_secs(1);
 
 /// A place in the log: index, place in the entry.
-type Place = (u64, u32);
+type RecordPosition = (u64, u32);
 /// Before every place.
-const NEWEST: Place = (u64::MAX, u32::MAX);
+const NEWEST: RecordPosition = (u64::MAX, u32::MAX);
 /// Another node's sample is waited for at most this long.
 const SAMPLE_WITHIN: Duration = Duration::from_secs(1);
 /// So many are looked at before the time of a page can be over.
@@ -171,7 +171,7 @@ async fn samples_of_others(
     samples.into_iter().flatten().flatten().collect()
 }
 
-fn token(text: &str, filter: u64) -> Result<Option<(u16, Place)>, Status> {
+fn token(text: &str, filter: u64) -> Result<Option<(u16, RecordPosition)>, Status> {
     if text.is_empty() {
         return Ok(None);
     }
@@ -216,12 +216,12 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
 fn scan(
     shard: &Arc<Shard>,
     filter: &Filter,
-    before: Place,
+    before: RecordPosition,
     room: usize,
     until: Instant,
-) -> Result<(Vec<v1::UnmatchedSignal>, Option<Place>), ReadError> {
+) -> Result<(Vec<v1::UnmatchedSignal>, Option<RecordPosition>), ReadError> {
     let mut found: Vec<stored::UnmatchedSignal> = Vec::new();
-    let mut looked: Option<Place> = None;
+    let mut looked: Option<RecordPosition> = None;
     let mut stopped = None;
     let mut looked_at = 0;
     // of one decision all are shown, or none

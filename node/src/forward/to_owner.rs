@@ -46,7 +46,7 @@ pub enum Kind {
 
 /// What a read shows.
 #[derive(Clone, Copy, Debug)]
-pub struct Seen {
+pub struct ReadFreshness {
     /// The position of the state.
     pub position: v1::Position,
     /// How old it may be, in milliseconds; 0 when it is the owner's.
@@ -236,7 +236,7 @@ impl Owners {
         shard: u16,
         request: &R,
         options: Option<&v1::ReadOptions>,
-        here: impl Fn(Arc<Shard>, Seen) -> H,
+        here: impl Fn(Arc<Shard>, ReadFreshness) -> H,
         there: impl Fn(Channel, Request<R>) -> T,
     ) -> Result<Response<A>, Status>
     where
@@ -294,7 +294,7 @@ impl Owners {
                     text,
                 ));
             }
-            let seen = Seen {
+            let seen = ReadFreshness {
                 age_ms: 0,
                 ..seen(&replica)
             };
@@ -390,9 +390,9 @@ impl Owners {
 }
 
 /// What this replica shows now.
-fn seen(replica: &Shard) -> Seen {
+fn seen(replica: &Shard) -> ReadFreshness {
     let age = replica.group.age();
-    Seen {
+    ReadFreshness {
         position: v1::Position {
             shard: replica.number.into(),
             index: replica.context.state.lock().applied,

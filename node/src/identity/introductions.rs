@@ -45,7 +45,7 @@ pub struct Introductions {
     /// Changed only while `writing` is held.
     pub(super) file: Mutex<PeersFile>,
     writing: tokio::sync::Mutex<()>,
-    pub(super) seen: Mutex<Seen>,
+    pub(super) seen: Mutex<PeerFindings>,
     /// There is something new to look for.
     pub(super) news: Notify,
     refusal: watch::Sender<Option<String>>,
@@ -53,7 +53,7 @@ pub struct Introductions {
 
 /// What this process has learnt since its start.
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct PeerFindings {
     /// Where nodes were met.
     pub met: BTreeMap<NodeId, String>,
     /// Where others met them.

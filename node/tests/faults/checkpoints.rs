@@ -50,7 +50,7 @@ fn is_purged(dir: &Path) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn corrupt_checkpoints_are_set_aside_and_made_anew_from_history() {
+async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
     let (acknowledged, before) = used_folder(&template).await;

@@ -18,7 +18,7 @@ pub struct Args {
     times: u32,
     /// Only these
     #[arg(long, value_delimiter = ',', value_name = "WHAT")]
-    only: Vec<What>,
+    only: Vec<LoanScenario>,
     /// One application in so many; 1: all
     #[arg(long, default_value_t = 1, value_name = "N")]
     part: u64,
@@ -33,7 +33,7 @@ pub struct Args {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum What {
+enum LoanScenario {
     Calm,
     Kill,
     Drain,
@@ -45,7 +45,7 @@ enum What {
 pub async fn run(args: &Args) -> Result<bool> {
     let part = Part::of_bank(args.part)?;
     ensure!(
-        args.from.is_some() || !args.only.contains(&What::Upgrade),
+        args.from.is_some() || !args.only.contains(&LoanScenario::Upgrade),
         "--from is missing: the binary of the version that is upgraded"
     );
     if let Some(from) = &args.from {
@@ -68,15 +68,18 @@ pub async fn run(args: &Args) -> Result<bool> {
     let mut seeds = chance::of(chance::seed()?);
     let mut exact = true;
     for (what, incident) in [
-        (What::Calm, Incident::Calm),
-        (What::Kill, Incident::Kill(Duration::from_secs(args.away))),
-        (What::Drain, Incident::Drain),
-        (What::Join, Incident::Join),
-        (What::Replace, Incident::Replace),
-        (What::Upgrade, Incident::Upgrade),
+        (LoanScenario::Calm, Incident::Calm),
+        (
+            LoanScenario::Kill,
+            Incident::Kill(Duration::from_secs(args.away)),
+        ),
+        (LoanScenario::Drain, Incident::Drain),
+        (LoanScenario::Join, Incident::Join),
+        (LoanScenario::Replace, Incident::Replace),
+        (LoanScenario::Upgrade, Incident::Upgrade),
     ] {
         let wanted = args.only.is_empty() || args.only.contains(&what);
-        if !wanted || (what == What::Upgrade && args.from.is_none()) {
+        if !wanted || (what == LoanScenario::Upgrade && args.from.is_none()) {
             continue;
         }
         for time in 1..=args.times {

@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::Parser;
 use sojourn_chaos_tests::world::seed::{Of, Plan};
 use sojourn_chaos_tests::world::shrink::{self, Setting};
-use sojourn_chaos_tests::world::{self, Ended, Seen, Verdict};
+use sojourn_chaos_tests::world::{self, Ended, Verdict, WorldCounts};
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
@@ -202,7 +202,7 @@ fn where_to_look(_args: &Args) -> Option<OfArg> {
 
 fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
     let mut out = std::io::stdout();
-    let mut sum = Seen::default();
+    let mut sum = WorldCounts::default();
     let mut worst = Vec::new();
     let began = Instant::now();
     let (hunting, mut worlds) = (put_back(args), 0u32);
@@ -302,7 +302,7 @@ fn once(plan: &Plan) -> Result<Ended, String> {
     }
 }
 
-fn add(sum: &mut Seen, seen: &Seen) {
+fn add(sum: &mut WorldCounts, seen: &WorldCounts) {
     sum.acknowledged += seen.acknowledged;
     sum.reads += seen.reads;
     sum.unknown += seen.unknown;

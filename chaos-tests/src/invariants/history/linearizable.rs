@@ -6,7 +6,7 @@
 //! results of actions did in between no client called for; it has no interval. A read's position must not lie before that of a
 //! receipt that was given before it began.
 
-use crate::history::{Finals, History, Place, place_after};
+use crate::history::{ExecutionRead, Finals, History, place_after};
 use std::collections::BTreeMap;
 
 /// One call that has its place in the order.
@@ -14,7 +14,7 @@ struct Placed {
     begun: u64,
     ended: u64,
     /// How far it was; a read comes after the signal that brought it there.
-    place: (Place, bool),
+    place: (ExecutionRead, bool),
     /// The index in the shard's log, of a signal's decision and of a read.
     index: Option<u64>,
     what: String,
@@ -108,7 +108,7 @@ mod tests {
             ended,
             // the records of the tests are at the index of their event
             saw: Ok((
-                Place {
+                ExecutionRead {
                     run: u32::from(events > 0),
                     events,
                 },
@@ -154,7 +154,7 @@ mod tests {
         let late = found(unknown, vec![read(1, 31, 40), read(2, 50, 60)]);
         assert_eq!(late, Vec::<String>::new(), "one that is unknown came later");
         let mut lies = read(2, 31, 40);
-        lies.saw = Ok((Place { run: 1, events: 2 }, 1));
+        lies.saw = Ok((ExecutionRead { run: 1, events: 2 }, 1));
         let found = found(two(), vec![lies]);
         assert_eq!(found.len(), 1, "a position that lies: {found:?}");
     }

@@ -6,7 +6,7 @@
 //! History is the order of the decisions; the rest is as with lists: see [`super::linearizable`].
 
 use super::linearizable::{Placed, in_wrong_order};
-use crate::world::shards::books::{Answer, Call, Finals, Request, What};
+use crate::world::shards::books::{Answer, Call, Finals, ObservedEvent, Request};
 use std::collections::BTreeMap;
 
 /// What fits into no order.
@@ -69,7 +69,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
         let first = lines.iter().position(|line| {
             line.events
                 .iter()
-                .any(|e| matches!(e.what, What::Started { .. }))
+                .any(|e| matches!(e.what, ObservedEvent::Started { .. }))
         });
         for (n, line) in lines.iter().enumerate() {
             let times = line.input.and_then(|signal| signals.get(&signal));
@@ -117,7 +117,7 @@ mod tests {
     }
 
     fn begins(line: Line) -> Line {
-        let begun = event(1, 1, What::Started { version: 1 });
+        let begun = event(1, 1, ObservedEvent::Started { version: 1 });
         Line {
             events: vec![begun],
             ..line

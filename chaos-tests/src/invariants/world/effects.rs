@@ -1,7 +1,7 @@
 //! **Effects owed are effects settled.** What a committed event owes is settled once, and as done only if the endpoint took
 //! it; nothing is sent that no committed event owes, nothing before it is committed, and every time the same bytes.
 
-use crate::world::shards::books::{ActionId, Bounds, Customer, Finals, Sent, What};
+use crate::world::shards::books::{ActionId, Bounds, Customer, Finals, ObservedEvent, Sent};
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ fn fates(customer: &Customer) -> (BTreeMap<ActionId, Fate>, Vec<String>) {
     for line in &customer.lines {
         for event in &line.events {
             match &event.what {
-                What::Owed(action) => {
+                ObservedEvent::Owed(action) => {
                     let owed = line.applied;
                     let fate = Fate {
                         owed,
@@ -28,7 +28,7 @@ fn fates(customer: &Customer) -> (BTreeMap<ActionId, Fate>, Vec<String>) {
                     };
                     fates.insert(*action, fate);
                 }
-                What::Settled(action, done) => match fates.get_mut(action) {
+                ObservedEvent::Settled(action, done) => match fates.get_mut(action) {
                     Some(fate) if fate.settled.is_none() => {
                         fate.settled = Some((line.applied, *done));
                     }
@@ -126,7 +126,7 @@ mod tests {
 
     const ACTION: ActionId = (1, 1);
 
-    fn at(applied: u64, what: What) -> Line {
+    fn at(applied: u64, what: ObservedEvent) -> Line {
         let mut line = line(applied, &applied.to_string(), None);
         line.applied = applied;
         line.events = vec![event(1, 1, what)];
@@ -146,8 +146,8 @@ mod tests {
 
     #[test]
     fn what_is_not_settled_as_it_was_is_found() {
-        let owed = || at(10, What::Owed(ACTION));
-        let done = || at(30, What::Settled(ACTION, true));
+        let owed = || at(10, ObservedEvent::Owed(ACTION));
+        let done = || at(30, ObservedEvent::Settled(ACTION, true));
         for (what, lines, sent, broken) in [
             ("done", vec![owed(), done()], vec![sent(20, true, 7)], 0),
             (
@@ -183,7 +183,7 @@ mod tests {
             ),
             (
                 "given up",
-                vec![owed(), at(30, What::Settled(ACTION, false))],
+                vec![owed(), at(30, ObservedEvent::Settled(ACTION, false))],
                 vec![sent(20, false, 7)],
                 1,
             ),
@@ -201,12 +201,12 @@ mod tests {
             calm: 100,
             skew: 0,
         };
-        let there = finals([at(10, What::Owed(ACTION))]);
+        let there = finals([at(10, ObservedEvent::Owed(ACTION))]);
         assert!(forgotten(&there, &bounds(1_000)).is_empty());
         assert_eq!(forgotten(&there, &bounds(20_000_000)).len(), 1);
         let there = finals([
-            at(10, What::Owed(ACTION)),
-            at(30, What::Settled(ACTION, true)),
+            at(10, ObservedEvent::Owed(ACTION)),
+            at(30, ObservedEvent::Settled(ACTION, true)),
         ]);
         assert!(forgotten(&there, &bounds(20_000_000)).is_empty());
     }

@@ -2,7 +2,7 @@
 //! signal is heeded and none that waits is taken; no run is held twice, or resumed when it is not held. Once a run is resumed,
 //! what waited is taken. In which order is not looked at.
 
-use crate::world::shards::books::{Bounds, Customer, Finals, What};
+use crate::world::shards::books::{Bounds, Customer, Finals, ObservedEvent};
 use std::collections::BTreeMap;
 
 /// How long after the end of the faults a signal may wait, in microseconds, before it counts as forgotten.
@@ -24,26 +24,30 @@ fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
         for event in &line.events {
             let run = runs.entry(event.run).or_default();
             let bad = match &event.what {
-                What::Held => std::mem::replace(&mut run.held, true).then_some("held again"),
-                What::Resumed => {
+                ObservedEvent::Held => {
+                    std::mem::replace(&mut run.held, true).then_some("held again")
+                }
+                ObservedEvent::Resumed => {
                     run.resumed = line.at;
                     let held = std::mem::replace(&mut run.held, false);
                     (!held).then_some("resumed, not being held")
                 }
-                What::Waits => {
+                ObservedEvent::Waits => {
                     run.waiting += 1;
                     None
                 }
-                What::Taken if run.held => Some("given a signal that waits"),
-                What::Taken if run.waiting == 0 => Some("given a signal that does not wait"),
-                What::Taken => {
+                ObservedEvent::Taken if run.held => Some("given a signal that waits"),
+                ObservedEvent::Taken if run.waiting == 0 => {
+                    Some("given a signal that does not wait")
+                }
+                ObservedEvent::Taken => {
                     run.waiting -= 1;
                     None
                 }
-                What::Moved { by_hand: false, .. } if run.held => Some("moved"),
-                What::Heard if run.held => Some("given a signal"),
-                What::Fired(_) if run.held => Some("moved on by a timer"),
-                What::Ended { .. } => {
+                ObservedEvent::Moved { by_hand: false, .. } if run.held => Some("moved"),
+                ObservedEvent::Heard if run.held => Some("given a signal"),
+                ObservedEvent::Fired(_) if run.held => Some("moved on by a timer"),
+                ObservedEvent::Ended { .. } => {
                     *run = Run::default();
                     None
                 }
@@ -108,7 +112,7 @@ mod tests {
     use super::*;
     use crate::invariants::world::testing::{event, finals, line};
 
-    fn of(events: &[What]) -> Finals {
+    fn of(events: &[ObservedEvent]) -> Finals {
         let mut line = line(1, "a", None);
         line.events = (1..)
             .zip(events)
@@ -117,8 +121,8 @@ mod tests {
         finals([line])
     }
 
-    fn moved(by_hand: bool) -> What {
-        What::Moved {
+    fn moved(by_hand: bool) -> ObservedEvent {
+        ObservedEvent::Moved {
             run: 1,
             visit: 2,
             by_hand,
@@ -127,8 +131,8 @@ mod tests {
 
     #[test]
     fn what_moves_while_it_is_held_is_found() {
-        use What::{Heard, Held, Resumed, Taken, Waits};
-        let fired = || What::Fired((1, 1, "stage/open/transition/2".to_owned(), 1));
+        use ObservedEvent::{Heard, Held, Resumed, Taken, Waits};
+        let fired = || ObservedEvent::Fired((1, 1, "stage/open/transition/2".to_owned(), 1));
         for (what, events, broken) in [
             ("in order", vec![Held, Waits, Resumed, Taken], 0),
             ("an override", vec![Held, moved(true), Resumed], 0),
@@ -142,7 +146,7 @@ mod tests {
             ("let go of, not held", vec![Resumed], 1),
             (
                 "ended while it was held",
-                vec![Held, Waits, What::Ended { run: 1 }],
+                vec![Held, Waits, ObservedEvent::Ended { run: 1 }],
                 0,
             ),
         ] {
@@ -152,8 +156,8 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_ever_is_found() {
-        use What::{Held, Resumed, Taken, Waits};
+    fn what_waits_forever_is_found() {
+        use ObservedEvent::{Held, Resumed, Taken, Waits};
         let bounds = Bounds {
             end: (20_000_000, 20_000_000),
             calm: 0,

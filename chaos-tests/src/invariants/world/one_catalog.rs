@@ -1,7 +1,7 @@
 //! **Decisions follow the catalog.** The catalog that a customer's decisions are made with never becomes an older one, with any
 //! owner; a run begins on the version that is live there, and its times are those of that version as long as it lasts.
 
-use crate::world::shards::books::{Finals, What};
+use crate::world::shards::books::{Finals, ObservedEvent};
 use crate::world::shards::journey::due_after;
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub fn check(finals: &Finals) -> Vec<String> {
                 newest = newest.max(line.catalog);
                 for event in &line.events {
                     match &event.what {
-                        What::Started { version } => {
+                        ObservedEvent::Started { version } => {
                             versions.insert(event.run, *version);
                             if u64::from(*version) != line.catalog {
                                 broken.push(format!(
@@ -36,7 +36,7 @@ pub fn check(finals: &Finals) -> Vec<String> {
                                 ));
                             }
                         }
-                        What::Armed((run, _, place, _), due) => {
+                        ObservedEvent::Armed((run, _, place, _), due) => {
                             let version = versions.get(run).copied().unwrap_or(0);
                             let after = due_after(version, place);
                             if after.is_some_and(|after| line.at + after != *due) {
@@ -65,7 +65,7 @@ mod tests {
         let made = |index, catalog, version| {
             let mut line = line(index, &index.to_string(), None);
             line.catalog = catalog;
-            line.events = vec![event(1, 1, What::Started { version })];
+            line.events = vec![event(1, 1, ObservedEvent::Started { version })];
             line
         };
         for (what, lines, broken) in [
@@ -79,7 +79,8 @@ mod tests {
         let armed = |due| {
             let mut line = made(1, 2, 2);
             let timer = (1, 1, "stage/open/transition/1".to_owned(), 1);
-            line.events.push(event(1, 2, What::Armed(timer, due)));
+            line.events
+                .push(event(1, 2, ObservedEvent::Armed(timer, due)));
             line
         };
         let own = due_after(2, "stage/open/transition/1").unwrap_or(0);

@@ -39,7 +39,7 @@ pub fn check(finals: &Finals) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::invariants::world::testing::{event, finals, line};
-    use crate::world::shards::books::What;
+    use crate::world::shards::books::ObservedEvent;
 
     #[test]
     fn a_decision_behind_another_one_is_found() {
@@ -55,9 +55,12 @@ mod tests {
     fn a_gap_in_the_numbers_is_found() {
         for (number, broken) in [(3, 0), (2, 1), (4, 1)] {
             let mut first = line(1, "a", None);
-            first.events = vec![event(1, 1, What::Other), event(1, 2, What::Other)];
+            first.events = vec![
+                event(1, 1, ObservedEvent::Other),
+                event(1, 2, ObservedEvent::Other),
+            ];
             let mut second = line(2, "b", Some("a"));
-            second.events = vec![event(1, number, What::Other)];
+            second.events = vec![event(1, number, ObservedEvent::Other)];
             let found = check(&finals([first, second]));
             assert_eq!(found.len(), broken, "{number}: {found:?}");
         }

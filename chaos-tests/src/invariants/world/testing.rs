@@ -1,6 +1,8 @@
 //! Histories made by hand, of one customer of one group.
 
-use crate::world::shards::books::{Answer, Call, Customer, Event, Finals, Line, Request, What};
+use crate::world::shards::books::{
+    Answer, Call, Customer, Event, Finals, Line, ObservedEvent, Request,
+};
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
@@ -31,7 +33,7 @@ pub fn of_signal(line: Line, signal: u64) -> Line {
     }
 }
 
-pub fn event(run: u32, number: u64, what: What) -> Event {
+pub fn event(run: u32, number: u64, what: ObservedEvent) -> Event {
     Event { run, number, what }
 }
 

@@ -1,7 +1,7 @@
 //! **Timers are neither lost nor early.** A timer fires once, not before it is due by the owner's clock; while its visit
 //! lasts it does fire, whichever node owns the shard by then; if an operator holds the run, when that has ended.
 
-use crate::world::shards::books::{Bounds, Customer, Finals, TimerId, What};
+use crate::world::shards::books::{Bounds, Customer, Finals, ObservedEvent, TimerId};
 use crate::world::shards::replica::EPOCH;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,11 +17,11 @@ pub fn check(finals: &Finals, bounds: &Bounds) -> Vec<String> {
             for line in &customer.lines {
                 for event in &line.events {
                     let timer = match &event.what {
-                        What::Armed(timer, due) => {
+                        ObservedEvent::Armed(timer, due) => {
                             armed.insert(timer, *due);
                             continue;
                         }
-                        What::Fired(timer) => timer,
+                        ObservedEvent::Fired(timer) => timer,
                         _ => continue,
                     };
                     let what = format!("timers: {timer:?} of customer {who} of {group}");
@@ -84,8 +84,8 @@ fn standing(customer: &Customer) -> BTreeMap<TimerId, i64> {
         .flat_map(|line| line.events.iter().map(move |event| (line.at, event)));
     for (at, event) in events {
         match &event.what {
-            What::Held => drop(held.insert(event.run)),
-            What::Resumed => {
+            ObservedEvent::Held => drop(held.insert(event.run)),
+            ObservedEvent::Resumed => {
                 held.remove(&event.run);
                 for ((run, ..), due) in &mut standing {
                     if *run == event.run {
@@ -93,19 +93,19 @@ fn standing(customer: &Customer) -> BTreeMap<TimerId, i64> {
                     }
                 }
             }
-            What::Armed(timer, due) => drop(standing.insert(timer.clone(), *due)),
-            What::Fired(timer) => drop(standing.remove(timer)),
-            What::Moved { run, visit, .. } => {
+            ObservedEvent::Armed(timer, due) => drop(standing.insert(timer.clone(), *due)),
+            ObservedEvent::Fired(timer) => drop(standing.remove(timer)),
+            ObservedEvent::Moved { run, visit, .. } => {
                 standing.retain(|(of, at, ..), _| of != run || *at == 0 || at == visit);
             }
-            What::Ended { run } => standing.retain(|(of, ..), _| of != run),
-            What::Owed(_)
-            | What::Settled(..)
-            | What::Started { .. }
-            | What::Waits
-            | What::Taken
-            | What::Heard
-            | What::Other => {}
+            ObservedEvent::Ended { run } => standing.retain(|(of, ..), _| of != run),
+            ObservedEvent::Owed(_)
+            | ObservedEvent::Settled(..)
+            | ObservedEvent::Started { .. }
+            | ObservedEvent::Waits
+            | ObservedEvent::Taken
+            | ObservedEvent::Heard
+            | ObservedEvent::Other => {}
         }
     }
     standing.retain(|(run, ..), _| !held.contains(run));
@@ -123,7 +123,7 @@ mod tests {
     }
 
     /// One event, decided and applied so many microseconds after the beginning.
-    fn at(after: u64, number: u64, what: What) -> Line {
+    fn at(after: u64, number: u64, what: ObservedEvent) -> Line {
         let previous = (number > 1).then(|| (number - 1).to_string());
         let mut line = line(number, &number.to_string(), previous.as_deref());
         line.at = EPOCH + after.cast_signed();
@@ -132,8 +132,8 @@ mod tests {
         line
     }
 
-    fn moved(run: u32) -> What {
-        What::Moved {
+    fn moved(run: u32) -> ObservedEvent {
+        ObservedEvent::Moved {
             run,
             visit: 2,
             by_hand: false,
@@ -150,26 +150,30 @@ mod tests {
 
     #[test]
     fn what_is_early_twice_or_from_nowhere_is_found() {
-        let armed = || at(0, 1, What::Armed(timer(1), EPOCH + 100));
+        let armed = || at(0, 1, ObservedEvent::Armed(timer(1), EPOCH + 100));
         for (what, lines, broken) in [
             (
                 "in time",
-                vec![armed(), at(100, 2, What::Fired(timer(1)))],
+                vec![armed(), at(100, 2, ObservedEvent::Fired(timer(1)))],
                 0,
             ),
-            ("early", vec![armed(), at(99, 2, What::Fired(timer(1)))], 1),
+            (
+                "early",
+                vec![armed(), at(99, 2, ObservedEvent::Fired(timer(1)))],
+                1,
+            ),
             (
                 "twice",
                 vec![
                     armed(),
-                    at(100, 2, What::Fired(timer(1))),
-                    at(101, 3, What::Fired(timer(1))),
+                    at(100, 2, ObservedEvent::Fired(timer(1))),
+                    at(101, 3, ObservedEvent::Fired(timer(1))),
                 ],
                 1,
             ),
             (
                 "another",
-                vec![armed(), at(100, 2, What::Fired(timer(2)))],
+                vec![armed(), at(100, 2, ObservedEvent::Fired(timer(2)))],
                 1,
             ),
         ] {
@@ -180,14 +184,14 @@ mod tests {
 
     #[test]
     fn what_is_lost_is_found() {
-        let armed = || at(0, 1, What::Armed(timer(1), EPOCH + 100));
+        let armed = || at(0, 1, ObservedEvent::Armed(timer(1), EPOCH + 100));
         for (what, then, broken) in [
-            ("not fired", What::Other, 1),
-            ("fired", What::Fired(timer(1)), 0),
+            ("not fired", ObservedEvent::Other, 1),
+            ("fired", ObservedEvent::Fired(timer(1)), 0),
             ("another visit", moved(1), 0),
             ("another run", moved(2), 1),
-            ("held", What::Held, 0),
-            ("ended", What::Ended { run: 1 }, 0),
+            ("held", ObservedEvent::Held, 0),
+            ("ended", ObservedEvent::Ended { run: 1 }, 0),
         ] {
             let there = finals([armed(), at(150, 2, then)]);
             assert_eq!(lost(&there, &bounds(20_000_000)).len(), broken, "{what}");
@@ -196,8 +200,8 @@ mod tests {
         // who was held has the time since then
         let there = finals([
             armed(),
-            at(50, 2, What::Held),
-            at(19_000_000, 3, What::Resumed),
+            at(50, 2, ObservedEvent::Held),
+            at(19_000_000, 3, ObservedEvent::Resumed),
         ]);
         for (end, broken) in [(20_000_000, 0), (40_000_000, 1)] {
             assert_eq!(lost(&there, &bounds(end)).len(), broken, "{end}");

@@ -66,7 +66,7 @@ pub type ActionId = (u32, u64);
 
 /// What an event of an execution says, as far as promises are about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum ObservedEvent {
     /// A timer was armed, due at this time of the owner's clock.
     Armed(TimerId, i64),
     /// It came due.
@@ -116,7 +116,7 @@ pub struct Event {
     /// Its number in the run.
     pub number: u64,
     /// What it says.
-    pub what: What,
+    pub what: ObservedEvent,
 }
 
 /// One decision, as it is in history.

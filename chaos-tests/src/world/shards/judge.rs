@@ -1,6 +1,6 @@
 //! Whether a world of shards kept its promises: each is a checker under [`crate::invariants::world`].
 
-use super::books::{Books, Bounds, Finals, What};
+use super::books::{Books, Bounds, Finals, ObservedEvent};
 use crate::invariants::world as promises;
 
 /// What is not true. `complete`: everything that was left to do in the end was done.
@@ -28,8 +28,8 @@ pub fn count(finals: &Finals) -> (u64, u64) {
     let (mut fired, mut settled) = (0, 0);
     let customers = finals.values().flat_map(|all| all.values());
     for event in customers.flat_map(|c| c.lines.iter().flat_map(|line| &line.events)) {
-        fired += u64::from(matches!(event.what, What::Fired(_)));
-        settled += u64::from(matches!(event.what, What::Settled(..)));
+        fired += u64::from(matches!(event.what, ObservedEvent::Fired(_)));
+        settled += u64::from(matches!(event.what, ObservedEvent::Settled(..)));
     }
     (fired, settled)
 }

@@ -1,7 +1,7 @@
 //! What a node of these worlds has of shards: one history for all of them, a root of its actors, a clock that may be a little
 //! wrong, and replicas that run as the node itself runs them.
 
-use super::books::{Books, Customer, Event, Line, What};
+use super::books::{Books, Customer, Event, Line, ObservedEvent};
 use super::journey::WORKSPACE;
 use super::outside::Endpoint;
 use crate::world::record::Record;
@@ -274,33 +274,33 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
         number: event.number,
         what: match &event.what {
             EventKind::TimerArmed(t) => {
-                What::Armed((run, t.visit, t.place.clone(), t.round), t.due.0)
+                ObservedEvent::Armed((run, t.visit, t.place.clone(), t.round), t.due.0)
             }
             EventKind::TimerFired {
                 visit,
                 place,
                 round,
-            } => What::Fired((run, *visit, place.clone(), *round)),
-            EventKind::Started { version, .. } => What::Started { version: *version },
-            EventKind::Moved { visit, cause, .. } => What::Moved {
+            } => ObservedEvent::Fired((run, *visit, place.clone(), *round)),
+            EventKind::Started { version, .. } => ObservedEvent::Started { version: *version },
+            EventKind::Moved { visit, cause, .. } => ObservedEvent::Moved {
                 run,
                 visit: *visit,
                 by_hand: matches!(cause, sojourn_journey::event::Cause::Override(_)),
             },
-            EventKind::Held { .. } => What::Held,
-            EventKind::Resumed { .. } => What::Resumed,
-            EventKind::SignalWaits(_) => What::Waits,
-            EventKind::SignalTaken => What::Taken,
-            EventKind::Fact { .. } | EventKind::Unmatched { .. } => What::Heard,
-            EventKind::Ended { .. } => What::Ended { run },
-            EventKind::Action(_) => What::Owed((run, event.number)),
+            EventKind::Held { .. } => ObservedEvent::Held,
+            EventKind::Resumed { .. } => ObservedEvent::Resumed,
+            EventKind::SignalWaits(_) => ObservedEvent::Waits,
+            EventKind::SignalTaken => ObservedEvent::Taken,
+            EventKind::Fact { .. } | EventKind::Unmatched { .. } => ObservedEvent::Heard,
+            EventKind::Ended { .. } => ObservedEvent::Ended { run },
+            EventKind::Action(_) => ObservedEvent::Owed((run, event.number)),
             EventKind::Settled {
                 action, outcome, ..
             } => {
                 let done = matches!(outcome, sojourn_journey::event::ActionOutcome::Done { .. });
-                What::Settled((run, *action), done)
+                ObservedEvent::Settled((run, *action), done)
             }
-            _ => What::Other,
+            _ => ObservedEvent::Other,
         },
     })
 }

@@ -27,7 +27,7 @@ pub(super) struct Batch {
 }
 
 /// What was seen of one file.
-struct Seen {
+struct FileSurvey {
     path: PathBuf,
     backward: u64,
     earliest: Option<i64>,
@@ -108,7 +108,7 @@ fn look(
     mapping: &Mapping,
     titles: &mut Titles,
     output: &mut Output,
-) -> Result<Seen, CliError> {
+) -> Result<FileSurvey, CliError> {
     let mut reader = Reader::open(path, mapping)?;
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, "looking", reader.size(), reader.counter());
@@ -135,7 +135,7 @@ fn look(
     for note in reader.notes().into_iter().chain(course.note()) {
         output.talk(format_args!("warning: {}: {note}", path.display()));
     }
-    Ok(Seen {
+    Ok(FileSurvey {
         path: path.to_owned(),
         backward: course.backward(),
         earliest,

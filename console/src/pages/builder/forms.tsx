@@ -13,7 +13,7 @@ import {
 } from "../../document";
 import type { Known } from "../../document/complete";
 import { Button, Icon, IconButton, SelectField, Spoken } from "../../parts";
-import { openers } from "../../parts/drawing";
+import { triggers } from "../../parts/drawing";
 import style from "./builder.module.css";
 import {
   type Gesture,
@@ -278,8 +278,8 @@ function WayLine({ form, stage, way }: { form: FormProps; stage: Stage; way: Way
   return (
     <li>
       <button type="button" className={style.way} onClick={() => choose({ stage: stage.name, way: way.number })}>
-        <Icon name={openers[way.opener].icon} size={14} />
-        <Spoken>{openers[way.opener].word}</Spoken>
+        <Icon name={triggers[way.trigger].icon} size={14} />
+        <Spoken>{triggers[way.trigger].word}</Spoken>
         <span>{way.number}</span>
         <span className={style.words}>{way.text}</span>
         <Icon name="arrow" size={12} />

@@ -7,7 +7,7 @@ import { number } from "../../words/numbers";
 import { Icon } from "../icon";
 import { Waiting } from "../text";
 import { Arrows } from "./arrows";
-import { Acts, type CardNode, CardView, openers } from "./card";
+import { Acts, type CardNode, CardView, triggers } from "./card";
 import style from "./drawing.module.css";
 import { type Card, END_HEIGHT, ROW, WIDTH, graphOf } from "./graph";
 import { type Layout, type Pane, READABLE } from "./layout";
@@ -383,7 +383,7 @@ function SpokenStage({
           aria-level={2}
           aria-selected={selected?.stage === stage.name && selected.way === way.number}
         >
-          {`${way.number}, ${openers[way.opener].word}: ${way.text}, to ${title(way.to)}${counts.has(way.number) ? `, ${number(counts.get(way.number) ?? 0)} went` : ""}`}
+          {`${way.number}, ${triggers[way.trigger].word}: ${way.text}, to ${title(way.to)}${counts.has(way.number) ? `, ${number(counts.get(way.number) ?? 0)} went` : ""}`}
         </div>
       ))}
     </>

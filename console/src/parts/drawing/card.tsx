@@ -1,7 +1,7 @@
 // A stage as a card: its ways out are rows, in the order in which they are tried.
 import { Handle, type Node, type NodeProps, Position } from "@xyflow/react";
 import { type CSSProperties, createContext, memo, useContext } from "react";
-import type { Opener } from "../../document";
+import type { Trigger } from "../../document";
 import { list, number, percent } from "../../words/numbers";
 import { Icon, type IconName } from "../icon";
 import style from "./drawing.module.css";
@@ -36,7 +36,7 @@ export const Acts = createContext<{ choose: (chosen: Chosen) => void; open: (cho
   },
 );
 
-export const openers: Record<Opener, { icon: IconName; word: string }> = {
+export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
   signal: { icon: "signal", word: "Signal" },
   time: { icon: "clock", word: "Time" },
   condition: { icon: "condition", word: "Condition" },
@@ -93,7 +93,7 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
       }}
     >
       <span className={style.sign}>
-        <Icon name={openers[way.opener].icon} size={12} />
+        <Icon name={triggers[way.trigger].icon} size={12} />
       </span>
       <span className={style.order}>{way.number}</span>
       <span className={style.words}>{way.text}</span>

@@ -7,7 +7,7 @@ import style from "./drawing.module.css";
 import { JourneyTable } from "./table";
 import type { Chosen, DrawingProps } from "./types";
 
-export { openers } from "./card";
+export { triggers } from "./card";
 export { figuresOf } from "./figures";
 export type { Chosen, DrawingProps, Edits, Figures, Mark, Show, StageFigures } from "./types";
 

@@ -5,7 +5,7 @@ import { number } from "../../words/numbers";
 import { Icon } from "../icon";
 import { type Column, Table } from "../table";
 import { Tag } from "../text";
-import { openers } from "./card";
+import { triggers } from "./card";
 import style from "./drawing.module.css";
 import type { DrawingProps } from "./types";
 import { days } from "./words";
@@ -55,8 +55,8 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
       title: "Opened by",
       render: ({ way }) =>
         way ? (
-          <Tag tone="quiet" icon={openers[way.opener].icon}>
-            {openers[way.opener].word}
+          <Tag tone="quiet" icon={triggers[way.trigger].icon}>
+            {triggers[way.trigger].word}
           </Tag>
         ) : (
           ""
