@@ -12,6 +12,7 @@ mod transfer;
 
 pub use export::{Export, HeldCheckpoint};
 pub use members::{MemberError, Members};
+pub use role::Role;
 pub use transfer::TransferError;
 
 use crate::bugs::{self, Bug};
@@ -42,32 +43,6 @@ const CONFIRM_WITHIN: Duration = Duration::from_secs(2);
 const SILENCE: Duration = Duration::from_secs(2);
 /// Closing waits this long for openraft's tasks to let go of the files.
 const LET_GO_WITHIN: Duration = Duration::from_secs(5);
-
-/// What this node is to a group.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Role {
-    /// It follows, listens, stands for election, or leads and no majority answers it.
-    Follower {
-        /// Who leads, as far as is known.
-        leader: Option<NodeId>,
-    },
-    /// It leads, but its barrier is not applied yet: nothing may be decided.
-    Leading,
-    /// It owns the group: its barrier, proposed since it last became leader, is applied.
-    Owner {
-        /// The term of its leadership.
-        term: u64,
-        /// This node.
-        node: NodeId,
-        /// Unique in this process: no two times of owning any group have the same.
-        epoch: u64,
-    },
-    /// The replica has stopped; it does not come back in this process.
-    Closed {
-        /// Why.
-        reason: String,
-    },
-}
 
 /// An entry that was applied on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,7 +9,6 @@ use crate::enter::enter;
 use crate::event::{Action, Event, EventKind};
 use crate::evolve::evolve;
 use crate::execution::{Execution, Timer};
-use crate::identifier::ExecutionId;
 use crate::owed::{Effect, owed};
 use crate::plan::{Catalog, PlanPart, Touched, plan};
 use crate::receipt::{Fate, fate};
@@ -20,9 +19,11 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
 mod journeys;
+mod outcome;
 mod watch;
 
 use journeys::Journeys;
+pub use outcome::{Key, PartOutcome, Recorded, SignalOutcome};
 pub use watch::{Happened, Stop, Watcher};
 
 /// The reason with which actions are settled that nothing waits for.
@@ -30,56 +31,6 @@ pub const SIMULATED: &str = "simulated";
 
 /// Timers of one execution that may fire at one point of time; beyond it the execution is put aside.
 const FIRED_AT_ONCE: u32 = 10_000;
-
-/// The key of an execution. Its order is that in which executions with timers due at one time go.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Key {
-    /// The customer key.
-    pub customer: Identifier,
-    /// The journey.
-    pub journey: String,
-    /// The instance key.
-    pub instance: Option<String>,
-    /// The run.
-    pub run: u32,
-}
-
-/// The fate of a signal.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SignalOutcome {
-    /// The same source and id came before: nothing happened, and the parts are the first answer.
-    pub duplicate: bool,
-    /// One for every execution that it concerned. None: `no_match`.
-    pub parts: Vec<PartOutcome>,
-}
-
-/// The fate of a signal in one execution.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PartOutcome {
-    /// The journey.
-    pub journey: String,
-    /// The instance key.
-    pub instance: Option<String>,
-    /// The run; 0 where none started.
-    pub run: u32,
-    /// The fate.
-    pub fate: Fate,
-    /// The signal was not for it: it only learnt of a change of its customer.
-    pub woken: bool,
-}
-
-/// An action as it would have been done.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recorded {
-    /// The execution that owed it.
-    pub execution: Key,
-    /// The number of the event that made it.
-    pub number: u64,
-    /// When.
-    pub at: Time,
-    /// The action.
-    pub action: Action,
-}
 
 /// A run with a virtual clock.
 pub struct Simulation<'w> {
@@ -571,33 +522,6 @@ impl<'w> Simulation<'w> {
                 round: *round,
             });
         }
-    }
-}
-
-impl Key {
-    /// The key of an execution.
-    pub fn of(state: &Execution) -> Key {
-        Key {
-            customer: state.customer.clone(),
-            journey: state.journey.clone(),
-            instance: state.instance.clone(),
-            run: state.run,
-        }
-    }
-
-    /// Its id in a workspace.
-    pub fn id(&self, workspace: &str) -> ExecutionId {
-        ExecutionId::new(
-            workspace,
-            &self.customer,
-            &self.journey,
-            self.instance.as_deref(),
-            self.run,
-        )
-    }
-
-    fn slot(&self) -> Slot {
-        (self.journey.clone(), self.instance.clone(), self.run)
     }
 }
 

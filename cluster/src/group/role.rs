@@ -2,7 +2,7 @@
 //!
 //! It does not know what an owner does.
 
-use super::{GroupInner, Role};
+use super::GroupInner;
 use crate::bugs::{self, Bug};
 use crate::format;
 use crate::id::NodeId;
@@ -17,6 +17,32 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
+
+/// What this node is to a group.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Role {
+    /// It follows, listens, stands for election, or leads and no majority answers it.
+    Follower {
+        /// Who leads, as far as is known.
+        leader: Option<NodeId>,
+    },
+    /// It leads, but its barrier is not applied yet: nothing may be decided.
+    Leading,
+    /// It owns the group: its barrier, proposed since it last became leader, is applied.
+    Owner {
+        /// The term of its leadership.
+        term: u64,
+        /// This node.
+        node: NodeId,
+        /// Unique in this process: no two times of owning any group have the same.
+        epoch: u64,
+    },
+    /// The replica has stopped; it does not come back in this process.
+    Closed {
+        /// Why.
+        reason: String,
+    },
+}
 
 /// A barrier that failed is proposed again this much later, while this node still leads.
 const BARRIER_RETRY: Duration = Duration::from_millis(50);

@@ -1,0 +1,86 @@
+//! What a simulation reports, and the key by which it names executions.
+
+use super::Slot;
+use crate::event::Action;
+use crate::execution::Execution;
+use crate::identifier::ExecutionId;
+use crate::receipt::Fate;
+use crate::signal::Identifier;
+use crate::time::Time;
+
+/// The key of an execution. Its order is that in which executions with timers due at one time go.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Key {
+    /// The customer key.
+    pub customer: Identifier,
+    /// The journey.
+    pub journey: String,
+    /// The instance key.
+    pub instance: Option<String>,
+    /// The run.
+    pub run: u32,
+}
+
+impl Key {
+    /// The key of an execution.
+    pub fn of(state: &Execution) -> Key {
+        Key {
+            customer: state.customer.clone(),
+            journey: state.journey.clone(),
+            instance: state.instance.clone(),
+            run: state.run,
+        }
+    }
+
+    /// Its id in a workspace.
+    pub fn id(&self, workspace: &str) -> ExecutionId {
+        ExecutionId::new(
+            workspace,
+            &self.customer,
+            &self.journey,
+            self.instance.as_deref(),
+            self.run,
+        )
+    }
+
+    pub(super) fn slot(&self) -> Slot {
+        (self.journey.clone(), self.instance.clone(), self.run)
+    }
+}
+
+/// The fate of a signal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SignalOutcome {
+    /// The same source and id came before: nothing happened, and the parts are the first answer.
+    pub duplicate: bool,
+    /// One for every execution that it concerned. None: `no_match`.
+    pub parts: Vec<PartOutcome>,
+}
+
+/// The fate of a signal in one execution.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartOutcome {
+    /// The journey.
+    pub journey: String,
+    /// The instance key.
+    pub instance: Option<String>,
+    /// The run; 0 where none started.
+    pub run: u32,
+    /// The fate.
+    pub fate: Fate,
+    /// The signal was not for it: it only learnt of a change of its customer.
+    pub woken: bool,
+}
+
+/// An action as it would have been done.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Recorded {
+    /// The execution that owed it.
+    pub execution: Key,
+    /// The number of the event that made it.
+    pub number: u64,
+    /// When.
+    pub at: Time,
+    /// The action.
+    pub action: Action,
+}
