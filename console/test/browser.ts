@@ -22,6 +22,11 @@ export function launch(flags = shortLived): Promise<Browser> {
   return chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-dev-shm-usage", ...flags] });
 }
 
+let shared: Promise<Browser> | undefined;
+
+/** One browser for all files of stories. Playwright closes it when their process ends. */
+export const sharedBrowser = () => (shared ??= launch());
+
 const idle = new Set<Page>();
 
 /** A blank tab that shares nothing with other tabs. Its cache and storage may be those of an earlier story. */

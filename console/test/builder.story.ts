@@ -1,24 +1,22 @@
 // The text of a journey is changed by the smallest edits, whether in the drawing, in a form or in the text itself.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Browser, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import type { Page } from "playwright-core";
+import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { type Api, apiOf, home } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { send } from "./world";
 
 const colour = readFileSync(join(home, "../examples/colour/journey.yaml"), "utf8");
 
-let browser: Browser;
+const browser = await sharedBrowser();
 let api: Api;
 
-beforeAll(async () => {
-  browser = await launch();
+beforeAll(() => {
   api = apiOf(inject("server"));
 });
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 /** A workspace of its own, in which the colour example is live. */
 async function published(workspace: string): Promise<string> {

@@ -1,17 +1,12 @@
 // The drawing of a journey: its ends, its zoom levels, and that a large one can be moved.
-import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { afterEach, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 
-beforeAll(async () => {
-  browser = await launch();
-});
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 function large(stages: number): string {
   const lines = Array.from({ length: stages }, (_, at) => {

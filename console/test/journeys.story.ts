@@ -1,19 +1,14 @@
 // Journeys as a whole: one that nobody needs any more.
-import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { afterEach, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { publish, run } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 const space = `journeys-${run}`;
 
-beforeAll(async () => {
-  browser = await launch();
-});
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 test("a journey that nobody is in is deleted with two clicks, and can be made live again", async () => {
   const text = "journey: mistake\nentry: [{ on: a.start }]\nstages: [{ stage: one, end: done }]\n";

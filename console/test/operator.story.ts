@@ -1,22 +1,19 @@
 // The operator of the cluster: is all well, what is in trouble, and changes after a dry run.
-import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { sharedBrowser } from "./browser";
 import { apiOf, type Sojourn, startReceiver, startSojourn } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { fail, run } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 let cluster: Sojourn;
 
 beforeAll(async () => {
-  browser = await launch();
   cluster = await startSojourn("--nodes", "4", "--shards", "8");
 });
 afterEach(everybodyLeaves);
 afterAll(async () => {
   await cluster.stop();
-  await browser.close();
 });
 
 async function atHome(url = cluster.page, home = "/") {

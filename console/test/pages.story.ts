@@ -1,20 +1,15 @@
 // What holds for every page: no barriers, no errors, nothing cut off on narrow screens, and what the first load weighs.
 import { gzipSync } from "node:zlib";
-import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { afterEach, describe, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { built } from "./built";
 import { startSojourn } from "./server";
 import { bothThemes, everybodyLeaves, longRun, User } from "./user";
 import { send, publish, workspace } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 
-beforeAll(async () => {
-  browser = await launch();
-});
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 const here = `/w/${workspace}`;
 const pages = {

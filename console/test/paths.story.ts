@@ -1,13 +1,13 @@
 // Path Finder: the ways that customers take, with figures that are known beforehand.
 import { readFile } from "node:fs/promises";
-import type { Browser, Locator } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import type { Locator } from "playwright-core";
+import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { publish, run, send, type Step } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 const space = `paths-${run}`;
 const here = `/w/${space}/paths`;
 
@@ -34,7 +34,6 @@ stages:
 `;
 
 beforeAll(async () => {
-  browser = await launch();
   const api = apiOf(inject("server"));
   await publish(api, journey, "Ada", space);
   const steps: Step[] = [];
@@ -51,7 +50,6 @@ beforeAll(async () => {
   await send(api, steps, space);
 });
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 const arrow = (user: User, text: string) => user.page.getByRole("treeitem", { name: text });
 

@@ -1,20 +1,17 @@
 // The day of a support person: find a customer, see why nothing happens, and help.
-import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { type Api, apiOf, startReceiver } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { fail, publish, run, send, workspace } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 let api: Api;
 
-beforeAll(async () => {
-  browser = await launch();
+beforeAll(() => {
   api = apiOf(inject("server"));
 });
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 const email = (who: string) => ({ name: "email", value: `${who}@example.com` });
 

@@ -1,20 +1,17 @@
 // Work that journeys have for people, what their e-mails say, and signals of applications with a form of their own.
-import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, inject, test } from "vitest";
-import { launch } from "./browser";
+import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { publish, run, send } from "./world";
 
-let browser: Browser;
+const browser = await sharedBrowser();
 let api: Api;
 
-beforeAll(async () => {
-  browser = await launch();
+beforeAll(() => {
   api = apiOf(inject("server"));
 });
 afterEach(everybodyLeaves);
-afterAll(() => browser.close());
 
 const look = `
 journey: credit
