@@ -28,10 +28,15 @@ pub const START: i64 = 1_767_600_000_000_000;
 pub type Step<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 pub fn compile(text: &str) -> Arc<Compiled> {
-    match Journey::compile(text, &Known::default()) {
+    thread_local! {
+        /// Each case of a property asks for the same journey, and compiling it takes longer than the case.
+        static COMPILED: RefCell<BTreeMap<String, Arc<Compiled>>> = RefCell::default();
+    }
+    let compile = || match Journey::compile(text, &Known::default()) {
         Ok(checked) => Arc::new(checked.compiled),
         Err(problems) => panic!("the journey of the test is wrong: {problems:#?}\n{text}"),
-    }
+    };
+    COMPILED.with_borrow_mut(|all| all.entry(text.to_owned()).or_insert_with(compile).clone())
 }
 
 pub fn key() -> Identifier {
