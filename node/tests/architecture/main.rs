@@ -4,7 +4,6 @@
 mod arrows;
 mod documents;
 mod examples;
-mod profiles;
 mod readme;
 mod released;
 mod vectors;
