@@ -91,8 +91,8 @@ export type Place =
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
   | { page: "journey"; name: string; version?: number; show?: Show; as?: "drawing" | "table"; at?: string }
-  // without a name: a new journey; `try`: which pretended customer is shown, from 1
-  | { page: "builder"; name?: string; at?: string; try?: number }
+  // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
+  | { page: "builder"; name?: string; draft?: string; at?: string; try?: number }
   // of e-mails; one of them may not be saved yet
   | { page: "templates" }
   | { page: "template"; name: string }
@@ -142,7 +142,7 @@ function pathAndPairs(place: Place): [path: string, pairs: Pair[]] {
     case "builder":
       return [
         place.name === undefined ? "/draw" : `/journeys/${name(place.name)}/edit`,
-        pairsOf({ at: place.at, try: place.try }),
+        pairsOf({ draft: place.draft, at: place.at, try: place.try }),
       ];
     case "executions": {
       const { order, newest } = place;
@@ -262,7 +262,7 @@ function known(path: string[], taker: Taker): Place | undefined {
   }
   if (more.length > 0) return undefined;
   if (first === "draw" && second === undefined)
-    return { page: "builder", at: taker.text("at"), try: taker.whole("try") };
+    return { page: "builder", draft: taker.text("draft"), at: taker.text("at"), try: taker.whole("try") };
   if (first === undefined) return { page: "home" };
   if (first === "paths" && second === undefined) return readPaths(taker);
   if (first === "dashboard" && second === undefined)

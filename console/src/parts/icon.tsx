@@ -38,6 +38,15 @@ const shapes = {
   copy: "M5.5 5.5h8v8h-8zM10.5 5.5v-3h-8v8h3",
   more: "M3.5 8h.01M8 8h.01M12.5 8h.01",
   dot: "M8 8h.01",
+  plus: "M8 3v10M3 8h10",
+  trash: "M3 4.5h10M6 4.5V2.8h4v1.7M4.2 4.5l.6 9h6.4l.6-9",
+  email: "M2 3.5h12v9H2zM2.3 4.2 8 8.8l5.7-4.6",
+  repeat: "M2.5 7.5v-1a2 2 0 0 1 2-2H13M11 2.5l2 2-2 2M13.5 8.5v1a2 2 0 0 1-2 2H3M5 13.5l-2-2 2-2",
+  calendar: "M2.5 3.8h11v9.7h-11zM2.5 6.8h11M5.3 2.2v2.6M10.7 2.2v2.6",
+  stage: "M2 3.5h12v9H2zM2 6.8h12",
+  record: "M3 4c0-2 10-2 10 0v8c0 2-10 2-10 0zM3 4c0 2 10 2 10 0M3 8c0 2 10 2 10 0",
+  tag: "M2.5 2.5h5l6 6-5 5-6-6zM5.4 5.4h.01",
+  code: "M5.5 4.5 2 8l3.5 3.5M10.5 4.5 14 8l-3.5 3.5",
 } as const;
 
 export type IconName = keyof typeof shapes;
