@@ -13,5 +13,6 @@ pub mod clock;
 pub mod convert;
 pub mod disk;
 pub mod history;
+pub mod level;
 pub mod limits;
 pub mod shard;

@@ -7,10 +7,12 @@ mod stage;
 mod texts;
 mod wait;
 
+use crate::action_kind::ActionKind;
 use crate::compiled::{Compiled, Facts};
 use crate::definition::{self, Location, Problems, Read};
 use crate::document;
 use crate::expr::Base;
+use crate::feature::Feature;
 use crate::lint;
 use crate::problem::{Problem, Severity};
 use jiff::tz::TimeZone;
@@ -138,6 +140,8 @@ pub(crate) struct Builder<'k> {
     by_name: BTreeMap<String, usize>,
     texts: Texts,
     listens: BTreeSet<String>,
+    /// The features that the text uses. Insert one wherever syntax is compiled that an earlier release cannot run.
+    features: BTreeSet<Feature>,
     /// The journey's time zone, where it names one.
     zone: Option<TimeZone>,
 }
@@ -167,6 +171,7 @@ impl<'k> Builder<'k> {
             by_name,
             texts: Texts::default(),
             listens: BTreeSet::new(),
+            features: BTreeSet::new(),
             zone: None,
         }
     }
@@ -179,6 +184,9 @@ impl<'k> Builder<'k> {
             &definition.place,
         );
         self.zone = self.read(definition.zone.as_ref(), crate::wait::zone);
+        if definition.zone.is_some() || definition.lookback.is_some() {
+            self.features.insert(Feature::ZoneAndLookback);
+        }
         let entry = self.entry(definition);
         let exit = self.exit(definition);
         let goal = self.goal(definition);
@@ -231,6 +239,7 @@ impl<'k> Builder<'k> {
             facts: Facts {
                 paths: std::mem::take(&mut self.texts.facts),
             },
+            features: std::mem::take(&mut self.features),
             wakes_on_customer: false,
             base: Base {
                 zone: self.zone.take().unwrap_or(TimeZone::UTC),
@@ -238,6 +247,10 @@ impl<'k> Builder<'k> {
             },
         };
         compiled.wakes_on_customer = compiled.asks_about_customer();
+        let is_basic = |kind| matches!(kind, ActionKind::Webhook | ActionKind::Log);
+        if !compiled.actions().all(|action| is_basic(action.kind)) {
+            compiled.features.insert(Feature::ConnectedActions);
+        }
         Some(compiled)
     }
 

@@ -3,6 +3,7 @@
 
 use crate::action_kind::ActionKind;
 use crate::expr::Expression;
+use crate::feature::Feature;
 use crate::template::Template;
 use crate::time::Span;
 use crate::wait::Wait;
@@ -45,6 +46,8 @@ pub struct Compiled {
     pub listens: BTreeSet<String>,
     /// The paths of facts that any expression mentions.
     pub facts: Facts,
+    /// The features that the text uses. Publishing requires the cluster to have all of them.
+    pub features: BTreeSet<Feature>,
     /// Whether what is known of the customer can wake an execution: a condition that is tried without a signal, an exit
     /// rule without a signal, a time or a variable asks about `customer`. Where not, a change of the customer record costs
     /// nothing.

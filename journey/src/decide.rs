@@ -19,6 +19,7 @@ use crate::customer::Customer;
 use crate::event::{Event, EventKind};
 use crate::execution::{Execution, Status};
 use crate::expr::{Expression, Miss, Scope};
+use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
@@ -199,8 +200,8 @@ pub struct Moment {
     pub occurred: Time,
     /// Whether the journey is held.
     pub gate: Gate,
-    /// Whether every replica knows [`EventKind::IncidentCleared`] and [`EventKind::Claimed`]: not while nodes of an earlier version apply the same log.
-    pub clears_incidents: bool,
+    /// The cluster's feature level. Events that need a higher one are not decided.
+    pub level: u32,
 }
 
 impl Moment {
@@ -210,7 +211,7 @@ impl Moment {
             at,
             occurred: at,
             gate: Gate::Open,
-            clears_incidents: true,
+            level: NEWEST_LEVEL,
         }
     }
 
@@ -297,7 +298,7 @@ pub(crate) struct Deciding<'a> {
     pub at: Time,
     pub occurred: Time,
     gate: Gate,
-    clears_incidents: bool,
+    level: u32,
     /// A fact or a variable changed, or a move was made, since conditions were tried.
     unsettled: bool,
     /// The value of a fact or variable changed in this decision.
@@ -312,6 +313,14 @@ pub(crate) struct Deciding<'a> {
 pub(crate) struct Broken;
 
 impl<'a> Deciding<'a> {
+    /// Refuses the input unless the cluster may use the feature.
+    fn require(&self, feature: Feature) -> Result<(), Refusal> {
+        if feature.is_available_at(self.level) {
+            return Ok(());
+        }
+        Err(Refusal::new(feature.unavailable_at(self.level)))
+    }
+
     pub(crate) fn new(
         compiled: &'a Compiled,
         customer: &'a Customer,
@@ -326,7 +335,7 @@ impl<'a> Deciding<'a> {
             at: moment.at,
             occurred: moment.occurred.min(moment.at),
             gate: moment.gate,
-            clears_incidents: moment.clears_incidents,
+            level: moment.level,
             unsettled: false,
             changed: false,
             customer_new: false,

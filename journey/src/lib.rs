@@ -90,6 +90,7 @@ pub mod customer;
 pub mod event;
 #[cfg(feature = "rules")]
 pub mod execution;
+pub mod feature;
 pub mod signal;
 pub mod time;
 pub mod value;

@@ -237,7 +237,6 @@ impl Node {
             ended: config.retention.ended().map_err(NodeError::Usage)?,
         };
         let (trusted, may_own) = watch::channel(true);
-        let (upgraded_tx, upgraded) = watch::channel(false);
         let disk = Disk::of(folder.dir.clone(), config.limits.disk_free_min);
         let disk_full = Arc::new(AtomicBool::new(disk.is_short()));
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
@@ -264,7 +263,6 @@ impl Node {
             shards: shards.clone(),
             topology: topology.clone(),
             may_own: may_own.clone(),
-            upgraded: upgraded.clone(),
             stop: stop.clone(),
             running: Mutex::default(),
             transport: transport.clone(),
@@ -339,11 +337,14 @@ impl Node {
         tasks.spawn(replicas.follow());
         tasks.spawn(membership.clone().tell_own_changes());
         tasks.spawn(peer_status::watch_clocks(topology.clone(), trusted));
-        tasks.spawn(peer_status::watch_versions(topology.clone(), upgraded_tx));
+        tasks.spawn(peer_status::watch_versions(
+            topology.clone(),
+            catalog.level().clone(),
+        ));
         if config.listen.public_url.is_some() && config.email.relay.is_some() {
-            tasks.spawn(crate::api::keep_cluster_key(api.clone(), upgraded.clone()));
+            tasks.spawn(crate::api::keep_cluster_key(api.clone()));
         }
-        tasks.spawn(crate::api::disable_gone(api.clone(), gone, upgraded));
+        tasks.spawn(crate::api::disable_gone(api.clone(), gone));
         tasks.spawn(executor::run(membership.clone()));
         tasks.spawn(catalog_members::keep_catalog(membership.clone()));
         tasks.spawn(leader_balancer::run(membership.clone()));

@@ -8,6 +8,7 @@ use super::revised::{TextKind, Texts, Views};
 use super::titles::Titles;
 use super::view::View;
 use crate::clock;
+use crate::level::ClusterLevel;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Group, ProposeError};
 use sojourn_proto::stored;
@@ -22,6 +23,7 @@ pub struct Catalog {
     group: Group,
     turn: Arc<tokio::sync::Mutex<()>>,
     newest: watch::Sender<Arc<View>>,
+    level: ClusterLevel,
 }
 
 /// Why the catalog was not, or may not have been, changed.
@@ -46,6 +48,7 @@ impl Catalog {
     pub fn new(machine: Arc<CatalogMachine>, group: Group) -> Arc<Catalog> {
         let view = Arc::new(View::build(&machine.state(), &View::default()));
         let catalog = Catalog {
+            level: ClusterLevel::new(machine.cluster.subscribe()),
             machine,
             group,
             turn: Arc::default(),
@@ -100,6 +103,11 @@ impl Catalog {
     /// All of it, as this node has it.
     pub fn state(&self) -> Arc<CatalogState> {
         self.machine.state()
+    }
+
+    /// The cluster's feature level.
+    pub fn level(&self) -> &ClusterLevel {
+        &self.level
     }
 
     /// The Raft group.

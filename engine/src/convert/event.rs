@@ -11,14 +11,6 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use v1::event as wire;
 
-/// The newest events that this version reads. A node tells it to the others, and new kinds are decided only when all nodes
-/// know them: a replica stops at what it does not know. 1: [`EventKind::IncidentCleared`]. 2: signals in traces, which a replica
-/// without them would leave out, so that its state would differ. 3: journeys that are deleted, which others would go on to list.
-/// 4: saved views in the catalog. 5: titles of types in it.
-/// 6: drafts of path definitions, templates, contact policies and hooks in it, [`EventKind::Claimed`].
-/// 7: backups and restores in the catalog, decisions by which history expires.
-pub const NEWEST: u32 = 7;
-
 /// To the wire, with its number and times.
 pub fn event_to(event: &Event) -> v1::Event {
     v1::Event {

@@ -20,6 +20,7 @@ use crate::actors::active_customers::{ActiveCustomers, Session};
 use crate::actors::shard::{ShardActor, ShardArgs, ShardMsg};
 use crate::catalog::View;
 use crate::history::Store;
+use crate::level::ClusterLevel;
 use crate::limits;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
@@ -28,6 +29,7 @@ use parking_lot::{Mutex, RwLock};
 use prost::Message;
 use ractor::{Actor, ActorCell, ActorRef};
 use sojourn_cluster::{EntryKind, Group, Role};
+use sojourn_journey::feature::Feature;
 use sojourn_journey::plan::JourneyState;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::{stored, v1};
@@ -63,7 +65,7 @@ pub struct ShardContext {
     pub marked_paths: MarkedPaths,
     /// The catalog that decisions are made with.
     view: RwLock<Arc<View>>,
-    upgraded: watch::Receiver<bool>,
+    level: ClusterLevel,
     decides_with: watch::Sender<u64>,
     /// Signals go into traces from now on.
     traces: AtomicBool,
@@ -91,18 +93,22 @@ impl ShardContext {
         self.view.read().clone()
     }
 
-    /// Whether every node knows the newest kinds of events: before, none of them may be decided.
-    pub fn everybody_knows(&self) -> bool {
-        *self.upgraded.borrow()
+    /// The cluster's feature level.
+    pub fn level(&self) -> u32 {
+        self.level.get()
     }
 
-    /// Whether signals go into traces: from the moment when every node knew them. Who has begun goes on, whomever a node that has
-    /// just started has heard of.
+    /// Whether the cluster may use a feature. Until then, nothing that depends on it may be decided.
+    pub fn has(&self, feature: Feature) -> bool {
+        self.level.has(feature)
+    }
+
+    /// Whether signals are recorded in traces. A shard that has started to record them never stops.
     pub fn keeps_traces(&self) -> bool {
         if self.traces.load(Ordering::Relaxed) {
             return true;
         }
-        let begun = self.everybody_knows() || self.state.lock().traces.since() > 0;
+        let begun = self.has(Feature::Traces) || self.state.lock().traces.since() > 0;
         self.traces.store(begun, Ordering::Relaxed);
         begun
     }
@@ -202,8 +208,8 @@ pub struct Parts {
     pub shards: usize,
     /// Whether this node may own anything now: not while its clock cannot be trusted.
     pub may_own: watch::Receiver<bool>,
-    /// Whether every node of the cluster knows the newest kinds of events, [`crate::convert::event::NEWEST`].
-    pub upgraded: watch::Receiver<bool>,
+    /// The cluster's feature level.
+    pub level: ClusterLevel,
     /// How long it is waited for an entry, until what became of it counts as unknown.
     pub deadline: Duration,
 }
@@ -222,7 +228,7 @@ impl Shard {
             work: WorkBoard::default(),
             env: machine.env.clone(),
             view: RwLock::new(parts.catalog.borrow().clone()),
-            upgraded: parts.upgraded,
+            level: parts.level,
             decides_with: watch::channel(0).0,
             stage_paths: StagePaths::default(),
             marked_paths: MarkedPaths::default(),

@@ -9,6 +9,7 @@ use crate::actors::active_customers::ActiveCustomers;
 use crate::actors::{CustomerKey, Input, Responder};
 use crate::limits;
 use bytes::Bytes;
+use sojourn_journey::feature::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +26,10 @@ fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a CustomerSta
     // the last decision is their leaving, a dedup window after all else or later
     let idle = context.env.clock.now().since(customer.last_at).0 + context.dedup_window.0;
     let has_history = !customer.recent.is_empty();
-    (has_history && idle > retention.0 && context.everybody_knows() && !context.view().suspended)
+    (has_history
+        && idle > retention.0
+        && context.has(Feature::Retention)
+        && !context.view().suspended)
         .then_some(customer)
 }
 

@@ -3,6 +3,7 @@
 use super::{Deciding, Refusal};
 use crate::event::{By, EventKind};
 use crate::execution::{Incident, Owed};
+use crate::feature::Feature;
 
 /// How the message begins where an action could not be made.
 pub(super) const NOT_OWED: &str = "action not owed";
@@ -65,7 +66,7 @@ impl Deciding<'_> {
     }
 
     fn cleared(&mut self, incident: u64, by: Option<By>) {
-        if self.clears_incidents {
+        if Feature::IncidentClearing.is_available_at(self.level) {
             self.emit(EventKind::IncidentCleared { incident, by });
         }
     }
@@ -99,12 +100,7 @@ impl Deciding<'_> {
         if !self.state.incident.as_ref().is_some_and(left) {
             return Ok(());
         }
-        if !self.clears_incidents {
-            return Err(Refusal::new(
-                "a node of the cluster is of an earlier version, or has not been heard of yet: clear the incident when all run \
-                 this version",
-            ));
-        }
+        self.require(Feature::IncidentClearing)?;
         self.cleared(incident.number, Some(by));
         Ok(())
     }

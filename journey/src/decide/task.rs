@@ -4,6 +4,7 @@ use super::{AttemptResult, Deciding, Refusal};
 use crate::action_kind::ActionKind;
 use crate::event::{By, EventKind};
 use crate::execution::Owed;
+use crate::feature::Feature;
 use crate::limits;
 use crate::value::Value;
 
@@ -11,11 +12,7 @@ impl Deciding<'_> {
     /// A task is somebody's from now on, or nobody's.
     pub(super) fn claim_task(&mut self, number: u64, to: &str, by: By) -> Result<(), Refusal> {
         let task = self.task(number)?;
-        if !self.clears_incidents {
-            return Err(Refusal::new(
-                "a node is of an earlier version, without claims of tasks: update it first",
-            ));
-        }
+        self.require(Feature::TaskClaims)?;
         if let Some(has) = task.claimed.filter(|has| !to.is_empty() && has != to) {
             return Err(Refusal::new(format_args!(
                 "task {number} is {has}'s: it has to be released first"

@@ -166,7 +166,7 @@ fn while_a_replica_does_not_know_the_event_none_is_decided() {
         let now = crate::helper::at(&format!("{minute}m"));
         let text = format!(r#"crm.Person.changed {{"age":{age}}}"#);
         let moment = Moment {
-            clears_incidents: false,
+            level: 0,
             ..Moment::now(now)
         };
         let signal = signal(&text, &minute.to_string(), now);

@@ -11,6 +11,7 @@ use crate::service::serve;
 use parking_lot::Mutex;
 use sojourn_engine::backup::export::{self, Pages};
 use sojourn_engine::shard::owner::Shard;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, backups_client::BackupsClient};
 use std::collections::HashMap;
@@ -306,7 +307,7 @@ impl BackupsService {
             ));
         }
         let here = || async {
-            api.all_nodes_know("backups")?;
+            api.require(Feature::Backups)?;
             let noted = api
                 .catalog
                 .change_cluster("", call.left(), |_| Ok(Some(Change::Backup(made.clone()))));

@@ -9,9 +9,9 @@ use crate::membership::shards::Shards;
 use crate::membership::topology::Topology;
 use sojourn_engine::actors::{CustomerKey, Input, Reply, Responder, Undelivered};
 use sojourn_engine::catalog::Catalog;
-use sojourn_engine::convert::event::NEWEST;
 use sojourn_engine::convert::value::identifier_from;
 use sojourn_engine::shard::owner::Shard;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -67,39 +67,19 @@ pub struct ApiContext {
 }
 
 impl ApiContext {
-    /// For what must work while a node is away, or has only just joined: one that has not answered is no obstacle.
+    /// Checks that the cluster may use a feature.
     ///
     /// # Errors
-    /// A node has reported that it is of an earlier version. `what` it lacks.
-    pub fn none_is_earlier(&self, what: &str) -> Result<(), Status> {
-        let Some(node) = self.topology.earlier_than(NEWEST) else {
-            return Ok(());
-        };
-        let text = format!(
-            "node {node} is of an earlier version of Sojourn, without {what}: update it first"
-        );
-        Err(errors::with_reason(
-            Code::FailedPrecondition,
-            "earlier_version",
-            text,
-        ))
-    }
-
-    /// Whether every node knows what is to be proposed now: one of an earlier version would stop at it.
-    ///
-    /// # Errors
-    /// One of them does not, or has not reported so yet. `what` it lacks.
-    pub fn all_nodes_know(&self, what: &str) -> Result<(), Status> {
-        if self.topology.all_know(NEWEST) {
+    /// The cluster's feature level is too low.
+    pub fn require(&self, feature: Feature) -> Result<(), Status> {
+        let level = self.catalog.level().get();
+        if feature.is_available_at(level) {
             return Ok(());
         }
-        let text = format!(
-            "a node is of an earlier version of Sojourn, without {what}, or has not answered yet: update it first, or try again"
-        );
         Err(errors::with_reason(
             Code::FailedPrecondition,
             "earlier_version",
-            text,
+            feature.unavailable_at(level),
         ))
     }
 }

@@ -7,6 +7,7 @@ use crate::api::context::workspace;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use sojourn_engine::catalog::view::state_to;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::JourneyState::Draining;
 use sojourn_proto::{stored, v1};
@@ -21,7 +22,7 @@ impl JourneysService {
     ) -> Result<v1::DeleteJourneyResponse, Status> {
         let space = workspace(&request.workspace)?;
         let name = &request.journey;
-        self.api.all_nodes_know("the deletion of journeys")?;
+        self.api.require(Feature::JourneyDeletion)?;
         let journey = published(&self.api, space, name)?;
         if journey.deleted {
             return Ok(v1::DeleteJourneyResponse {});

@@ -11,11 +11,12 @@ use sojourn_engine::actions::outgoing;
 use sojourn_engine::catalog::{CatalogState, WorkspaceView};
 use sojourn_engine::clock;
 use sojourn_journey::compiled::Action;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tonic::{Request, Status};
 
 /// The lowest rate of an endpoint, attempts a second: one in 1,000 s.
@@ -233,16 +234,13 @@ pub(super) fn disabled(
 
 /// Has the catalog say that endpoints which answered 410 Gone are disabled, so that every node knows, also after a restart.
 /// Ends with the node.
-pub async fn disable_gone(
-    api: Arc<ApiContext>,
-    mut gone: mpsc::UnboundedReceiver<Gone>,
-    mut upgraded: watch::Receiver<bool>,
-) {
+pub async fn disable_gone(api: Arc<ApiContext>, mut gone: mpsc::UnboundedReceiver<Gone>) {
     while let Some(gone) = gone.recv().await {
         // an owner of an earlier version would put it again instead
-        if upgraded.wait_for(|all| *all).await.is_err() {
-            return;
-        }
+        api.catalog
+            .level()
+            .wait_for(Feature::DisabledEndpoints)
+            .await;
         let is_as_it_was = || {
             let view = api.catalog.newest();
             let workspace = view.workspace(&gone.workspace);

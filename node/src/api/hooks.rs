@@ -12,6 +12,7 @@ use base64::prelude::BASE64_STANDARD;
 use prost::Message;
 use sojourn_engine::catalog::Hooks;
 use sojourn_engine::clock;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::is_name;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::stored::catalog_change::Change;
@@ -127,7 +128,7 @@ impl HooksService {
         call: &CallContext,
         request: &v1::PutHookRequest,
     ) -> Result<v1::PutHookResponse, Status> {
-        self.api.all_nodes_know("hooks")?;
+        self.api.require(Feature::Hooks)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let hook = checked(request.hook.clone())?;
@@ -162,7 +163,7 @@ impl HooksService {
         call: &CallContext,
         request: &v1::RenewHookRequest,
     ) -> Result<v1::RenewHookResponse, Status> {
-        self.api.all_nodes_know("hooks")?;
+        self.api.require(Feature::Hooks)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let old_until = match request.now {
@@ -192,7 +193,7 @@ impl HooksService {
         call: &CallContext,
         request: &v1::DeleteHookRequest,
     ) -> Result<v1::DeleteHookResponse, Status> {
-        self.api.all_nodes_know("hooks")?;
+        self.api.require(Feature::Hooks)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut deleted = false;

@@ -4,10 +4,10 @@ use crate::api::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use rand::RngExt as _;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
 use tonic::{Request, Status};
 
 /// When it is looked at again whether there is one.
@@ -34,11 +34,9 @@ pub async fn cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Sta
     made.await.map(drop).map_err(errors::not_changed)
 }
 
-/// Makes it before it is needed, once every node knows it.
-pub async fn keep_cluster_key(api: Arc<ApiContext>, mut upgraded: watch::Receiver<bool>) {
-    if upgraded.wait_for(|all| *all).await.is_err() {
-        return;
-    }
+/// Creates the key ahead of its first use, as soon as the feature level allows.
+pub async fn keep_cluster_key(api: Arc<ApiContext>) {
+    api.catalog.level().wait_for(Feature::Hooks).await;
     while api.catalog.hooks().key().is_none() {
         if api.membership.owns_catalog()
             && let Ok(call) = CallContext::of(&Request::new(()))

@@ -6,6 +6,7 @@ use super::live::lagging;
 use crate::api::context::{ApiContext, workspace};
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
+use sojourn_journey::feature::Feature;
 use sojourn_paths::Definition;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogPaths, PathsChange, PathsText, paths_change};
@@ -24,7 +25,7 @@ pub(super) async fn publish(
     call: &CallContext,
     request: &v1::PublishDefinitionRequest,
 ) -> Result<v1::PublishDefinitionResponse, Status> {
-    api.all_nodes_know("path definitions")?;
+    api.require(Feature::PathDefinitions)?;
     let space = workspace(&request.workspace)?;
     let name = super::paths::checked(&request.text, "text").await?.paths;
     let mut unchanged = false;
@@ -71,7 +72,7 @@ pub(super) async fn change(
     call: &CallContext,
     request: &v1::ChangeDefinitionRequest,
 ) -> Result<v1::ChangeDefinitionResponse, Status> {
-    api.all_nodes_know("path definitions")?;
+    api.require(Feature::PathDefinitions)?;
     let space = workspace(&request.workspace)?;
     let name = &request.name;
     let change = match request.change() {

@@ -6,6 +6,7 @@ use crate::api::context::{ApiContext, workspace};
 use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::catalog::TextKind;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use tonic::Status;
@@ -19,7 +20,7 @@ pub(super) async fn put(
     call: &CallContext,
     request: &v1::PutDefinitionDraftRequest,
 ) -> Result<v1::PutDefinitionDraftResponse, Status> {
-    api.all_nodes_know("drafts of path definitions")?;
+    api.require(Feature::PathDefinitions)?;
     let space = workspace(&request.workspace)?;
     let by = actor(&request.actor)?;
     let draft = CatalogDraft {

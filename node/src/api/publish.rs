@@ -50,6 +50,9 @@ impl JourneysService {
             Ok(checked) => checked,
             Err(problems) => return Err(problems_status(&problems)),
         };
+        for feature in &checked.compiled.features {
+            self.api.require(*feature)?;
+        }
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());

@@ -5,6 +5,7 @@ use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use crate::service::serve;
 use sojourn_engine::actors::{Input, Reply};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, setup_client::SetupClient};
 use std::sync::Arc;
@@ -61,7 +62,7 @@ impl SetupService {
         if !state.cluster.is_suspended() {
             return Ok(v1::BeginRestoredResponse::default());
         }
-        self.api.none_is_earlier("restores")?;
+        self.api.require(Feature::Backups)?;
         // before any sender's, and in their order; when this call is made again they are duplicates
         for repeat in &state.repeats {
             let checked =

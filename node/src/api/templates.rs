@@ -11,6 +11,7 @@ use sojourn_engine::actions::contact::POLICY;
 use sojourn_engine::actions::email::template::{self, Template};
 use sojourn_engine::catalog::TextKind;
 use sojourn_journey::contact::ContactPolicy;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -51,7 +52,7 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutTemplateRequest,
     ) -> Result<v1::PutTemplateResponse, Status> {
-        self.api.all_nodes_know("templates")?;
+        self.api.require(Feature::Templates)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let template = CatalogDraft {
@@ -86,7 +87,7 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::DeleteTemplateRequest,
     ) -> Result<v1::DeleteTemplateResponse, Status> {
-        self.api.all_nodes_know("templates")?;
+        self.api.require(Feature::Templates)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut deleted = false;
@@ -111,7 +112,7 @@ impl TemplatesService {
         call: &CallContext,
         request: &v1::PutContactPolicyRequest,
     ) -> Result<v1::PutContactPolicyResponse, Status> {
-        self.api.all_nodes_know("contact policies")?;
+        self.api.require(Feature::ContactPolicies)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let none = request.text.trim().is_empty();

@@ -7,6 +7,7 @@ use crate::forward::context::CallContext;
 use crate::forward::to_owner::views;
 use crate::limits;
 use crate::service::serve;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogView, ViewChange};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -54,7 +55,7 @@ impl ViewsService {
         call: &CallContext,
         request: &v1::PutViewRequest,
     ) -> Result<v1::PutViewResponse, Status> {
-        self.api.all_nodes_know("saved views")?;
+        self.api.require(Feature::SavedViews)?;
         let space = workspace(&request.workspace)?;
         checked(request)?;
         let by = actor(&request.actor)?;
@@ -97,7 +98,7 @@ impl ViewsService {
         call: &CallContext,
         request: &v1::DeleteViewRequest,
     ) -> Result<v1::DeleteViewResponse, Status> {
-        self.api.all_nodes_know("saved views")?;
+        self.api.require(Feature::SavedViews)?;
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let mut deleted = false;

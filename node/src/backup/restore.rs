@@ -7,8 +7,8 @@ use super::new_cluster::{NewCluster, Restored, in_folder};
 use prost::Message;
 use sojourn_cluster::{Machine, Position};
 use sojourn_engine::backup::{hash_text, import};
-use sojourn_engine::convert::event::NEWEST;
 use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{stored, v1};
 use std::path::Path;
 
@@ -19,7 +19,7 @@ pub async fn restore(
     dir: &Path,
 ) -> Result<Restored, BackupError> {
     let source = format!("backup {}", manifest.id);
-    if manifest.level > NEWEST {
+    if manifest.level > NEWEST_LEVEL {
         return Err(Damaged(format!(
             "{source} is of a later version of Sojourn; restore it with that one"
         )));

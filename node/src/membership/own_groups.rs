@@ -9,7 +9,7 @@ use sojourn_cluster::{
 };
 use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::change_state;
-use sojourn_engine::convert::event::NEWEST;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::v1;
 use tokio::time::Instant;
@@ -70,9 +70,9 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         clock: sojourn_engine::clock::wall().0,
         takes_calls: true,
         knows_drafts: true,
-        events: NEWEST,
+        events: NEWEST_LEVEL,
         // builds between two releases have the same number, and differ in what they can read
-        program: format!("{}+{NEWEST}", env!("CARGO_PKG_VERSION")),
+        program: format!("{}+{NEWEST_LEVEL}", env!("CARGO_PKG_VERSION")),
         disk_free: membership.disk.free(),
         disk_short: membership.disk.is_short(),
         certificate_until: tls

@@ -7,7 +7,8 @@ use crate::identity::introductions::Introductions;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_engine::clock;
-use sojourn_engine::convert::event::NEWEST;
+use sojourn_engine::level::ClusterLevel;
+use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use std::collections::HashMap;
@@ -126,14 +127,14 @@ async fn ask(
     }
 }
 
-/// Says whether every node knows the newest events, whenever that changes: until then none of them is decided.
-pub async fn watch_versions(topology: Arc<Topology>, upgraded: watch::Sender<bool>) {
+/// Raises the feature level once every node has reported that it supports it.
+pub async fn watch_versions(topology: Arc<Topology>, level: ClusterLevel) {
     let mut version = topology.version();
     loop {
-        let all = topology.all_know(NEWEST);
-        let changed = upgraded.send_if_modified(|now| std::mem::replace(now, all) != all);
-        if changed {
-            tracing::debug!(all, "whether every node is of this version or a later one");
+        for next in [LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL] {
+            if topology.all_know(next) {
+                level.raise(next);
+            }
         }
         if version.changed().await.is_err() {
             return;

@@ -64,8 +64,6 @@ pub struct ReplicaManager {
     pub topology: Arc<Topology>,
     /// Whether this node may own anything now.
     pub may_own: watch::Receiver<bool>,
-    /// Whether every node knows the newest events.
-    pub upgraded: watch::Receiver<bool>,
     /// The node stops.
     pub stop: CancellationToken,
     /// What runs a replica, until it is let go.
@@ -368,7 +366,7 @@ impl ReplicaManager {
             supervisor: self.supervisor.clone(),
             shards: usize::from(layout.shards()),
             may_own: self.may_own.clone(),
-            upgraded: self.upgraded.clone(),
+            level: self.catalog.level().clone(),
             deadline: crate::limits::DEADLINE,
         }))
     }

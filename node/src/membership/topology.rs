@@ -144,16 +144,6 @@ impl Topology {
         })
     }
 
-    /// A node that has reported that it does not know so much.
-    pub fn earlier_than(&self, events: u32) -> Option<NodeId> {
-        let cluster = self.cluster();
-        let heard = self.heard.lock();
-        cluster.present().map(|n| n.id).find(|id| {
-            let status = heard.get(id).and_then(|h| h.status.as_ref());
-            status.is_some_and(|s| s.events < events)
-        })
-    }
-
     /// Who owns a shard. What the own replica has heard counts, unless another node owns it in a later term: a replica that
     /// does not belong to its group any more, or not yet, hears of no other.
     pub fn owner(&self, number: u16) -> Owner {

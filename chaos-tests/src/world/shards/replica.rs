@@ -17,12 +17,14 @@ use sojourn_engine::actors::{CustomerKey, InFlight};
 use sojourn_engine::catalog::View;
 use sojourn_engine::clock::Clock;
 use sojourn_engine::history::{Keep, Memory, Store};
+use sojourn_engine::level::ClusterLevel;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_engine::shard::owner::{Parts, Shard};
 use sojourn_engine::shard::read;
 use sojourn_journey::event::EventKind;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::cause::Cause;
@@ -161,8 +163,7 @@ impl NodeShards {
             supervisor: self.root.clone(),
             shards: usize::try_from(self.common.shards).unwrap_or(1),
             may_own: self.may_own.subscribe(),
-            // all nodes of a world are of this version
-            upgraded: watch::channel(true).1,
+            level: ClusterLevel::fixed(NEWEST_LEVEL),
             deadline: self.common.deadline,
         });
         let stop = self.stop.child_token();

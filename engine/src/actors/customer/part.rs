@@ -84,7 +84,7 @@ impl CustomerActorState {
         );
         let moment = Moment {
             gate: if held { Gate::Held } else { Gate::Open },
-            clears_incidents: self.context.everybody_knows(),
+            level: self.context.level(),
             ..context.moment
         };
         let actor = match self.executions.get(&key) {

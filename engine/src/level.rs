@@ -1,0 +1,58 @@
+//! The feature level in effect on this node.
+
+use crate::catalog::ClusterState;
+use sojourn_journey::feature::Feature;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// The cluster's feature level: the one stored in the catalog, or a higher one that this node knows the cluster has
+/// reached. It never falls. Clones share their state.
+#[derive(Clone)]
+pub struct ClusterLevel {
+    catalog: watch::Receiver<Arc<ClusterState>>,
+    reached: watch::Sender<u32>,
+}
+
+impl ClusterLevel {
+    /// Follows the level stored in a catalog.
+    pub fn new(catalog: watch::Receiver<Arc<ClusterState>>) -> ClusterLevel {
+        ClusterLevel {
+            catalog,
+            reached: watch::Sender::new(0),
+        }
+    }
+
+    /// A level without a catalog, for simulations.
+    pub fn fixed(level: u32) -> ClusterLevel {
+        let fixed = ClusterLevel::new(watch::channel(Arc::default()).1);
+        fixed.raise(level);
+        fixed
+    }
+
+    /// The current level.
+    pub fn get(&self) -> u32 {
+        *self.reached.borrow()
+    }
+
+    /// Whether the cluster may use a feature.
+    pub fn has(&self, feature: Feature) -> bool {
+        feature.is_available_at(self.get())
+    }
+
+    /// Records that the cluster has reached a level. A lower level is ignored.
+    pub fn raise(&self, level: u32) {
+        self.reached
+            .send_if_modified(|now| std::mem::replace(now, level.max(*now)) < level);
+    }
+
+    /// Waits until the cluster may use a feature.
+    pub async fn wait_for(&self, feature: Feature) {
+        let (mut catalog, mut reached) = (self.catalog.clone(), self.reached.subscribe());
+        while !self.has(feature) {
+            tokio::select! {
+                Ok(()) = catalog.changed() => {}
+                _ = reached.changed() => {}
+            }
+        }
+    }
+}

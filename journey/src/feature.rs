@@ -1,0 +1,111 @@
+//! Features that an earlier release cannot read or would apply differently, and the feature level each one needs.
+//!
+//! A cluster's level never falls, and every node in it supports that level. Code may therefore store or decide something
+//! new as soon as the level has reached the feature's [`Feature::min_level`].
+
+/// The highest feature level that this build supports. New clusters start at it.
+pub const NEWEST_LEVEL: u32 = 8;
+
+/// The last level that a cluster reaches automatically, once all of its nodes support it. Later levels are stored in the
+/// catalog by `sojourn cluster upgrade --finish`.
+pub const LAST_AUTOMATIC_LEVEL: u32 = 7;
+
+/// A capability that every node must support before any node uses it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Feature {
+    /// The event that clears an incident.
+    IncidentClearing,
+    /// Signals recorded in customers' traces.
+    Traces,
+    /// Deleted journeys and versions.
+    JourneyDeletion,
+    /// Saved views.
+    SavedViews,
+    /// Titles of signal types.
+    Titles,
+    /// Path definitions and their drafts.
+    PathDefinitions,
+    /// Email templates.
+    Templates,
+    /// Caps and quiet hours.
+    ContactPolicies,
+    /// Incoming hooks and the cluster key.
+    Hooks,
+    /// The event that claims or releases a task.
+    TaskClaims,
+    /// Endpoints disabled after a 410 response.
+    DisabledEndpoints,
+    /// Backups and restores recorded in the catalog.
+    Backups,
+    /// Decisions that delete expired history.
+    Retention,
+    /// Actions other than `webhook` and `log`.
+    ConnectedActions,
+    /// The journey keys `zone` and `lookback`.
+    ZoneAndLookback,
+    /// The suppression list.
+    Suppressions,
+    /// The level 8 keys of `email`, `webhook` and `call` actions and of the contact policy.
+    MessageOptions,
+    /// Fallback values in templates.
+    TemplateFallback,
+    /// Signals imported as history, which cause no actions.
+    HistoryImport,
+    /// Action keys that differ after a restore.
+    RestoreEpoch,
+}
+
+impl Feature {
+    /// The lowest cluster level at which the feature may be used.
+    pub fn min_level(self) -> u32 {
+        self.describe().0
+    }
+
+    /// The feature's name in messages.
+    pub fn name(self) -> &'static str {
+        self.describe().1
+    }
+
+    /// Whether a cluster at `level` may use the feature.
+    pub fn is_available_at(self, level: u32) -> bool {
+        level >= self.min_level()
+    }
+
+    /// Explains that a cluster at `level` cannot use the feature yet, and how to fix that.
+    pub fn unavailable_at(self, level: u32) -> String {
+        let (needed, name) = self.describe();
+        let remedy = if needed > LAST_AUTOMATIC_LEVEL {
+            "upgrade every node, then run `sojourn cluster upgrade --finish`"
+        } else {
+            "a node runs an earlier version of Sojourn or has not responded yet; upgrade it, or try again"
+        };
+        format!(
+            "cannot use {name}: feature level {needed} is required, but the cluster is at level {level}; {remedy}"
+        )
+    }
+
+    fn describe(self) -> (u32, &'static str) {
+        match self {
+            Feature::IncidentClearing => (7, "incident clearing"),
+            Feature::Traces => (7, "signal traces"),
+            Feature::JourneyDeletion => (7, "journey deletion"),
+            Feature::SavedViews => (7, "saved views"),
+            Feature::Titles => (7, "signal type titles"),
+            Feature::PathDefinitions => (7, "path definitions"),
+            Feature::Templates => (7, "templates"),
+            Feature::ContactPolicies => (7, "contact policies"),
+            Feature::Hooks => (7, "hooks"),
+            Feature::TaskClaims => (7, "task claims"),
+            Feature::DisabledEndpoints => (7, "disabled endpoints"),
+            Feature::Backups => (7, "backups and restores"),
+            Feature::Retention => (7, "retention"),
+            Feature::ConnectedActions => (7, "actions other than `webhook` and `log`"),
+            Feature::ZoneAndLookback => (7, "`zone` or `lookback`"),
+            Feature::Suppressions => (8, "the suppression list"),
+            Feature::MessageOptions => (8, "message options"),
+            Feature::TemplateFallback => (8, "fallback values in templates"),
+            Feature::HistoryImport => (8, "history imports"),
+            Feature::RestoreEpoch => (8, "restore-specific action keys"),
+        }
+    }
+}
