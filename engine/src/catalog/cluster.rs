@@ -26,6 +26,8 @@ pub struct ClusterState {
     pub last_backup: Option<v1::BackupInfo>,
     /// What the cluster was restored from.
     pub restored: Option<v1::RestoreInfo>,
+    /// The stored feature level, which never falls; 0 until one is stored.
+    pub level: u32,
 }
 
 fn voters_of(layout: &stored::Layout) -> Vec<Vec<NodeId>> {

@@ -4,6 +4,7 @@ use super::cluster::ClusterState;
 use super::hooks::Hooks;
 use super::path_definitions::PathDefinitions;
 use super::revised::{Save, TextKind, Texts, Views};
+use super::suppressions::Suppressions;
 use super::titles::Titles;
 use crate::history::{CatalogCopy, Store};
 use bytes::Bytes;
@@ -46,6 +47,8 @@ pub struct CatalogState {
     pub contact_policies: Texts,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
+    /// Addresses that must not be contacted.
+    pub suppressions: Suppressions,
     /// Signals to be sent when a restored cluster begins.
     pub repeats: Vec<stored::RepeatedSignal>,
 }
@@ -95,6 +98,15 @@ impl CatalogState {
                 }
                 self.repeats = Vec::new();
                 self.cluster.position = index;
+            }
+            Some(Change::Level(level)) => {
+                self.cluster.level = self.cluster.level.max(level);
+                self.cluster.position = index;
+                return None;
+            }
+            Some(Change::Suppressions(change)) => {
+                self.suppressions.change(change);
+                return None;
             }
             Some(Change::Draft(text)) => {
                 return self.drafts.change(index, at, actor, text.into()).err();
@@ -218,6 +230,8 @@ impl CatalogState {
             last_backup: self.cluster.last_backup.clone(),
             restored: self.cluster.restored.clone(),
             repeats: self.repeats.clone(),
+            level: self.cluster.level,
+            suppressions: self.suppressions.to_stored(),
             position: self.position,
             bootstrap: self.bootstrap.clone(),
             journeys: self.journeys.values().cloned().collect(),
@@ -261,7 +275,9 @@ impl CatalogState {
                 change: from.change,
                 last_backup: from.last_backup,
                 restored: from.restored,
+                level: from.level,
             },
+            suppressions: Suppressions::from_stored(from.suppressions),
             repeats: from.repeats,
             drafts: Texts::from_stored(from.drafts),
             paths: PathDefinitions::from_stored(from.paths),
@@ -368,8 +384,7 @@ impl Machine for CatalogMachine {
     fn cut(&self, _at: Position, _full: bool) -> Box<dyn Cut> {
         let mut bytes = vec![FORMAT];
         // encoding into a Vec cannot fail: it grows
-        self.state
-            .lock()
+        self.state()
             .to_stored()
             .encode(&mut bytes)
             .unwrap_or_default();
@@ -417,7 +432,7 @@ impl Machine for CatalogMachine {
     }
 
     fn hash(&self) -> u128 {
-        xxhash_rust::xxh3::xxh3_128(&self.state.lock().to_stored().encode_to_vec())
+        xxhash_rust::xxh3::xxh3_128(&self.state().to_stored().encode_to_vec())
     }
 }
 

@@ -6,6 +6,7 @@ pub mod hooks;
 pub mod machine;
 pub mod path_definitions;
 pub mod revised;
+pub mod suppressions;
 mod titles;
 pub mod view;
 
