@@ -8,6 +8,7 @@ mod hooks;
 mod late_pages;
 mod mail;
 mod own_pages;
+mod unsubscribe;
 
 pub use late_pages::LatePages;
 pub use own_pages::OwnPages;
@@ -53,7 +54,7 @@ pub fn routes(api: Arc<ApiContext>, host: Arc<Host>, pages: OwnPages) -> Router 
         .route("/mail/c/{token}", get(mail::clicked))
         .route(
             "/mail/u/{token}",
-            get(mail::may_unsubscribe).post(mail::unsubscribe),
+            get(unsubscribe::ask).post(unsubscribe::confirm),
         )
         .with_state(api.clone());
     let own = Router::new()

@@ -5,12 +5,10 @@ use crate::api::context::ApiContext;
 use axum::extract::{Path, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
-use sojourn_engine::actions::email::UNSUBSCRIBED;
 use sojourn_engine::actions::email::links::{LinkKind, MailLink};
 use sojourn_journey::template::escape_html;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A transparent image of one pixel.
@@ -28,7 +26,7 @@ const HEADERS: [(HeaderName, &str); 4] = [
     ),
 ];
 
-fn read(api: &ApiContext, kind: LinkKind, token: &str) -> Option<MailLink> {
+pub(super) fn read(api: &ApiContext, kind: LinkKind, token: &str) -> Option<MailLink> {
     MailLink::read(api.catalog.hooks().key()?, kind, token)
 }
 
@@ -38,8 +36,6 @@ async fn tell(api: &Arc<ApiContext>, link: &MailLink, kind: &str, what: &str) ->
     if !link.url.is_empty() {
         data.insert("url".to_owned(), Value::String(link.url.clone()));
     }
-    let unsubscribes = kind == "email.unsubscribed";
-    let attributes = BTreeMap::from([(UNSUBSCRIBED.to_owned(), Value::Bool(true))]);
     let signal = v1::Signal {
         id: format!("{}.{kind}{what}", link.key),
         source: "sojourn".to_owned(),
@@ -49,10 +45,6 @@ async fn tell(api: &Arc<ApiContext>, link: &MailLink, kind: &str, what: &str) ->
             value: link.customer.value.clone(),
         }],
         data: Value::Map(data).to_json().into_bytes().into(),
-        attributes: match unsubscribes {
-            true => Value::Map(attributes).to_json().into_bytes().into(),
-            false => Vec::new().into(),
-        },
         ..v1::Signal::default()
     };
     match Answered::of(api, &link.workspace, vec![Ok(signal)]).await {
@@ -81,40 +73,7 @@ pub async fn clicked(State(api): State<Arc<ApiContext>>, Path(token): Path<Strin
     (StatusCode::FOUND, HEADERS, to).into_response()
 }
 
-/// Somebody who may want no more e-mail: programs that look at links must not decide that.
-pub async fn may_unsubscribe(
-    State(api): State<Arc<ApiContext>>,
-    Path(token): Path<String>,
-) -> Response {
-    match read(&api, LinkKind::Unsubscribe, &token) {
-        Some(_) => page(
-            StatusCode::OK,
-            "No more e-mail?",
-            "<form method=\"post\"><button>Unsubscribe</button></form>",
-        ),
-        None => page(StatusCode::NOT_FOUND, "This link is not complete", ""),
-    }
-}
-
-/// Somebody wants no more.
-pub async fn unsubscribe(
-    State(api): State<Arc<ApiContext>>,
-    Path(token): Path<String>,
-) -> Response {
-    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
-        return page(StatusCode::NOT_FOUND, "This link is not complete", "");
-    };
-    match tell(&api, &link, "email.unsubscribed", "").await {
-        StatusCode::OK => page(StatusCode::OK, "You get no more e-mail from us", ""),
-        _ => page(
-            StatusCode::SERVICE_UNAVAILABLE,
-            "That did not work just now. Please try again in a minute",
-            "<form method=\"post\"><button>Try again</button></form>",
-        ),
-    }
-}
-
-fn page(status: StatusCode, title: &str, body: &str) -> Response {
+pub(super) fn page(status: StatusCode, title: &str, body: &str) -> Response {
     let title = escape_html(title);
     let html = format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\

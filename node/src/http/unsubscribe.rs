@@ -1,0 +1,58 @@
+//! `/mail/u/…`: the unsubscribe link of an email.
+
+use super::answer::Answered;
+use super::mail::{page, read};
+use crate::api::context::ApiContext;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use sojourn_engine::actions::email::links::{LinkKind, MailLink};
+use sojourn_engine::clock;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1;
+use std::sync::Arc;
+
+const INCOMPLETE: &str = "This link is incomplete";
+
+/// Asks for confirmation, because link scanners also send GET requests.
+pub async fn ask(State(api): State<Arc<ApiContext>>, Path(token): Path<String>) -> Response {
+    match read(&api, LinkKind::Unsubscribe, &token) {
+        Some(_) => page(
+            StatusCode::OK,
+            "Unsubscribe from our emails?",
+            "<form method=\"post\"><button>Unsubscribe</button></form>",
+        ),
+        None => page(StatusCode::NOT_FOUND, INCOMPLETE, ""),
+    }
+}
+
+/// Unsubscribes the reader. Success is reported only once the opt-out is durable.
+pub async fn confirm(State(api): State<Arc<ApiContext>>, Path(token): Path<String>) -> Response {
+    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
+        return page(StatusCode::NOT_FOUND, INCOMPLETE, "");
+    };
+    if opt_out(&api, &link).await {
+        return page(StatusCode::OK, "You have been unsubscribed", "");
+    }
+    page(
+        StatusCode::SERVICE_UNAVAILABLE,
+        "We could not unsubscribe you. Please try again in a minute",
+        "<form method=\"post\"><button>Try again</button></form>",
+    )
+}
+
+async fn opt_out(api: &Arc<ApiContext>, link: &MailLink) -> bool {
+    let signal = v1::Signal {
+        // Every request counts (RFC 8058): the reader may have subscribed again since the last one.
+        id: format!("{}.unsubscribed.{}", link.key, clock::wall().0),
+        source: "sojourn".to_owned(),
+        r#type: "email.unsubscribed".to_owned(),
+        identifiers: vec![identifier_to(&link.customer)],
+        data: Value::Map(link.about.clone()).to_json().into(),
+        attributes: r#"{"unsubscribed":true}"#.into(),
+        ..v1::Signal::default()
+    };
+    let answered = Answered::of(api, &link.workspace, vec![Ok(signal)]).await;
+    answered.is_ok_and(|answered| answered.one().status() == StatusCode::OK)
+}
