@@ -1,0 +1,125 @@
+# shellcheck shell=bash
+# Shared by .ci/run and .ci/long: installs the tools, runs steps and prints the summary. Source it from the repository root.
+
+# Without debug information and incremental state, a clean build is faster and much smaller. Panics still report their line.
+export CARGO_INCREMENTAL=0
+export CARGO_PROFILE_DEV_DEBUG=0 CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG=0 CARGO_PROFILE_TEST_DEBUG=0
+# The summary parses the test output.
+export CARGO_TERM_COLOR=never NO_COLOR=1
+# Fail the build if the console cannot be built, instead of leaving it out.
+export SOJOURN_CONSOLE=require
+# Many tests mostly wait for timers and elections, so run two per core.
+export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) * 2))}
+
+target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+scratch=$(mktemp -d)
+log=$scratch/log
+failed_steps=()
+: >"$log"
+
+# Prints "N passed, N failed, N skipped" as the last line, however the script ends.
+finish() {
+    local status=$?
+    if [ "$status" -ne 0 ]; then failed_steps+=("(aborted)"); fi
+    if [ "${#failed_steps[@]}" -gt 0 ]; then
+        echo "failed steps: ${failed_steps[*]}"
+        if [ "$status" -eq 0 ]; then status=1; fi
+    fi
+    awk -v failed_steps="${#failed_steps[@]}" '
+        # A Rust test that cannot run prints "skipped: NAME: REASON", perhaps several times, and then passes.
+        /(^|\.\.\. |\.\.\. ok)skipped: / {
+            name = $0; sub(/^.*skipped: /, "", name); sub(/: .*$/, "", name)
+            if (!seen[name]++) { passed--; skipped++ }
+        }
+        /^not run: / { skipped++ }
+        /^test result: / { passed += $4; failed += $6; skipped += $8 }
+        # Vitest: "Tests  1 failed | 124 passed | 2 skipped (127)"
+        /^ +Tests / {
+            for (i = 2; i < NF; i++) {
+                if ($(i + 1) == "passed") passed += $i
+                if ($(i + 1) == "failed") failed += $i
+                if ($(i + 1) == "skipped") skipped += $i
+            }
+        }
+        END {
+            # Lints and builds have no test counts, but must not fail with "0 failed".
+            if (failed < failed_steps) failed = failed_steps
+            printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped
+        }' "$log"
+    rm -rf "$scratch"
+    exit "$status"
+}
+trap finish EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+
+# step NAME COMMAND...: runs a command and records a failure without stopping the script.
+step() {
+    local name=$1 started=$SECONDS
+    shift
+    echo "== $name"
+    "$@" 2>&1 | tee -a "$log" || failed_steps+=("$name")
+    echo "== $name took $((SECONDS - started)) s"
+}
+
+missing() {
+    echo "missing tool: $*" >&2
+    exit 2
+}
+
+has() {
+    command -v "$1" >/dev/null
+}
+
+apt_install() {
+    has apt-get || missing "$* (apt-get is not available to install it)"
+    local as_root=()
+    if [ "$(id -u)" -ne 0 ]; then as_root=(sudo); fi
+    "${as_root[@]}" apt-get update -q
+    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "$@"
+}
+
+# conda_install NAME VERSION: installs a program from conda-forge and puts it on the PATH.
+conda_install() {
+    has micromamba || missing "$1 $2 (install it, or install micromamba so that this script can)"
+    micromamba create -qy -p "$scratch/$1" -c conda-forge "$1=$2"
+    PATH=$scratch/$1/bin:$PATH
+}
+
+# console ARGUMENTS...: runs npm in the console's directory.
+console() {
+    (cd console && npm "$@")
+}
+
+# Installs everything that the tests need. Any failure ends the script, so that no test is skipped for lack of a tool.
+install_tools() {
+    has cargo || missing "cargo (install Rust 1.95 or later from rustup.rs)"
+    has npm || missing "npm (install Node 20.19 or later)"
+    has python3 || missing "python3 (install Python 3.11 or later, with venv)"
+    has cc || apt_install gcc libc6-dev
+    cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
+    cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
+    [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell
+
+    # rclone provides the S3-compatible store for the backup tests. Older versions lack `serve s3`.
+    rclone serve --help 2>/dev/null | grep -w s3 >/dev/null || conda_install rclone 1.73.3
+    SOJOURN_RCLONE=$(command -v rclone)
+
+    python3 -m venv "$scratch/python"
+    SOJOURN_PYTHON=$scratch/python/bin/python
+    "$SOJOURN_PYTHON" -m pip install -q --disable-pip-version-check --no-compile -r .ci/requirements.txt
+    export SOJOURN_RCLONE SOJOURN_PYTHON
+
+    console ci --ignore-scripts --no-audit --no-fund
+    console run wire
+    # Cargo installs the same packages again when it builds the console.
+    export npm_config_prefer_offline=true
+}
+
+# Runs the console's browser tests against the server that `cargo test --workspace` built.
+stories() {
+    local binary=$target/debug/sojourn
+    # Without this check, the tests would fall back to any other build that they find.
+    [ -x "$binary" ] || { echo "$binary was not built" >&2; return 1; }
+    SOJOURN_BIN=$binary console run stories
+}
