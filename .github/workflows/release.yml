@@ -1,0 +1,68 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  checks:
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    strategy:
+      matrix:
+        # Build on an older Ubuntu, so that the binaries need only glibc 2.35.
+        include:
+          - { runner: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
+          - { runner: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    env:
+      SOJOURN_CONSOLE: require
+      PACKAGE: sojourn-${{ github.ref_name }}-${{ matrix.target }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+        with:
+          checks: "false"
+      - run: cargo build --locked --release -p sojourn-node --bin sojourn
+      - name: Check that the tag matches the version
+        run: |
+          version=$(target/release/sojourn --version | awk 'NR == 1 { print $2 }')
+          if [ "v$version" != "$GITHUB_REF_NAME" ]; then
+            echo "the tag is $GITHUB_REF_NAME, but the program's version is $version" >&2
+            exit 1
+          fi
+      - run: target/release/sojourn demo --once
+      - name: Package
+        run: |
+          mkdir "$PACKAGE"
+          cp target/release/sojourn LICENSE README.md "$PACKAGE"
+          tar -czf "$PACKAGE.tar.gz" "$PACKAGE"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.target }}
+          path: ${{ env.PACKAGE }}.tar.gz
+          if-no-files-found: error
+
+  draft:
+    needs: [checks, build]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: "*-linux-gnu"
+          merge-multiple: true
+      - name: Create a draft release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          sha256sum -- *.tar.gz > SHA256SUMS
+          notes="Read the [upgrade notes]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs/upgrading.md) before you upgrade."
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "$notes" ./*.tar.gz SHA256SUMS
