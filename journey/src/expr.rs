@@ -29,12 +29,14 @@ use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 use tree::Node;
 
+mod division;
 mod eval;
 mod functions;
 mod lookup;
 mod lower;
 mod need;
 mod operators;
+mod pattern;
 mod split;
 mod tree;
 mod walk;
@@ -265,6 +267,20 @@ impl Expression {
     /// Whether the condition can never hold when there is nothing under the built-in name.
     pub(crate) fn never_holds_without(&self, root: &str) -> bool {
         need::never_holds(&self.node, tree::Root::of(root))
+    }
+
+    /// The dividend and divisor of each division that may drop the fraction of numbers from data. `fractional` names the
+    /// variables that never hold a whole number.
+    pub(crate) fn truncating_divisions(
+        &self,
+        fractional: &BTreeSet<&str>,
+    ) -> Vec<(String, String)> {
+        division::truncating(&self.node, fractional)
+    }
+
+    /// Whether the value may be a whole number.
+    pub(crate) fn may_be_whole(&self) -> bool {
+        division::may_be_whole(&self.node, &BTreeSet::new())
     }
 
     /// Names that are used alone and are no built-in name: never known, for a fact has at least two segments.

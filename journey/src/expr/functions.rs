@@ -154,6 +154,14 @@ pub(super) fn call(
             Value::String(s) if s == "false" => Value::Bool(false),
             other => return Err(unreadable(other, "true or false")),
         },
+        (Function::ToText, [Value::Bytes(bytes)]) => match std::str::from_utf8(bytes) {
+            Ok(text) => Value::String(text.to_owned()),
+            Err(_) => {
+                return Err(Miss::Error(
+                    "`string` needs bytes that are valid UTF-8".to_owned(),
+                ));
+            }
+        },
         (Function::ToText, [value]) => Value::String(value.to_text()),
         (Function::ToTime, [value]) => match value {
             Value::Timestamp(t) => Value::Timestamp(*t),
@@ -179,14 +187,7 @@ pub(super) fn call(
         (Function::Replace, [Value::String(s), Value::String(from), Value::String(to)]) => {
             replace(eval, s, from, to)?
         }
-        (Function::Split, [Value::String(s), Value::String(by)]) => {
-            let parts: Vec<Value> = s
-                .split(by.as_str())
-                .map(|p| Value::String(p.to_owned()))
-                .collect();
-            eval.charge(parts.len())?;
-            Value::List(parts)
-        }
+        (Function::Split, [Value::String(s), Value::String(by)]) => split(eval, s, by)?,
         (Function::Join, [Value::List(list)]) => join(eval, list, "")?,
         (Function::Join, [Value::List(list), Value::String(by)]) => join(eval, list, by)?,
         (Function::Substring, [Value::String(s), Value::Int(from)]) => substring(s, *from, None)?,
@@ -267,6 +268,16 @@ fn replace(eval: &mut Eval<'_>, text: &str, from: &str, to: &str) -> Result<Valu
     };
     eval.charge_bytes(times.saturating_mul(to.len()))?;
     Ok(Value::String(text.replace(from, to)))
+}
+
+fn split(eval: &mut Eval<'_>, text: &str, by: &str) -> Result<Value, Miss> {
+    // An empty separator yields the characters; `str::split` would add an empty part at each end.
+    let parts = text
+        .split(by)
+        .filter(|part| !by.is_empty() || !part.is_empty());
+    eval.charge(parts.clone().count())?;
+    let parts = parts.map(|part| Value::String(part.to_owned()));
+    Ok(Value::List(parts.collect()))
 }
 
 fn join(eval: &mut Eval<'_>, list: &[Value], by: &str) -> Result<Value, Miss> {

@@ -13,8 +13,6 @@ use std::collections::BTreeSet;
 pub const MAX_NODES: usize = 500;
 /// How deep an expression may nest.
 pub const MAX_DEPTH: usize = 64;
-/// The most bytes that a regular expression may take when compiled.
-const MAX_REGEX: usize = 256 * 1024;
 
 /// What lowering found beside the tree.
 #[derive(Debug, Default)]
@@ -221,17 +219,7 @@ impl Lowering {
             let Expr::Literal(LiteralValue::String(pattern)) = &pattern.expr else {
                 return Err("the pattern of `matches` must be written out, so that it can be checked before it is used".to_owned());
             };
-            let regex = regex::RegexBuilder::new(pattern.inner())
-                .size_limit(MAX_REGEX)
-                .dfa_size_limit(MAX_REGEX)
-                .nest_limit(32)
-                .build()
-                .map_err(|_| {
-                    format!(
-                        "`{}` is no regular expression, or too large a one",
-                        pattern.inner()
-                    )
-                })?;
+            let regex = super::pattern::compile(pattern.inner())?;
             return Ok(Node::Matches(self.boxed(text, depth)?, regex));
         }
         let Some((function, least, most)) = functions::find(name) else {

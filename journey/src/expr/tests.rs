@@ -400,11 +400,11 @@ fn what_is_no_expression_is_refused() {
         ),
         (
             "\"a\".matches(\"(\")",
-            "refused: `(` is no regular expression…",
+            "refused: `(` is not a valid regular expression…",
         ),
         (
             "\"a\".matches(\"((a{1000}){1000}){1000}\")",
-            "refused: `((a{1000}){1000}){1000}` is no regular…",
+            "refused: the regular expression `((a{1000}){1000}){1000}` is too large…",
         ),
         ("1u", "refused: `1u`: there are no unsigned numbers here…"),
         ("A{b: 1}", "refused: `A{…}` makes a message…"),

@@ -1,5 +1,6 @@
 //! Names that nothing provides, as far as that can be known: facts come from any signal of a customer, so only what
-//! can never arrive, or differs from something known by its case alone, is reported.
+//! can never arrive, or differs from something known by its case alone, is reported. This walk visits every expression,
+//! so it also reports divisions that may drop a fraction.
 
 use super::{actions, templates};
 use crate::compiled::{Compiled, FactPath, Trigger};
@@ -39,6 +40,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 struct Names<'a> {
     problems: &'a mut Problems,
     variables: BTreeMap<&'a str, bool>,
+    /// Variables that never hold a whole number.
+    fractional: BTreeSet<&'a str>,
     awaited: BTreeSet<&'a str>,
     /// What signal types say of applications and objects, by their lower-case form.
     objects: BTreeMap<String, String>,
@@ -76,6 +79,12 @@ impl<'a> Names<'a> {
                 .variables
                 .iter()
                 .map(|v| (v.name.as_str(), v.from.is_some()))
+                .collect(),
+            fractional: compiled
+                .variables
+                .iter()
+                .filter(|v| v.from.as_ref().is_some_and(|from| !from.may_be_whole()))
+                .map(|v| v.name.as_str())
                 .collect(),
             awaited: all.filter_map(|action| action.awaited.as_deref()).collect(),
             objects,
@@ -207,6 +216,13 @@ impl<'a> Names<'a> {
         }
         for path in expression.mentions() {
             self.fact(path, place);
+        }
+        for (dividend, divisor) in expression.truncating_divisions(&self.fractional) {
+            self.problems.warning(
+                place,
+                format!("the division `{dividend} / {divisor}` drops the fraction when both values are whole numbers: 3 / 4 is 0"),
+                format!("write `double({dividend}) / {divisor}` to keep the fraction, or `int({dividend} / {divisor})` to drop it on purpose"),
+            );
         }
     }
 

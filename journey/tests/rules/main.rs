@@ -8,6 +8,7 @@ mod customer;
 mod early;
 mod edges;
 mod entry;
+mod expressions;
 mod failed;
 mod helper;
 mod incidents;

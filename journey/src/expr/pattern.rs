@@ -1,0 +1,128 @@
+//! Compiles the pattern of `matches`.
+//!
+//! CEL prescribes RE2 syntax. The `regex` crate reads nearly the same syntax, but its `\w`, `\d`, `\s` and `\b` cover all
+//! of Unicode, so they match more than the author expects and make short patterns too large. Patterns are therefore
+//! translated before they are compiled. `.`, `\p{…}` and literals are Unicode in both dialects.
+
+use crate::problem::short;
+use regex::{Regex, RegexBuilder};
+
+/// The maximum size of a compiled pattern, in bytes.
+const MAX_BYTES: usize = 256 * 1024;
+/// How deeply a pattern may nest: 32 levels for the author, plus those that the translation adds.
+const MAX_NESTING: u32 = 36;
+
+/// Compiles an RE2 pattern, or says what is wrong with it.
+pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
+    build(&translate(pattern), MAX_NESTING).map_err(|error| {
+        let pattern = short(pattern);
+        match error {
+            regex::Error::CompiledTooBig(_) => format!(
+                "the regular expression `{pattern}` is too large; replace counted repetitions such as `{{2,40}}` with `+` \
+                 and check the length with `size(…)`"
+            ),
+            error => {
+                // The last line has the reason; the lines before it quote the translated pattern.
+                let text = error.to_string();
+                let reason = text.lines().last().unwrap_or_default();
+                let reason = reason.trim_start_matches("error: ");
+                format!("`{pattern}` is not a valid regular expression: {reason}")
+            }
+        }
+    })
+}
+
+fn build(pattern: &str, nesting: u32) -> Result<Regex, regex::Error> {
+    RegexBuilder::new(pattern)
+        .size_limit(MAX_BYTES)
+        .dfa_size_limit(MAX_BYTES)
+        .nest_limit(nesting)
+        .build()
+}
+
+/// RE2's meaning of a class escape. The `regex` crate nests classes, so these also work inside `[…]`.
+fn ascii_class(escape: char) -> Option<&'static str> {
+    Some(match escape {
+        'd' => "[0-9]",
+        'D' => "[^0-9]",
+        'w' => "[0-9A-Za-z_]",
+        'W' => "[^0-9A-Za-z_]",
+        's' => r"[\t\n\f\r\x20]",
+        'S' => r"[^\t\n\f\r\x20]",
+        _ => return None,
+    })
+}
+
+/// Rewrites an RE2 pattern so that the `regex` crate gives it the same meaning.
+fn translate(pattern: &str) -> String {
+    let mut out = String::with_capacity(pattern.len());
+    let mut rest = pattern;
+    let mut open_classes = 0_usize;
+    while let Some(next) = take_char(&mut rest) {
+        match next {
+            '\\' => translate_escape(&mut rest, open_classes > 0, &mut out),
+            '[' => {
+                open_classes += 1;
+                out.push('[');
+                // A `]` at the start of a class is a literal.
+                for opening in ['^', ']'] {
+                    if let Some(after) = rest.strip_prefix(opening) {
+                        out.push(opening);
+                        rest = after;
+                    }
+                }
+            }
+            ']' => {
+                open_classes = open_classes.saturating_sub(1);
+                out.push(']');
+            }
+            // In `[.-\w]` the hyphen must not form a range with the `[` that replaces `\w`.
+            '-' if open_classes > 0 && starts_with_class(rest) && !out.ends_with('-') => {
+                out.push_str(r"\-");
+            }
+            other => out.push(other),
+        }
+    }
+    out
+}
+
+/// Translates the escape whose backslash has just been read.
+fn translate_escape(rest: &mut &str, in_class: bool, out: &mut String) {
+    let Some(escape) = take_char(rest) else {
+        return out.push('\\');
+    };
+    if let Some(class) = ascii_class(escape) {
+        return out.push_str(class);
+    }
+    match escape {
+        'b' | 'B' if !in_class => {
+            let named = ["{start}", "{end}", "{start-half}", "{end-half}"];
+            let name = named.into_iter().find(|name| rest.starts_with(name));
+            let name = name.unwrap_or_default();
+            *rest = &rest[name.len()..];
+            out.extend(["(?-u:\\", if escape == 'b' { "b" } else { "B" }, name, ")"]);
+        }
+        'Q' if !in_class => {
+            let (literal, after) = rest.split_once(r"\E").unwrap_or((*rest, ""));
+            out.push_str(&regex::escape(literal));
+            *rest = after;
+        }
+        // Literals in RE2, but word boundaries in the `regex` crate.
+        '<' => out.push_str(r"\x3C"),
+        '>' => out.push_str(r"\x3E"),
+        '-' => out.push_str(r"\x2D"),
+        other => out.extend(['\\', other]),
+    }
+}
+
+fn starts_with_class(text: &str) -> bool {
+    let escape = text.strip_prefix('\\').and_then(|rest| rest.chars().next());
+    escape.and_then(ascii_class).is_some()
+}
+
+fn take_char(text: &mut &str) -> Option<char> {
+    let mut chars = text.chars();
+    let first = chars.next();
+    *text = chars.as_str();
+    first
+}
