@@ -13,6 +13,7 @@ mod events;
 mod header;
 mod hook;
 mod ids;
+mod json;
 mod logs;
 mod mapping;
 mod names;
@@ -24,12 +25,13 @@ mod quotes;
 mod spool;
 mod values;
 
+pub use cloudevents::is_text_media_type;
 pub(crate) use course::Course;
 pub use hook::hook_signal;
 pub(crate) use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
 pub(crate) use numbers::keep_digits;
-pub use one_event::cloud_event;
+pub use one_event::{cloud_event, cloud_event_from_json};
 pub use open::read_text;
 pub(crate) use spool::{Next, Spool, Spooled};
 

@@ -5,7 +5,9 @@ mod actions;
 mod after_commit;
 
 mod backups;
+mod bucket;
 mod by_hand;
+mod cloudevents;
 mod customers;
 mod deactivated;
 mod emails;

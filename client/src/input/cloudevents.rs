@@ -1,13 +1,14 @@
-//! JSON values, each a CloudEvent 1.0 in structured form.
+//! Reads CloudEvents 1.0 in the JSON event format.
 
 use super::events::Events;
 use super::mapping::Mapping;
 use super::names::{self, Types};
 use super::notes::Notes;
-use super::{Row, RowError, numbers};
+use super::{Row, RowError, json, numbers};
 use crate::signal::{Signal, kind_of};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::io::BufRead;
@@ -134,7 +135,8 @@ impl EventRows {
             Some(source) => source.clone(),
             None => names::source(text(&event, "source")?),
         };
-        let mut signal = Signal::with_id(kind, self.id(&event)?).source(source);
+        let id = names::signal_id(self.id(&event)?);
+        let mut signal = Signal::with_id(kind, id).source(source);
         if event.contains_key("time") {
             signal = signal.time(self.mapping.time("time", text(&event, "time")?)?);
         }
@@ -147,15 +149,8 @@ impl EventRows {
                 at_path(&event, &identifier.value)?,
             );
         }
-        match event.get("data") {
-            None => {}
-            Some(data @ Value::Object(_)) => signal = signal.data_bytes(data.to_string()),
-            Some(other) => {
-                return Err(RowError::new(
-                    "data",
-                    format!("it is {}, expected an object", kind_of(other)),
-                ));
-            }
+        if let Some(data) = event.get("data") {
+            signal = signal.data_bytes(json::signal_data(data));
         }
         if let Some(trace) = event.get("traceparent").and_then(Value::as_str) {
             signal = signal.traceparent(trace);
@@ -164,38 +159,56 @@ impl EventRows {
     }
 }
 
-/// Checks that the data is JSON, and puts it into `data` where it is written as base64, as some libraries always do.
+/// Whether data of this media type (in lower case, without parameters) is read as text rather than as JSON.
+pub fn is_text_media_type(media: &str) -> bool {
+    !is_json_media_type(media)
+        && (media.starts_with("text/") || media.ends_with("/xml") || media.ends_with("+xml"))
+}
+
+fn is_json_media_type(media: &str) -> bool {
+    media.ends_with("/json") || media.ends_with("+json")
+}
+
+/// Checks that the data is JSON or text, and decodes `data_base64`, which some libraries always use, into `data`.
 fn unpack(event: &mut Map<String, Value>) -> Result<(), RowError> {
-    if let Some(media) = event.get("datacontenttype").and_then(Value::as_str) {
-        let base = media
-            .split(';')
-            .next()
-            .unwrap_or_default()
-            .trim()
-            .to_ascii_lowercase();
-        if !base.ends_with("/json") && !base.ends_with("+json") {
-            return Err(RowError::new(
-                "datacontenttype",
-                format!("{media:?} is not taken, expected application/json"),
-            ));
+    let media = event.get("datacontenttype").and_then(Value::as_str);
+    let media = media.unwrap_or("application/json").split(';').next();
+    let media = media.unwrap_or_default().trim().to_ascii_lowercase();
+    let is_text = is_text_media_type(&media);
+    if let Some(packed) = event.remove("data_base64") {
+        let wrong = |message: &str| RowError::new("data_base64", message);
+        if event.contains_key("data") {
+            return Err(wrong("the event also has data; expected only one of them"));
+        }
+        let bytes = packed
+            .as_str()
+            .and_then(|text| BASE64_STANDARD.decode(text).ok())
+            .ok_or_else(|| wrong("it is not valid base64"))?;
+        let data = if is_text {
+            let text = String::from_utf8(bytes);
+            Value::String(text.map_err(|_| wrong("the decoded data is not valid UTF-8"))?)
+        } else {
+            json::parse(&bytes).map_err(|why| wrong(&format!("the decoded data is {why}")))?
+        };
+        if !data.is_null() {
+            event.insert("data".to_owned(), data);
         }
     }
-    let Some(packed) = event.remove("data_base64") else {
-        return Ok(());
-    };
-    let wrong = |message: &str| RowError::new("data_base64", message);
-    if event.contains_key("data") {
-        return Err(wrong("data is there too, expected one of them"));
+    let wrong = |message: String| Err(RowError::new("datacontenttype", message));
+    match event.get("data") {
+        // Many HTTP clients send text/plain by default. Read as text, the fields would be hidden from journeys.
+        Some(Value::String(text)) if is_text && is_json_object(text) => wrong(format!(
+            "it is {media:?}, but the data is a JSON object; use application/json"
+        )),
+        Some(_) if !is_text && !is_json_media_type(&media) => wrong(format!(
+            "{media:?} is not supported; expected application/json or a text type"
+        )),
+        _ => Ok(()),
     }
-    let bytes = packed
-        .as_str()
-        .and_then(|text| BASE64_STANDARD.decode(text).ok())
-        .ok_or_else(|| wrong("it is no text in base64"))?;
-    let data = serde_json::from_slice(&numbers::keep_digits(&bytes))
-        .map_err(|_| wrong("binary data is not taken, expected a json object in data"))?;
-    event.insert("data".to_owned(), data);
-    event.retain(|_, value| !value.is_null());
-    Ok(())
+}
+
+fn is_json_object(text: &str) -> bool {
+    text.trim_start().starts_with('{') && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
 /// Letters that are written as two signs, as some systems do with accents, as those of one.

@@ -1,9 +1,10 @@
-//! What another application POSTs to a hook, as a signal.
+//! Converts the JSON that another application posts to a hook into a signal.
 
 use super::mapping::Mapping;
-use super::names::Types;
+use super::names::{self, Types};
 use super::notes::Notes;
-use super::{RowError, keep_digits};
+use super::{RowError, json};
+use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sojourn_proto::v1;
 
@@ -12,33 +13,31 @@ use sojourn_proto::v1;
 /// # Errors
 /// What is missing in it, and where.
 pub fn hook_signal(hook: &v1::Hook, body: &[u8], id: &str) -> Result<v1::Signal, RowError> {
-    let body: Value = serde_json::from_slice(&keep_digits(body))
-        .map_err(|error| RowError::new("", format!("the body is not json: {error}")))?;
+    let body: &RawValue = serde_json::from_slice(body)
+        .map_err(|error| RowError::new("", format!("the body is not valid JSON: {error}")))?;
     let kind = match hook.type_at.as_str() {
         "" => hook.r#type.clone(),
         at => {
-            let written = format!("{}{}", hook.r#type, text(&body, at, "the type")?);
+            let written = format!("{}{}", hook.r#type, text(body, at, "the type")?);
             Types::new(Notes::default()).name(at, written)?
         }
     };
     let customer = hook.customer.iter().map(|identifier| {
         Ok(v1::Identifier {
             name: identifier.name.clone(),
-            value: text(&body, &identifier.value, "the customer's identifier")?,
+            value: text(body, &identifier.value, "the customer's identifier")?,
         })
     });
     let identifiers = customer.collect::<Result<Vec<_>, RowError>>()?;
     let mut attributes = Map::new();
     for attribute in &hook.attributes {
-        // what is not known of everybody is no error
-        if let Some(value) = body.pointer(&attribute.value).filter(|v| !v.is_null()) {
-            attributes.insert(attribute.name.clone(), value.clone());
+        // Attributes are optional.
+        if let Some(value) = value_at(body, &attribute.value)?.filter(|v| !v.is_null()) {
+            attributes.insert(attribute.name.clone(), value);
         }
     }
-    let data = match body.pointer(&hook.data_at) {
-        Some(data @ Value::Object(_)) => data.to_string(),
-        // a list, or a value by itself
-        Some(other) if hook.data_at.is_empty() => format!("{{\"body\":{other}}}"),
+    let data = match value_at(body, &hook.data_at)? {
+        Some(data) if data.is_object() || hook.data_at.is_empty() => json::signal_data(&data),
         Some(_) | None => {
             return Err(RowError::new(
                 hook.data_at.as_str(),
@@ -47,15 +46,15 @@ pub fn hook_signal(hook: &v1::Hook, body: &[u8], id: &str) -> Result<v1::Signal,
         }
     };
     Ok(v1::Signal {
-        id: match hook.id_at.as_str() {
+        id: names::signal_id(match hook.id_at.as_str() {
             "" => id.to_owned(),
-            at => text(&body, at, "the id")?,
-        },
+            at => text(body, at, "the id")?,
+        }),
         source: format!("hook-{}", hook.name),
         r#type: kind,
         time: match hook.time_at.as_str() {
             "" => None,
-            at => Some(time(&body, at)?),
+            at => Some(time(body, at)?),
         },
         identifiers,
         data: data.into(),
@@ -67,21 +66,30 @@ pub fn hook_signal(hook: &v1::Hook, body: &[u8], id: &str) -> Result<v1::Signal,
     })
 }
 
+/// Parses only the value at a pointer: the rest of the body may be far larger than a signal.
+fn value_at(body: &RawValue, at: &str) -> Result<Option<Value>, RowError> {
+    let place = if at.is_empty() { "data" } else { at };
+    json::pointer(body, at)
+        .map(|found| json::parse(found.get().as_bytes()))
+        .transpose()
+        .map_err(|why| RowError::new(place, format!("it is {why}")))
+}
+
 /// A text or number.
-fn text(body: &Value, at: &str, what: &str) -> Result<String, RowError> {
+fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
     let wrong = |found: &str| RowError::new(at, format!("it is {found}, expected {what}: a text"));
-    match body.pointer(at) {
+    match value_at(body, at)? {
         Some(Value::String(text)) if !text.trim().is_empty() => Ok(text.trim().to_owned()),
         Some(Value::String(_)) => Err(wrong("empty")),
         Some(Value::Number(number)) => Ok(number.to_string()),
         Some(Value::Null) => Err(wrong("null")),
-        Some(other) => Err(wrong(crate::signal::kind_of(other))),
+        Some(other) => Err(wrong(crate::signal::kind_of(&other))),
         None => Err(wrong("missing")),
     }
 }
 
 /// Microseconds since 1970: of a time as files have it, or of seconds or milliseconds.
-fn time(body: &Value, at: &str) -> Result<i64, RowError> {
+fn time(body: &RawValue, at: &str) -> Result<i64, RowError> {
     let written = text(body, at, "a time")?;
     if let Ok(number) = written.parse::<f64>() {
         // the seconds of the year 5138 are the milliseconds of 1973

@@ -4,7 +4,7 @@ use super::RowError;
 use super::notes::Notes;
 use sha2::Digest as _;
 use sojourn_journey::identifier::is_name;
-use sojourn_journey::limits::RESERVED_APPLICATIONS;
+use sojourn_journey::limits::{RESERVED_APPLICATIONS, SIGNAL_ID_BYTES};
 use std::collections::HashMap;
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
@@ -90,6 +90,18 @@ pub(super) fn source(text: &str) -> String {
         name.push('-');
     }
     name + &hash(text)
+}
+
+/// Shortens an id that is too long for a signal to its start and its SHA-256, so that repeats are still recognised.
+pub(super) fn signal_id(mut id: String) -> String {
+    if id.len() <= SIGNAL_ID_BYTES {
+        return id;
+    }
+    let digest = hex::encode(sha2::Sha256::digest(id.as_bytes()));
+    while id.len() + 1 + digest.len() > SIGNAL_ID_BYTES {
+        id.pop();
+    }
+    format!("{id}-{digest}")
 }
 
 pub(super) fn hash(text: &str) -> String {

@@ -1,19 +1,33 @@
-//! One CloudEvent as it comes over HTTP: the same signal as from a file.
+//! Converts one CloudEvent received over HTTP to the same signal that a file would give.
 
 use super::mapping::{Format, Mapping};
-use super::{Reader, RowError};
-use crate::signal::Identifier;
+use super::{Reader, RowError, json};
+use crate::signal::{Identifier, kind_of};
 use serde_json::Value;
 use sojourn_proto::v1;
 
 /// Where an event says whose it is, as `email=ada@example.com`; without it, its `subject` is the customer.
 const CUSTOMER: &str = "customer";
 
-/// The signal of a CloudEvent 1.0 in structured form.
+/// Converts the JSON text of a CloudEvent 1.0 to a signal. Whole numbers beyond 64 bits become strings.
 ///
 /// # Errors
-/// What is wrong, and in which attribute.
+/// Names the attribute that is missing or invalid.
+pub fn cloud_event_from_json(event: &str) -> Result<v1::Signal, RowError> {
+    let event = json::parse(event.as_bytes());
+    cloud_event(event.map_err(|why| RowError::new("", format!("the event is {why}")))?)
+}
+
+/// Converts a parsed CloudEvent 1.0 to a signal. Parsing rounds whole numbers beyond 64 bits, so prefer
+/// [`cloud_event_from_json`] when the text is available.
+///
+/// # Errors
+/// Names the attribute that is missing or invalid.
 pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
+    if !event.is_object() {
+        let message = format!("the event is {}, expected an object", kind_of(&event));
+        return Err(RowError::new("", message));
+    }
     let mut mapping = Mapping::default();
     if let Some(customer) = event.get_mut(CUSTOMER)
         && !customer.is_null()

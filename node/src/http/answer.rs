@@ -1,8 +1,10 @@
-//! What a program that sent signals over HTTP hears of them.
+//! HTTP responses to signals: status codes, receipts and JSON errors.
 
 use crate::api::context::ApiContext;
 use crate::api::signals::SignalsService;
+use crate::limits;
 use axum::Json;
+use axum::extract::rejection::BytesRejection;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
@@ -14,6 +16,19 @@ use tonic::{Code, Request};
 /// A refusal with its reason.
 pub fn refused(code: StatusCode, error: &str) -> Response {
     (code, Json(json!({ "error": error }))).into_response()
+}
+
+/// The response to a request whose body is too large or could not be read.
+pub fn unreadable(rejection: &BytesRejection) -> Response {
+    let error = match rejection.status() {
+        StatusCode::PAYLOAD_TOO_LARGE => format!(
+            "the body is too large: the limit is {} bytes ({} MiB)",
+            limits::BATCH_BYTES,
+            limits::BATCH_BYTES >> 20
+        ),
+        _ => rejection.body_text(),
+    };
+    refused(rejection.status(), &error)
 }
 
 struct Item {
@@ -95,10 +110,15 @@ impl Answered {
         }
     }
 
-    /// The answer to several: 200 with a result for each, unless some are to be sent again.
+    /// The response to a batch, with a result for each signal. Senders may look only at the status, so it is 200 only if
+    /// nothing needs to be sent again and at least one signal was accepted (or the batch was empty).
     pub fn all(self) -> Response {
-        let again = self.0.iter().filter(|item| item.retry_after.is_some());
-        let worst = again.max_by_key(|item| item.code.as_u16());
+        let none_accepted = self.0.iter().all(|item| item.code != StatusCode::OK);
+        let failures = self
+            .0
+            .iter()
+            .filter(|item| none_accepted || item.retry_after.is_some());
+        let worst = failures.max_by_key(|item| (item.retry_after.is_some(), item.code.as_u16()));
         let (code, retry_after) = worst.map_or((StatusCode::OK, None), |i| (i.code, i.retry_after));
         let results: Vec<Value> = self.0.into_iter().map(|item| item.body).collect();
         respond(code, retry_after, results.into())

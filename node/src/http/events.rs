@@ -1,122 +1,200 @@
-//! `POST /events`: signals from programs that speak no gRPC, as CloudEvents 1.0 over HTTP: binary, structured, and in batches.
+//! `POST /events`: accepts CloudEvents 1.0 over HTTP in binary, structured and batch mode.
+//!
+//! Events stay unparsed text until they are converted one at a time, which keeps large numbers exact and memory bounded.
 
 use super::answer::{self, Answered};
 use crate::api::context::{ApiContext, workspace};
 use crate::limits;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::extract::rejection::BytesRejection;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Response;
-use serde_json::{Map, Value};
-use sojourn_client::input::cloud_event;
+use serde::Deserializer as _;
+use serde::de::{Error as _, SeqAccess, Visitor};
+use serde_json::value::{RawValue, to_raw_value};
+use sojourn_client::input::{cloud_event_from_json, is_text_media_type};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The header that names the workspace.
 const WORKSPACE: &str = "sojourn-workspace";
 
-/// What a body holds, by its media type.
+/// The content mode of a request.
+#[derive(Clone, Copy)]
 enum Mode {
     Structured,
     Batch,
-    /// The body is the data, the headers say the rest.
+    /// The body is the data, and the attributes are in `ce-` headers.
     Binary,
 }
 
-fn media(headers: &HeaderMap) -> String {
+/// Why a request is refused as a whole.
+type Refusal = (StatusCode, String);
+
+fn bad_request(message: impl Into<String>) -> Refusal {
+    (StatusCode::BAD_REQUEST, message.into())
+}
+
+fn not_json(error: serde_json::Error) -> Refusal {
+    bad_request(format!("the body is not valid JSON: {error}"))
+}
+
+fn media_type(headers: &HeaderMap) -> String {
     let value = headers.get(header::CONTENT_TYPE);
     let value = value.and_then(|v| v.to_str().ok()).unwrap_or_default();
     let media = value.split(';').next().unwrap_or_default();
     media.trim().to_ascii_lowercase()
 }
 
-/// Takes events.
-pub async fn take(State(api): State<Arc<ApiContext>>, headers: HeaderMap, body: Bytes) -> Response {
+/// Handles `POST /events`.
+pub async fn take(
+    State(api): State<Arc<ApiContext>>,
+    headers: HeaderMap,
+    body: Result<Bytes, BytesRejection>,
+) -> Response {
+    let body = match body {
+        Ok(body) => body,
+        Err(rejection) => return answer::unreadable(&rejection),
+    };
     let named = headers.get(WORKSPACE).and_then(|v| v.to_str().ok());
     let space = match workspace(named.unwrap_or_default()) {
         Ok(space) => space.to_owned(),
         Err(status) => return answer::refused(StatusCode::BAD_REQUEST, status.message()),
     };
-    let mode = match media(&headers).as_str() {
+    let mode = match media_type(&headers).as_str() {
         "application/cloudevents+json" => Mode::Structured,
         "application/cloudevents-batch+json" => Mode::Batch,
         _ if headers.contains_key("ce-specversion") => Mode::Binary,
         other => {
             let text = format!(
-                "{other:?} is not taken: expected application/cloudevents+json, application/cloudevents-batch+json, or the \
-                 headers ce-specversion, ce-id, ce-source and ce-type"
+                "the content type {other:?} is not supported: expected application/cloudevents+json, \
+                 application/cloudevents-batch+json, or the headers ce-specversion, ce-id, ce-source and ce-type"
             );
             return answer::refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, &text);
         }
     };
-    let read = match mode {
-        Mode::Binary => binary(&headers, &body).map(|event| vec![event]),
-        Mode::Structured | Mode::Batch => {
-            let value = serde_json::from_slice(&body);
-            value.map_err(|error| format!("the body is not json: {error}"))
-                .and_then(|value| match (value, &mode) {
-                    (Value::Array(events), Mode::Batch) => Ok(events),
-                    (Value::Array(_), _) => Err("the body is an array: its media type is application/cloudevents-batch+json".to_owned()),
-                    (_, Mode::Batch) => Err("the body is no array, expected one of events".to_owned()),
-                    (event, _) => Ok(vec![event]),
-                })
-        }
+    let convert =
+        |event: &RawValue| cloud_event_from_json(event.get()).map_err(|error| error.in_body());
+    let signals = match mode {
+        Mode::Binary => binary(&headers, &body).map(|event| vec![convert(&event)]),
+        Mode::Structured => structured(&body).map(|event| vec![convert(event)]),
+        Mode::Batch => batch(&body).map(|events| events.into_iter().map(convert).collect()),
     };
-    let events = match read {
-        Ok(events) => events,
-        Err(text) => return answer::refused(StatusCode::BAD_REQUEST, &text),
+    let signals = match signals {
+        Ok(signals) => signals,
+        Err((code, text)) => return answer::refused(code, &text),
     };
-    if events.len() > limits::BATCH_SIGNALS {
-        let text = format!(
-            "{} events: expected at most {}",
-            events.len(),
-            limits::BATCH_SIGNALS
-        );
-        return answer::refused(StatusCode::PAYLOAD_TOO_LARGE, &text);
-    }
-    let signals = events.into_iter();
-    let signals = signals.map(|event| cloud_event(event).map_err(|error| error.in_body()));
-    let answers = match Answered::of(&api, &space, signals.collect()).await {
-        Ok(answers) => answers,
-        Err(refused) => return refused,
-    };
-    match mode {
-        Mode::Batch => answers.all(),
-        Mode::Structured | Mode::Binary => answers.one(),
+    match (Answered::of(&api, &space, signals).await, mode) {
+        (Ok(answers), Mode::Batch) => answers.all(),
+        (Ok(answers), Mode::Structured | Mode::Binary) => answers.one(),
+        (Err(refused), _) => refused,
     }
 }
 
-/// The event of a request whose headers say all but its data.
-fn binary(headers: &HeaderMap, body: &[u8]) -> Result<Value, String> {
-    let mut event = Map::new();
+fn is_array(body: &[u8]) -> bool {
+    body.trim_ascii_start().starts_with(b"[")
+}
+
+fn structured(body: &[u8]) -> Result<&RawValue, Refusal> {
+    if is_array(body) {
+        return Err(bad_request(
+            "the body is an array; send a batch with the content type application/cloudevents-batch+json",
+        ));
+    }
+    serde_json::from_slice(body).map_err(not_json)
+}
+
+/// Splits a batch into its events, and stops reading at the first one past the limit.
+fn batch(body: &[u8]) -> Result<Vec<&RawValue>, Refusal> {
+    struct Collect<'v, 'de>(&'v mut Vec<&'de RawValue>);
+
+    impl<'de> Visitor<'de> for Collect<'_, 'de> {
+        type Value = ();
+
+        fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            f.write_str("an array of events")
+        }
+
+        fn visit_seq<A: SeqAccess<'de>>(self, mut events: A) -> Result<(), A::Error> {
+            while let Some(event) = events.next_element()? {
+                self.0.push(event);
+                if self.0.len() > limits::BATCH_SIGNALS {
+                    return Err(A::Error::custom("too many events"));
+                }
+            }
+            Ok(())
+        }
+    }
+
+    if !is_array(body) {
+        return Err(bad_request("the body of a batch must be a JSON array"));
+    }
+    let mut events = Vec::new();
+    let mut reader = serde_json::Deserializer::from_slice(body);
+    let read = reader.deserialize_seq(Collect(&mut events));
+    if events.len() > limits::BATCH_SIGNALS {
+        let most = limits::BATCH_SIGNALS;
+        let text = format!("a batch may have at most {most} events; send several batches");
+        return Err((StatusCode::PAYLOAD_TOO_LARGE, text));
+    }
+    read.and_then(|()| reader.end()).map_err(not_json)?;
+    Ok(events)
+}
+
+/// Converts a request in binary mode to the structured form of its event.
+fn binary(headers: &HeaderMap, body: &[u8]) -> Result<Box<RawValue>, Refusal> {
+    let string = |text: &str| to_raw_value(text).map_err(not_json);
+    let mut event = BTreeMap::new();
     for (name, value) in headers {
         if let Some(attribute) = name.as_str().strip_prefix("ce-") {
-            let text = value.to_str().map_err(|_| format!("{name} is no text"))?;
-            event.insert(attribute.to_owned(), decoded(text).into());
+            let text = std::str::from_utf8(value.as_bytes())
+                .map_err(|_| bad_request(format!("the header {name} is not valid UTF-8")))?;
+            event.insert(attribute, string(&percent_decode(&unquote(text)))?);
         }
     }
-    let media = media(headers);
+    let media = media_type(headers);
     if !media.is_empty() {
-        event.insert("datacontenttype".to_owned(), media.into());
+        event.insert("datacontenttype", string(&media)?);
     }
     if !body.is_empty() {
-        let data = serde_json::from_slice(body);
-        let data: Value = data.map_err(|error| format!("the data is not json: {error}"))?;
-        event.insert("data".to_owned(), data);
+        let data = if is_text_media_type(&media) {
+            let text = std::str::from_utf8(body);
+            string(text.map_err(|_| bad_request("the body is not valid UTF-8"))?)?
+        } else {
+            serde_json::from_slice(body).map_err(not_json)?
+        };
+        event.insert("data", data);
     }
-    Ok(event.into())
+    to_raw_value(&event).map_err(not_json)
 }
 
-/// The binding percent-encodes what a header cannot hold (section 3.1.3.2). What is no such code stays as it is.
-fn decoded(text: &str) -> String {
+/// Unescapes a header value that is one quoted string (RFC 9110, 5.6.4), and returns any other value unchanged.
+fn unquote(value: &str) -> String {
+    let unquoted = || {
+        let mut chars = value.strip_prefix('"')?.chars();
+        let mut text = String::new();
+        loop {
+            match chars.next()? {
+                '"' => return chars.next().is_none().then_some(text),
+                '\\' => text.push(chars.next()?),
+                other => text.push(other),
+            }
+        }
+    };
+    unquoted().unwrap_or_else(|| value.to_owned())
+}
+
+/// Decodes one round of percent-encoding (HTTP binding, 3.1.3.2). A `%` that starts no valid code is kept.
+fn percent_decode(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len());
     let mut at = 0;
     while let Some(byte) = bytes.get(at) {
         let code = bytes.get(at + 1..at + 3).filter(|_| *byte == b'%');
-        let code = code.and_then(|code| std::str::from_utf8(code).ok());
-        match code.and_then(|code| u8::from_str_radix(code, 16).ok()) {
-            Some(code) => {
-                out.push(code);
+        match code.and_then(|code| hex::decode(code).ok()) {
+            Some(decoded) => {
+                out.extend(decoded);
                 at += 3;
             }
             None => {
@@ -128,7 +206,7 @@ fn decoded(text: &str) -> String {
     String::from_utf8(out).unwrap_or_else(|_| text.to_owned())
 }
 
-/// The handshake of CloudEvents' web hooks: every sender that asks may send.
+/// Answers the CloudEvents webhook handshake: every sender is allowed, at the rate it asks for.
 pub async fn may_send(headers: HeaderMap) -> Response {
     let asked = |name: &str| headers.get(name).cloned();
     let mut response = Response::default();
@@ -136,7 +214,6 @@ pub async fn may_send(headers: HeaderMap) -> Response {
     sent.insert(header::ALLOW, header::HeaderValue::from_static("POST"));
     if let Some(origin) = asked("webhook-request-origin") {
         sent.insert("webhook-allowed-origin", origin);
-        // each minute; or as many as there are
         let rate = asked("webhook-request-rate");
         let any = header::HeaderValue::from_static("*");
         sent.insert("webhook-allowed-rate", rate.unwrap_or(any));

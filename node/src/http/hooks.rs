@@ -5,6 +5,7 @@ use crate::api::context::ApiContext;
 use crate::api::deliveries::BODY_BYTES;
 use crate::api::hooks::{definition, own_secret};
 use axum::body::Bytes;
+use axum::extract::rejection::BytesRejection;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -75,8 +76,12 @@ pub async fn take(
     State(api): State<Arc<ApiContext>>,
     Path(token): Path<String>,
     headers: HeaderMap,
-    body: Bytes,
+    body: Result<Bytes, BytesRejection>,
 ) -> Response {
+    let body = match body {
+        Ok(body) => body,
+        Err(rejection) => return answer::unreadable(&rejection),
+    };
     let all = api.catalog.hooks();
     let Some(hook) = all.find(&token, clock::wall().0) else {
         return answer::refused(StatusCode::NOT_FOUND, "there is no such hook");

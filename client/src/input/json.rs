@@ -1,0 +1,96 @@
+//! Reads JSON from other applications without rounding its numbers or letting it exhaust memory.
+//!
+//! A parsed [`Value`] can take a hundred times the memory of its text, so only text that could fit in a signal is parsed.
+
+use super::numbers::keep_digits;
+use serde::Deserializer as _;
+use serde::de::{MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use sojourn_journey::limits::SIGNAL_DATA_BYTES;
+
+/// Room for the attributes of an event around its data.
+const ENVELOPE_BYTES: usize = 16 << 10;
+
+/// Parses a value. Whole numbers beyond 64 bits become strings, which keep their digits.
+pub(super) fn parse(json: &[u8]) -> Result<Value, String> {
+    let most = SIGNAL_DATA_BYTES + ENVELOPE_BYTES;
+    if json.len() > most && structure_bytes(json) > most {
+        return Err(format!(
+            "too large: a signal's data may have at most {SIGNAL_DATA_BYTES} bytes"
+        ));
+    }
+    serde_json::from_slice(&keep_digits(json)).map_err(|error| format!("not valid JSON: {error}"))
+}
+
+/// The data of a signal is always an object, so any other value is put under the key `body`.
+pub(super) fn signal_data(value: &Value) -> String {
+    match value {
+        Value::Object(_) => value.to_string(),
+        other => format!("{{\"body\":{other}}}"),
+    }
+}
+
+/// Counts quotes and punctuation. However the text is indented or escaped, its compact form is at least this long.
+fn structure_bytes(json: &[u8]) -> usize {
+    let (mut count, mut quoted, mut escaped) = (0, false, false);
+    for &byte in json {
+        match byte {
+            _ if escaped => escaped = false,
+            b'\\' if quoted => escaped = true,
+            b'"' => {
+                quoted = !quoted;
+                count += 1;
+            }
+            b'{' | b'}' | b'[' | b']' | b':' | b',' if !quoted => count += 1,
+            _ => {}
+        }
+    }
+    count
+}
+
+/// Finds the value at a JSON pointer (RFC 6901) without parsing the rest into memory.
+pub(super) fn pointer<'a>(json: &'a RawValue, pointer: &str) -> Option<&'a RawValue> {
+    if pointer.is_empty() {
+        return Some(json);
+    }
+    let mut tokens = pointer.strip_prefix('/')?.split('/');
+    tokens.try_fold(json, |parent, token| {
+        let child = Child(token.replace("~1", "/").replace("~0", "~"));
+        let mut parent = serde_json::Deserializer::from_str(parent.get());
+        parent.deserialize_any(child).ok()?
+    })
+}
+
+/// Picks one member of an object, or one element of an array.
+struct Child(String);
+
+impl<'de> Visitor<'de> for Child {
+    type Value = Option<&'de RawValue>;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("an object or an array")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Self::Value, A::Error> {
+        let mut found = None;
+        while let Some((key, value)) = members.next_entry::<String, &RawValue>()? {
+            if key == self.0 {
+                found = Some(value);
+            }
+        }
+        Ok(found)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
+        let wanted = self.0.parse::<usize>().ok();
+        let (mut found, mut index) = (None, 0);
+        while let Some(element) = elements.next_element::<&RawValue>()? {
+            if Some(index) == wanted {
+                found = Some(element);
+            }
+            index += 1;
+        }
+        Ok(found)
+    }
+}
