@@ -109,6 +109,8 @@ fn bucket(name: &str) -> Result<impl ObjectStore + use<>, BackupError> {
     let builder = builder
         // only an endpoint that was given with http:// is without TLS
         .with_allow_http(true)
+        // Not every S3-compatible store has bulk deletion, and objects are deleted one at a time anyway.
+        .with_disable_bulk_delete(true)
         // for one object on a slow line
         .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::Timeout), "240s");
     builder.build().map_err(|e| BackupError::Usage(chain(&e)))
