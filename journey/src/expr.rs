@@ -278,6 +278,11 @@ impl Expression {
         division::truncating(&self.node, fractional)
     }
 
+    /// Whether it has a pattern that needs [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
+    pub fn needs_re2(&self) -> bool {
+        self.found.needs_re2
+    }
+
     /// Whether the value may be a whole number.
     pub(crate) fn may_be_whole(&self) -> bool {
         division::may_be_whole(&self.node, &BTreeSet::new())

@@ -51,6 +51,8 @@ pub enum Feature {
     TemplateFallback,
     /// Signals imported as history, which cause no actions.
     HistoryImport,
+    /// Patterns of `matches` that compile only with the meaning they have in RE2.
+    Re2Patterns,
     /// Action keys that differ after a restore.
     RestoreEpoch,
 }
@@ -105,6 +107,7 @@ impl Feature {
             Feature::MessageOptions => (8, "message options"),
             Feature::TemplateFallback => (8, "fallback values in templates"),
             Feature::HistoryImport => (8, "history imports"),
+            Feature::Re2Patterns => (8, "this regular expression syntax"),
             Feature::RestoreEpoch => (8, "restore-specific action keys"),
         }
     }

@@ -5,6 +5,7 @@ use super::{Builder, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::compiled::FactPath;
 use crate::definition::{Condition, Location, Prose};
 use crate::expr::{Expression, Refused};
+use crate::feature::Feature;
 use crate::template::Template;
 use crate::value::Value;
 use jiff::tz::TimeZone;
@@ -94,6 +95,9 @@ impl Builder<'_> {
         self.texts
             .facts
             .extend(expression.mentions().iter().cloned());
+        if expression.needs_re2() {
+            self.features.insert(Feature::Re2Patterns);
+        }
     }
 
     /// Whether one more expression may be compiled; reported once when not.

@@ -20,6 +20,7 @@ pub(super) struct Found {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) builtins: BTreeSet<FactPath>,
     pub(super) roots_alone: BTreeSet<String>,
+    pub(super) needs_re2: bool,
 }
 
 pub(super) struct Lowering {
@@ -220,6 +221,7 @@ impl Lowering {
                 return Err("the pattern of `matches` must be written out, so that it can be checked before it is used".to_owned());
             };
             let regex = super::pattern::compile(pattern.inner())?;
+            self.found.needs_re2 |= super::pattern::needs_translation(pattern.inner());
             return Ok(Node::Matches(self.boxed(text, depth)?, regex));
         }
         let Some((function, least, most)) = functions::find(name) else {

@@ -9,12 +9,14 @@ use regex::{Regex, RegexBuilder};
 
 /// The maximum size of a compiled pattern, in bytes.
 const MAX_BYTES: usize = 256 * 1024;
-/// How deeply a pattern may nest: 32 levels for the author, plus those that the translation adds.
-const MAX_NESTING: u32 = 36;
+/// How deeply a pattern may nest.
+const MAX_NESTING: u32 = 32;
+/// The levels of nesting that the translation may add.
+const ADDED_NESTING: u32 = 4;
 
 /// Compiles an RE2 pattern, or says what is wrong with it.
 pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
-    build(&translate(pattern), MAX_NESTING).map_err(|error| {
+    build(&translate(pattern), MAX_NESTING + ADDED_NESTING).map_err(|error| {
         let pattern = short(pattern);
         match error {
             regex::Error::CompiledTooBig(_) => format!(
@@ -30,6 +32,11 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
             }
         }
     })
+}
+
+/// Whether releases that did not translate patterns would refuse this one.
+pub(super) fn needs_translation(pattern: &str) -> bool {
+    build(pattern, MAX_NESTING).is_err()
 }
 
 fn build(pattern: &str, nesting: u32) -> Result<Regex, regex::Error> {

@@ -1,6 +1,7 @@
 //! Expressions where CEL and RE2 prescribe the result, and the warning about divisions of whole numbers.
 
 use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::feature::Feature;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::testfile;
 
@@ -91,6 +92,15 @@ fn a_refused_pattern_comes_with_the_reason() {
     ] {
         let found = problems(&journey(&format!("signal.id.matches(r'{pattern}')")));
         assert!(found[0].message.contains(reason), "{found:?}");
+    }
+}
+
+#[test]
+fn only_patterns_that_earlier_releases_refuse_need_a_feature_level() {
+    for (pattern, needed) in [(r"^\d+$", false), (r"^\w{3,16}$", true)] {
+        let text = journey(&format!("signal.id.matches(r'{pattern}')"));
+        let features = &crate::helper::compile(&text).features;
+        assert_eq!(features.contains(&Feature::Re2Patterns), needed);
     }
 }
 
