@@ -2,6 +2,7 @@
 //! a wait.
 
 pub use sojourn_engine::limits::*;
+pub use sojourn_proto::list_limits::BATCH_SIGNALS;
 
 /// Signals that came in at this node and wait for the owner of their shard, or for its answer from another node.
 pub const IN_FLIGHT_HOP: usize = 4_096;
@@ -11,8 +12,6 @@ pub const HOP_BYTES: usize = 64 << 20;
 pub const MESSAGE_BYTES: usize = 16 << 20;
 /// Bytes of one answer of another node that are decoded at all: a full page of the largest executions.
 pub const ANSWER_BYTES: usize = 64 << 20;
-/// Signals in one batch.
-pub const BATCH_SIGNALS: usize = 1_000;
 /// Bytes in one batch.
 pub const BATCH_BYTES: usize = 4 << 20;
 /// Signals of one stream under way.

@@ -1,7 +1,9 @@
-//! Protobuf over gRPC as tonic-prost does it, except that a message that cannot be decoded is the sender's error, with
-//! the field named, where the original says `INTERNAL`.
+//! The protobuf codec of all services. Unlike tonic-prost's, it checks the length of lists before decoding a request, and
+//! reports a malformed message as the sender's error, with the field named, rather than as `INTERNAL`.
 
-use prost::Message;
+use crate::list_limits;
+use bytes::{Buf, Bytes};
+use prost::{Message, Name};
 use std::marker::PhantomData;
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder};
@@ -30,7 +32,7 @@ pub struct NamingDecoder<U>(PhantomData<U>);
 impl<T, U> Codec for NamingCodec<T, U>
 where
     T: Message + Send + 'static,
-    U: Message + Default + Send + 'static,
+    U: Name + Default + Send + 'static,
 {
     type Encode = T;
     type Decode = U;
@@ -46,12 +48,12 @@ where
     }
 }
 
-impl<U: Message + Default> Decoder for NamingDecoder<U> {
+impl<U: Name + Default> Decoder for NamingDecoder<U> {
     type Item = U;
     type Error = Status;
 
     fn decode(&mut self, buf: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
-        U::decode(buf).map(Some).map_err(|e| refuse(&e))
+        decode(buf.copy_to_bytes(buf.remaining())).map(Some)
     }
 
     fn buffer_settings(&self) -> BufferSettings {
@@ -59,9 +61,22 @@ impl<U: Message + Default> Decoder for NamingDecoder<U> {
     }
 }
 
+/// Decodes a message.
+///
+/// # Errors
+/// `INVALID_ARGUMENT` with the field, if the message is malformed or is a request with too many list items.
+pub fn decode<M: Name + Default>(encoded: Bytes) -> Result<M, Status> {
+    list_limits::check::<M>(&encoded).map_err(|list| invalid(list.field, list.description))?;
+    M::decode(encoded).map_err(|error| refuse(&error))
+}
+
 /// The status of a message that cannot be decoded: `INVALID_ARGUMENT` with the field.
 pub fn refuse(error: &prost::DecodeError) -> Status {
     let (field, description) = name(&error.to_string());
+    invalid(field, description)
+}
+
+fn invalid(field: String, description: String) -> Status {
     let mut details = ErrorDetails::new();
     details.add_bad_request_violation(field.clone(), description.clone());
     let text = format!("{field}: {description}");

@@ -4,6 +4,7 @@
 //! `vectors/` holds bytes that every implementation must reproduce.
 
 pub mod codec;
+pub mod list_limits;
 
 /// Generated modules, nested as their packages are.
 mod packages {

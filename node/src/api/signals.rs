@@ -190,8 +190,7 @@ impl SignalsService {
                     return;
                 };
                 let number = request.number;
-                let decoded = v1::Signal::decode(request.signal)
-                    .map_err(|e| sojourn_proto::codec::refuse(&e));
+                let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal);
                 match decoded.and_then(|signal| prepare(&request.workspace, Some(signal))) {
                     Ok((customer, input)) => {
                         let call = opened.renewed(Instant::now());
