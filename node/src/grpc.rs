@@ -3,6 +3,7 @@
 
 use crate::api::context::ApiContext;
 use crate::coalescing::Coalescing;
+use crate::connections::Connections;
 use crate::health::readiness;
 use crate::http::OwnPages;
 use sojourn_proto::DESCRIPTORS;
@@ -53,7 +54,9 @@ pub async fn serve(
     // before the first call can ask
     report(&health, serving(api)).await;
     let incoming = tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
-    let incoming = incoming.map(|accepted| accepted.map(Coalescing::new));
+    let connections = Connections::for_grpc();
+    let incoming = incoming
+        .map(move |accepted| accepted.map(|stream| Coalescing::new(connections.admit(stream))));
     let served = tonic::transport::Server::builder()
         .accept_http1(true)
         .http2_keepalive_interval(Some(Duration::from_secs(20)))

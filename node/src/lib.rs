@@ -6,6 +6,7 @@ mod bootstrap;
 pub mod cli;
 mod coalescing;
 pub mod config;
+mod connections;
 pub mod errors;
 pub mod folder;
 pub mod forward;

@@ -132,6 +132,7 @@ impl Node {
         let mut tasks = JoinSet::new();
         let (http_address, pages) = (http.local_addr(), LatePages::default());
         let (unlisten, mut listeners) = (CancellationToken::new(), JoinSet::new());
+        crate::connections::raise_open_file_limit();
         listeners.spawn(serve_http(http, pages.routes(), unlisten.clone()));
         pages.set_waiting(matches!(found, Found::New(_)));
         let (folder, joined) = match found {
@@ -576,6 +577,7 @@ fn has_files(dir: &std::path::Path) -> bool {
 }
 
 async fn serve_http(listener: TcpListener, pages: axum::Router, closing: CancellationToken) {
+    let listener = crate::connections::HttpListener::new(listener);
     let served = axum::serve(listener, pages).with_graceful_shutdown(closing.cancelled_owned());
     if let Err(error) = served.await {
         tracing::error!(%error, "the HTTP listener closed");

@@ -60,6 +60,10 @@ impl Gauges {
         self.log(stats);
         self.replicas(api, stats);
         self.others(api);
+        self.set("open_files_limit", crate::connections::open_file_limit());
+        if let Ok(open) = crate::connections::open_files() {
+            self.set("open_files", open);
+        }
     }
 
     fn set(&self, what: &str, n: u64) {

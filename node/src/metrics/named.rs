@@ -185,6 +185,20 @@ const NAMES: &[Row] = &[
     ),
     (
         NODE,
+        "open_files",
+        "sojourn_open_files",
+        Gauge,
+        "Files and sockets that this node has open",
+    ),
+    (
+        NODE,
+        "open_files_limit",
+        "sojourn_open_files_limit",
+        Gauge,
+        "Files and sockets that this node may have open",
+    ),
+    (
+        NODE,
         "strangers",
         "sojourn_peer_connections_refused_total",
         Counter,
