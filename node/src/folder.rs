@@ -33,8 +33,9 @@ pub struct FolderError {
     pub data: bool,
 }
 
-/// What a first start leaves when it ends before the folder is whole.
-const BEGUN: [&str; 8] = [
+/// Entries that an unused folder may contain: the one on every new ext4 volume, and those of an interrupted first start.
+const BEGUN: [&str; 9] = [
+    "lost+found",
     "lock",
     "join-token",
     "join-token.part",

@@ -223,6 +223,7 @@ impl Attempt<'_> {
             level: levels.min().unwrap_or(0),
             id: self.id.clone(),
             cluster: status.cluster.clone(),
+            restored_from: status.restored.as_ref().map(|info| info.source.clone()),
             at,
             full_at: self.base.map_or(at, |base| base.full_at),
             catalog,

@@ -15,6 +15,9 @@ pub struct Manifest {
     pub level: u32,
     pub id: String,
     pub cluster: String,
+    /// The source that the cluster was restored from, if any. This tells a rehearsal from the original.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_from: Option<String>,
     /// All that was acknowledged before is in it.
     pub at: Timestamp,
     /// The same of the full backup that it builds on, or of itself.

@@ -9,6 +9,7 @@ pub mod new_cluster;
 pub mod restore;
 pub mod salvage;
 pub mod schedule;
+pub mod select;
 
 /// Why a backup or a restore failed.
 #[derive(Debug, thiserror::Error)]

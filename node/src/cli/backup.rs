@@ -5,6 +5,7 @@ use super::run::say;
 use crate::backup::archive::{Archive, Location};
 use crate::backup::manifest::Manifest;
 use crate::backup::new_cluster::Restored;
+use crate::backup::select::{Backups, Selected};
 use crate::backup::{self, BackupError};
 use crate::config::{Config, Flags};
 use serde_json::{Value, json};
@@ -43,6 +44,9 @@ enum BackupCommand {
     Check {
         /// Which [default: the newest]
         id: Option<String>,
+        /// Check a backup of this cluster, if several write to the same place
+        #[arg(long, value_name = "ID")]
+        cluster: Option<String>,
         /// Also restore it in a temporary folder, and compare the hash of every shard
         #[arg(long)]
         restore: bool,
@@ -61,6 +65,9 @@ pub struct RestoreArgs {
     /// Which backup [default: the newest]
     #[arg(long, value_name = "ID")]
     at: Option<String>,
+    /// Restore a backup of this cluster. Required if several write to the same place, unless --at is given
+    #[arg(long, value_name = "ID")]
+    cluster: Option<String>,
 }
 
 /// Runs `backup`.
@@ -81,7 +88,11 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
                 now(&archive, global, full, keep_days.unwrap_or(plan.keep_days)).await
             }
             BackupCommand::List => list(&archive).await,
-            BackupCommand::Check { id, restore } => check(&archive, id.as_deref(), restore).await,
+            BackupCommand::Check {
+                id,
+                cluster,
+                restore,
+            } => check(&archive, id.as_deref(), cluster.as_deref(), restore).await,
         }
     };
     report(done.await, global.json)
@@ -91,21 +102,28 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
 pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
     let done = async {
         match Location::parse(&args.from).map_err(BackupError::Usage)? {
-            Location::Folder(folder) if folder.join("FORMAT").exists() => match args.at {
-                None => backup::salvage::salvage(&folder, &args.data).await,
-                Some(_) => Err(BackupError::Usage(format!(
-                    "--at names a backup, and {} is the folder of a node",
-                    args.from
-                ))),
-            },
+            Location::Folder(folder) if folder.join("FORMAT").exists() => {
+                match args.at.or(args.cluster) {
+                    None => backup::salvage::salvage(&folder, &args.data).await,
+                    Some(_) => Err(BackupError::Usage(format!(
+                        "--at and --cluster select a backup, but {} is the data folder of a node",
+                        args.from
+                    ))),
+                }
+            }
             _ => {
                 let archive = Archive::open(&args.from, false)?;
-                let (id, before) = choose(&archive, args.at.as_deref()).await?;
+                let backups = Backups::read(&archive).await?;
+                let (at, cluster) = (args.at.as_deref(), args.cluster.as_deref());
+                if let (None, Some(question)) = (at.or(cluster), backups.ambiguity()) {
+                    return Err(BackupError::Usage(question));
+                }
+                let Selected { id, previous } = backups.select(at, cluster)?;
                 let restored = async {
                     backup::restore::restore(&archive, &archive.manifest(&id).await?, &args.data)
                         .await
                 };
-                let advice = before.map_or_else(String::new, |id| {
+                let advice = previous.map_or_else(String::new, |id| {
                     format!("; try the one before it: --at {id}")
                 });
                 restored.await.map_err(|error| match error {
@@ -207,8 +225,17 @@ async fn list(archive: &Archive) -> Report {
     Ok((text, values.into()))
 }
 
-async fn check(archive: &Archive, id: Option<&str>, restore: bool) -> Report {
-    let (id, _) = choose(archive, id).await?;
+async fn check(
+    archive: &Archive,
+    id: Option<&str>,
+    cluster: Option<&str>,
+    restore: bool,
+) -> Report {
+    let backups = Backups::read(archive).await?;
+    if let (None, Some(question)) = (id.or(cluster), backups.ambiguity()) {
+        eprintln!("warning: checking the newest backup, but {question}");
+    }
+    let id = backups.select(id, cluster)?.id;
     let manifest = archive.manifest(&id).await?;
     let mut text = format!(
         "backup {id} is whole: {} objects, {}",
@@ -229,33 +256,6 @@ async fn check(archive: &Archive, id: Option<&str>, restore: bool) -> Report {
         }
     }
     Ok((text, summary(&manifest)))
-}
-
-/// The backup that is meant, and the one before it.
-async fn choose(
-    archive: &Archive,
-    id: Option<&str>,
-) -> Result<(String, Option<String>), BackupError> {
-    let listing = archive.list().await?;
-    let ids = listing.ids();
-    let mut from = ids
-        .iter()
-        .rev()
-        .skip_while(|found| id.is_some_and(|id| !id.eq_ignore_ascii_case(found)));
-    let chosen = from.next().ok_or_else(|| match (id, ids.last()) {
-        (Some(id), Some(newest)) => format!(
-            "there is no backup {id} in {}; the newest is {newest}",
-            archive.name
-        ),
-        _ => format!(
-            "there is no backup in {}: expected the place that `backup now --to` was given",
-            archive.name
-        ),
-    });
-    Ok((
-        chosen.map_err(BackupError::Store)?.to_string(),
-        from.next().map(ToString::to_string),
-    ))
 }
 
 fn summary(manifest: &Manifest) -> Value {
