@@ -67,6 +67,18 @@ async fn ended_executions_go_everywhere_and_their_customer_comes_back_as_known()
         Ok(has_expired(&client).await?.then_some(()))
     })
     .await?;
+    for command in ["show", "timeline"] {
+        let args = [
+            "execution",
+            command,
+            "--journey",
+            "visits",
+            "--customer",
+            "id=ann",
+        ];
+        let refusal = cluster.commands().ends(1, &args).await?;
+        ensure!(refusal.contains("deleted by retention"), "{refusal}");
+    }
     cluster.again(2).await?;
     cluster.verify().await?;
 

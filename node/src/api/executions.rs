@@ -14,7 +14,7 @@ use sojourn_engine::shard::read::{self, ReadError, Wanted};
 use sojourn_engine::shard::receipt;
 use sojourn_journey::decide::ByHand;
 use sojourn_journey::execution::Execution;
-use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_journey::why::why_after;
@@ -190,7 +190,27 @@ impl Target {
         Ok(None)
     }
 
-    fn not_found(&self) -> Status {
+    /// Whether the customer's record lists the execution. The record outlives the history that retention deletes.
+    fn is_listed(&self, c: &CustomerState) -> bool {
+        match self.id {
+            Some(id) => c.customer.runs.iter().any(|r| {
+                slot_hash(&r.journey, r.instance.as_deref()) == id.slot
+                    && (1..=r.run).contains(&id.run)
+            }),
+            None => self.latest(c).is_some(),
+        }
+    }
+
+    fn not_found(&self, bucket: &Bucket) -> Status {
+        if let Some(c) = bucket.iter().find(|c| self.is(c) && self.is_listed(c))
+            && c.quarantined.is_empty()
+        {
+            let text = format!(
+                "the execution of customer {} has ended, and its history was deleted by retention",
+                c.customer.key
+            );
+            return with_reason(Code::NotFound, "not_found", text);
+        }
         let what = match (&self.id, &self.customer) {
             (Some(id), _) => format!("no execution {id}"),
             (None, Some(c)) if self.journey.is_empty() => {
@@ -227,7 +247,7 @@ pub(super) fn find(
     let (bucket, _) = read::bucket(&*shard, target.hash).map_err(|e| unreadable(&e))?;
     let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;
     let Some((customer, execution)) = found else {
-        return Err(target.not_found());
+        return Err(target.not_found(&bucket));
     };
     Ok(Found {
         hash: target.hash,
