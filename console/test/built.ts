@@ -24,6 +24,6 @@ export function built(path: string) {
 
 export const useBuilt = (context: BrowserContext) =>
   context.route(
-    ({ pathname }) => !pathname.startsWith("/sojourn."),
+    ({ pathname }) => !/^\/(sojourn\.|v1\/|hooks\/|mail\/)/.test(pathname),
     (route) => route.fulfill(built(new URL(route.request().url()).pathname)),
   );

@@ -28,7 +28,7 @@ test("two clicks from Home show where customers are in a journey, and who", asyn
   expect(here).toBeGreaterThan(0);
   await user.click(confirmed.locator("a"));
   expect(user.clicks).toBe(2);
-  await user.sees(`${here} executions`);
+  await user.sees(`${here} records`);
   expect(await user.page.locator("tbody tr").count()).toBe(here);
   expect(user.errors).toEqual([]);
 });

@@ -68,7 +68,7 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
       await page.mouse.up();
     });
     await user.open(`/w/${workspace}/executions`);
-    await user.sees("10,000 executions");
+    await user.sees("10,000 records");
     const scrolled = await frames(page, async () => {
       for (let step = 0; step < 240; step += 1) {
         await page.mouse.wheel(0, 120);
@@ -90,13 +90,13 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
     const fresh = await User.with(browser, sojourn.page);
     const first = await took(async () => {
       await fresh.open(`/w/${workspace}/`);
-      await fresh.sees("Where they are");
+      await fresh.sees("Current stages");
     });
     // nobody is quicker
     await fresh.page.waitForTimeout(1_000);
     const next = await took(async () => {
       await fresh.link("Cluster").click();
-      await fresh.sees(/choose one to see/);
+      await fresh.sees(/select one to see/);
     });
     await fresh.page.keyboard.press("/");
     const key = await took(async () => {

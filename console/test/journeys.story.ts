@@ -3,7 +3,7 @@ import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
-import { publish, run } from "./world";
+import { publish, run, send } from "./world";
 
 const browser = await sharedBrowser();
 const space = `journeys-${run}`;
@@ -18,15 +18,68 @@ test("a journey that nobody is in is deleted with two clicks, and can be made li
   user.begin();
   await user.click(user.button("Delete…"));
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button("Delete it"));
+  await user.click(user.button("Delete journey"));
   await user.sees(/version 1 · deleted/);
   expect(user.clicks).toBe(2);
   await user.click(user.link("Journeys"));
-  await user.sees("No journey is published yet");
+  await user.sees("No journeys yet");
   await user.page.goBack();
   await user.click(user.button("Make it live…"));
   await user.page.getByLabel(/^Live/).check();
-  await user.click(user.button("Make it live").last());
+  await user.click(user.button("Activate journey"));
   await user.sees(/version 1 · live/);
   expect(user.errors).toEqual([]);
+});
+
+const cart = `
+journey: new_journey
+title: Abandoned cart
+reentry: { mode: after_exit }
+entry: [{ on: cart.filled }]
+exit: [{ on: order.phoned, outcome: converted }]
+stages:
+  - stage: signed_up
+    title: Cart open
+    transitions: [{ to: bought, on: order.paid }, { to: lost, on: cart.emptied }]
+  - { stage: bought, end: converted }
+  - { stage: lost, end: lost }
+`;
+
+test("every page shows the same conversion rate, with its base, and titles instead of IDs", async () => {
+  const own = `rate-${run}`;
+  const api = apiOf(inject("server"));
+  await publish(api, cart, "Ada", own);
+  // Six entries by five customers. One converts in a stage, one by an exit rule, and one is lost and comes back.
+  const steps = [
+    "a cart.filled",
+    "a order.paid",
+    "b cart.filled",
+    "b order.phoned",
+    "c cart.filled",
+    "c cart.emptied",
+    "c cart.filled",
+    "d cart.filled",
+  ];
+  for (const step of steps) {
+    const [name, type = ""] = step.split(" ");
+    await send(api, [{ who: `${name}@example.com`, type }], own);
+  }
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${own}/signals`);
+  await user.page.getByLabel("Customer", { exact: true }).fill("e@example.com");
+  await user.page.getByLabel("Type").fill("Invite Sent");
+  await user.click(user.button("Send signal"));
+  await user.page.getByLabel("Type").and(user.page.locator("[aria-invalid=true]")).waitFor();
+  expect(await user.page.getByRole("alert").count()).toBe(1);
+  await user.page.getByLabel("Type").fill("cart.filled");
+  await user.click(user.button("Send signal"));
+  await user.sees("Abandoned cart: started in Cart open");
+
+  for (const page of ["", "journeys", "paths#view=figures&stages=new_journey&figure=goal&rows=first&columns=none"]) {
+    await user.open(`/w/${own}/${page}`);
+    await user.sees("33 % (2 of 6)");
+  }
+  await user.sees(/^6 entries, 5 customers/);
+  await user.page.getByRole("cell", { name: "Cart open" }).waitFor();
+  expect(await user.page.getByLabel("Data source").locator(":checked").textContent()).toBe("Stages of Abandoned cart");
 });

@@ -19,7 +19,7 @@ afterAll(async () => {
 async function atHome(url = cluster.page, home = "/") {
   const user = await User.with(browser, url);
   await user.open(home);
-  await user.page.getByRole("heading", { name: /State|Needs attention/ }).waitFor();
+  await user.page.getByRole("heading", { name: /Status|Needs attention/ }).waitFor();
   user.begin();
   return user;
 }
@@ -27,8 +27,8 @@ async function atHome(url = cluster.page, home = "/") {
 describe("a cluster operator", () => {
   test("sees without a click that all is well, and compares all replicas with two", async () => {
     const user = await atHome();
-    await user.sees("All is well");
-    await user.sees(/4 nodes answer/);
+    await user.sees("No issues");
+    await user.sees(/4 nodes are responding/);
     expect(user.clicks).toBe(0);
     await user.click(user.link("Cluster"));
     await user.click(user.button("Compare replicas"));
@@ -43,12 +43,12 @@ describe("a cluster operator", () => {
     await user.click(user.link("Cluster"));
     const row = user.page.getByRole("row").filter({ hasText: "Drain…" }).last();
     await user.click(row.getByRole("button", { name: "Drain…" }));
-    await user.sees(/shards? moves?, one after the other|No replica moves/);
+    await user.sees(/shards? moves?, one at a time|No replica moves/);
     await user.type("New disks");
     expect(await user.barriers()).toEqual([]);
     await user.click(user.button(/^Drain /).last());
     expect(user.clicks).toBe(3);
-    await user.sees(/begun/);
+    await user.sees(/: started/);
     const state = async () => (await cluster.api.cluster.getStatus({})).change?.reason;
     await expect.poll(state, { timeout: 20_000 }).toBe("New disks");
     expect(user.errors).toEqual([]);
@@ -59,10 +59,10 @@ describe("a cluster operator", () => {
     const [, , third] = cluster.nodes;
     if (third === undefined) throw new Error("there is no third node");
     process.kill(third, "SIGKILL");
-    await user.sees("node-3 does not answer");
+    await user.sees("node-3 is not responding");
     expect(user.clicks).toBe(0);
-    await user.click(user.link("node-3 does not answer"));
-    await user.sees(/Start it again; if it is gone for good, remove it/);
+    await user.click(user.link("node-3 is not responding"));
+    await user.sees(/Restart it. If it is gone for good, remove it/);
     expect(await user.barriers()).toEqual([]);
     expect(user.errors).toEqual([]);
   });
@@ -72,12 +72,12 @@ describe("a cluster operator", () => {
     const receiver = await startReceiver();
     await fail(apiOf(inject("server")), receiver, ["finn", "gro"], own);
     const user = await atHome(inject("console"), `/w/${own}/`);
-    await user.click(user.link(/failed actions? of endpoint scoring/));
+    await user.click(user.link(/failed actions? on endpoint scoring/));
     await user.click(user.button(/^Retry (all \d+|it)…/));
     expect(await user.barriers()).toEqual([]);
     await user.click(user.button(/^Retry \d+ failed actions?$/));
     expect(user.clicks).toBe(3);
-    await user.sees("No action has failed for good");
+    await user.sees("No failed actions");
     expect(user.errors).toEqual([]);
     await receiver.stop();
   });

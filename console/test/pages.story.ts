@@ -19,16 +19,16 @@ const pages = {
   "Quick loan": `${here}/journeys/loan#at=applied`,
   "From sign-up to first order": `${here}/journeys/welcome/edit#at=confirmed&try=1`,
   "New journey": `${here}/draw`,
-  Executions: `${here}/executions#journey=loan&visited=applied&colour=red`,
+  Records: `${here}/executions#journey=loan&visited=applied&colour=red`,
   "ada@example.com": `${here}/customers#email=ada@example.com`,
   Customers: `${here}/customers`,
-  "E-mail templates": `${here}/templates`,
+  "Email templates": `${here}/templates`,
   Tasks: `${here}/tasks`,
-  "Signals that moved nothing": `${here}/signals`,
-  Hooks: `${here}/hooks`,
+  "Unmatched signals": `${here}/signals`,
+  "Incoming webhooks": `${here}/hooks`,
   Cluster: "/cluster#shard=1",
   Settings: `${here}/settings/endpoints#at=scoring`,
-  "There is no such page": `${here}/nothing`,
+  "Page not found": `${here}/nothing`,
 };
 
 describe("every page", () => {
@@ -65,7 +65,7 @@ test("the keyboard alone reaches everything, and the focus is always seen", asyn
     expect(seen, `the focus at ${name}`).toBe(true);
     names.push(name);
   }
-  expect(names).toEqual(expect.arrayContaining(["Go to the page", "Cluster", "Move…", "Hold…", "Stop…"]));
+  expect(names).toEqual(expect.arrayContaining(["Skip to content", "Cluster", "Move…", "Pause…", "Stop…"]));
   await user.button("Move…").focus();
   await user.page.keyboard.press("Enter");
   await user.page.getByRole("dialog").waitFor();
@@ -77,12 +77,12 @@ test("the keyboard alone reaches everything, and the focus is always seen", asyn
 test("the address is the state: reload, back and a copied link show the same", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}/executions`);
-  await user.sees(/executions$/);
+  await user.sees(/records$/);
   await user.page.getByLabel("Add a filter").selectOption({ label: "Quick loan" });
   await user.sees("journey: Quick loan");
   const address = user.page.url();
   expect(address).toContain("#journey=loan");
-  const count = await user.page.getByText(/^\d+ executions$/).textContent();
+  const count = await user.page.getByText(/^\d+ records$/).textContent();
   await user.page.reload();
   await user.page.getByText(count ?? "", { exact: true }).waitFor();
   await user.page.goBack();
@@ -99,10 +99,10 @@ test("a condition filters as in a journey, and one that cannot be read says why"
   await user.press("Enter");
   const rows = user.page.locator("tbody tr");
   await expect.poll(() => rows.count()).toBe(8);
-  await user.sees("8 executions");
+  await user.sees("8 records");
   await user.open(`${here}/executions#journey=loan&stage=nudged&where=vars.amount > 20000`);
-  await user.sees(/^0 of \d+ executions$/);
-  await user.page.getByRole("listitem").filter({ hasText: "Leave out" }).getByText("8 executions").waitFor();
+  await user.sees(/^0 of \d+ records$/);
+  await user.page.getByRole("listitem").filter({ hasText: "Remove filter" }).getByText("8 records").waitFor();
   await user.open(`${here}/executions#where=vars.amount >`);
   await user.sees("filter.where");
   expect(user.errors).toEqual([]);
@@ -154,7 +154,7 @@ test("thousands of executions: few rows in the document, and a lost server is na
   await send(sojourn.api, who);
   const user = await User.with(browser, sojourn.page);
   await user.open(`${here}/executions`);
-  await user.sees(`${who.length.toLocaleString("en-GB")} executions`);
+  await user.sees(`${who.length.toLocaleString("en-GB")} records`);
   const rows = () => user.page.locator("tbody tr").count();
   expect(await rows()).toBeLessThan(150);
   // who goes on to the end finds the last one there
@@ -165,7 +165,7 @@ test("thousands of executions: few rows in the document, and a lost server is na
   await expect.poll(end, { timeout: 60_000, interval: 200 }).toBe(true);
   expect(await rows()).toBeLessThan(150);
   await sojourn.stop();
-  await user.sees(/The server does not answer, last heard/);
+  await user.sees(/The server is not responding \(last updated/);
   // What was there stays.
   await user.sees("c0@example.com");
 });

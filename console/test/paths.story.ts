@@ -65,13 +65,13 @@ test("one click shows the paths that customers take, and two more where time is 
   await user.click(user.button("Median wait"));
   await arrow(user, "to paid: 1 d").waitFor({ state: "attached" });
   await user.click(user.page.locator('[data-activity="shop.ordered"]'));
-  await user.sees("Is followed by");
+  await user.sees("Followed by");
   expect(user.clicks).toBe(3);
   // the address is the state
   const tree = user.page.getByRole("tree");
   const before = await tree.textContent();
   await user.page.reload();
-  await user.sees("Is followed by");
+  await user.sees("Followed by");
   expect(await tree.textContent()).toBe(before);
   expect(user.errors).toEqual([]);
 });
@@ -82,17 +82,17 @@ test("the keyboard walks through the map, and the sliders say what they leave ou
   await user.page.locator('[data-activity="shop.seen"]').waitFor();
   await user.page.getByRole("tree").focus();
   for (const key of ["Home", "ArrowRight", "Shift+ArrowDown"]) await user.press(key);
-  await user.sees("One after the other");
+  await user.page.getByRole("heading", { name: "Step", exact: true }).waitFor();
   expect(user.page.url()).toContain("#at=shop.ordered&next=shop.paid");
   await user.press("Escape");
   const slider = user.page.getByRole("slider", { name: "Activities" });
   await slider.focus();
   await user.press("Home");
   await user.sees("1 of 5");
-  await user.sees(/^Left out, as the least frequent: 4 activities/);
+  await user.sees(/^Hidden \(least frequent\): 4 activities/);
   await user.click(user.button("Show everything"));
   await user.sees("5 of 5");
-  await user.page.getByText("100 % of the customers can be followed").waitFor();
+  await user.page.getByText("100 % of paths are shown in full").waitFor();
   expect(user.errors).toEqual([]);
 });
 
@@ -118,7 +118,7 @@ test("whole paths say how many they cover, and a click shows one in the map", as
   await user.click(user.button("Paths through it"));
   await user.sees(/^3 paths go through/);
   await user.page.goBack();
-  await user.sees("Comes after");
+  await user.sees("Preceded by");
   expect(user.errors).toEqual([]);
 });
 
@@ -131,11 +131,11 @@ test("the flow shows where customers are after each step, and follows them from 
   await user.click(user.button("ordered 78 · 78 %"));
   await user.button("ordered 83 · 100 %").waitFor();
   expect(user.page.url()).toContain("from=shop.ordered");
-  await user.page.getByLabel("Where paths are followed").selectOption({ label: "Before paid" });
+  await user.page.getByLabel("Starting point").selectOption({ label: "Before paid" });
   await user.button("paid 53 · 100 %").waitFor();
   await user.sees("1 before");
   await user.click(user.button("Table"));
-  await user.page.getByRole("cell", { name: "path begins" }).first().waitFor();
+  await user.page.getByRole("cell", { name: "path starts" }).first().waitFor();
   expect(user.errors).toEqual([]);
 });
 
@@ -144,7 +144,7 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   await user.open(here);
   await user.click(user.button("Funnel"));
   const steps = user.page.locator("ol > li");
-  await user.sees("These steps are a suggestion");
+  await user.sees("These steps are suggested");
   await user.page.getByLabel("Add a step").selectOption({ label: "asked" });
   await steps.nth(3).waitFor();
   await user.click(user.button("Remove asked"));
@@ -153,11 +153,11 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   await steps.nth(2).getByText("ordered").waitFor();
   await user.click(user.button("Move ordered up"));
   await steps.nth(2).getByText("53", { exact: true }).waitFor();
-  await steps.nth(1).getByText("30 customers do not go on, 36 %.").waitFor();
+  await steps.nth(1).getByText("30 customers dropped off, 36 %.").waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("Time for all steps").selectOption({ label: "1 d" });
+  await user.page.getByLabel("Conversion window").selectOption({ label: "1 d" });
   await steps.nth(2).getByText("0", { exact: true }).waitFor();
-  await user.click(user.button("One directly after the other"));
+  await user.click(user.button("Consecutive"));
   await steps.nth(2).getByText("40", { exact: true }).waitFor();
   const address = user.page.url();
   expect(address).toContain("step=shop.seen&step=shop.ordered&step=shop.paid&within=1d&mode=strict");
@@ -170,15 +170,15 @@ test("where customers wait leads to the arrow, and a goal says who was lost", as
   const user = await User.with(browser, inject("console"));
   await user.open(here);
   user.begin();
-  await user.click(user.button("Waits and ends"));
+  await user.click(user.button("Bottlenecks and drop-off"));
   await user.page.getByLabel("Goal").selectOption({ label: "Goal: paid" });
   await user.page.getByRole("row", { name: /^ordered 30 30 % 36 % 30$/ }).waitFor();
   expect(await user.barriers()).toEqual([]);
-  const waits = user.page.getByRole("table", { name: "Longest usual wait" }).locator("tbody tr");
+  const waits = user.page.getByRole("table", { name: "Longest median wait" }).locator("tbody tr");
   await user.click(waits.first().getByRole("link"));
   expect(user.clicks).toBe(2);
-  await user.sees("One after the other");
-  await user.sees("95 % wait at most");
+  await user.page.getByRole("heading", { name: "Step", exact: true }).waitFor();
+  await user.sees("95th percentile");
   expect(user.errors).toEqual([]);
 });
 
@@ -202,7 +202,7 @@ test("every number opens the customers that it counted", async () => {
   // their map, and further conditions
   await user.click(user.button("Map"));
   await arrow(user, "to ordered: 48").waitFor({ state: "attached" });
-  await user.page.getByLabel("Add a condition").selectOption({ label: "with asked" });
+  await user.page.getByLabel("Add filter").selectOption({ label: "with asked" });
   await user.sees(/^5 customers · 20 events/);
   await user.click(user.page.getByRole("group", { name: "View" }).getByRole("button", { name: "Customers" }));
   await user.sees(/^5 customers$/);
@@ -212,7 +212,7 @@ test("every number opens the customers that it counted", async () => {
   await user.open(`${here}#view=paths`);
   await opens(user.page.locator("tbody tr").nth(1).getByRole("link", { name: "30" }), "30 customers");
   await user.open(`${here}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid`);
-  await opens(user.link("30 customers do not go on"), "30 customers");
+  await opens(user.link("30 customers dropped off"), "30 customers");
   await user.open(`${here}#view=flow&as=table&from=shop.ordered`);
   await opens(user.page.getByRole("row", { name: "1 ordered path ends" }).getByRole("link"), "30 customers");
   await user.open(`${here}#view=waits&goal=shop.paid`);
@@ -232,28 +232,28 @@ test("two groups are compared, with three clicks from the map", async () => {
   user.begin();
   await user.click(user.page.locator('[data-activity="shop.paid"]'));
   await user.click(user.button("Compare").last());
-  await user.sees("These differences are more than chance.");
+  await user.sees("These differences are statistically significant.");
   expect(user.clicks).toBe(2);
-  const row = user.page.getByRole("row", { name: /^Have ordered/ });
-  expect(await row.textContent()).toBe("Have ordered100 % 5364 % 30");
+  const row = user.page.getByRole("row", { name: /^Reached ordered/ });
+  expect(await row.textContent()).toBe("Reached ordered100 % 5364 % 30");
   expect(await user.barriers()).toEqual([]);
   await user.click(row.getByRole("link", { name: "30" }));
   await user.sees(/^30 customers$/);
   await user.page.goBack();
   // seven customers are too few to tell anything
-  await user.page.getByLabel("Second group: add a condition").selectOption({ label: "with asked" });
-  await user.sees("Each group needs 30 before a difference can be distinguished from chance.");
-  await user.click(user.button("Show all figures"));
-  await user.page.getByRole("row", { name: /^Have asked/ }).waitFor();
+  await user.page.getByLabel("Second group: add filter").selectOption({ label: "with asked" });
+  await user.sees("Each group needs 30 or more for a significance test.");
+  await user.click(user.button("Show all metrics"));
+  await user.page.getByRole("row", { name: /^Reached asked/ }).waitFor();
   expect(user.errors).toEqual([]);
 });
 
 test("customers who leave the ways of a journey are counted, and found", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}#view=conformance`);
-  await user.sees(/went only the ways of the \d most frequent paths/);
-  await user.page.getByLabel("What paths are made of").selectOption({ label: "Signals of shop" });
-  await user.sees(/^47 of 100 customers, 47 %, went only ways of the journey/);
+  await user.sees(/followed the \d most frequent paths/);
+  await user.page.getByLabel("Data source").selectOption({ label: "Signals of Shop" });
+  await user.sees(/^47 of 100 customers \(47 %\) followed the journey Shop/);
   expect(await user.barriers()).toEqual([]);
   const rows = user.page.locator("tbody tr");
   expect(await rows.first().textContent()).toContain("53");
@@ -266,23 +266,23 @@ test("chosen paths become the draft of a journey, with what it would do", async 
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}#view=paths`);
   for (const path of ["Path 1", "Path 2"]) await user.page.getByLabel(path, { exact: true }).check();
-  await user.click(user.button("Make a journey of 2 paths…"));
-  await user.sees(/^It follows 2 paths, which 70 customers took, 70 % of all/);
+  await user.click(user.button("Create a journey from 2 paths…"));
+  await user.sees(/^The journey covers 2 paths taken by 70 customers \(70 %\)/);
   await user.sees("70 of 70");
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("Name of the journey").fill("shop");
-  await user.sees("Needs a name that no journey has.");
-  await user.page.getByLabel("Name of the journey").fill("quick_shop");
-  await user.click(user.button("Open the draft"));
+  await user.page.getByLabel("Journey ID").fill("shop");
+  await user.sees("Required: an unused ID.");
+  await user.page.getByLabel("Journey ID").fill("quick_shop");
+  await user.click(user.button("Open draft"));
   await user.page.getByRole("heading", { name: "Quick shop" }).waitFor();
   await user.sees("No problems");
   // nobody overwrites it by chance
   await user.open(`${here}#view=paths`);
-  await user.click(user.button(/^Make a journey/));
-  await user.sees(/^It follows 4 paths/);
-  await user.page.getByLabel("Name of the journey").fill("quick_shop");
-  await user.click(user.button("Open the draft"));
-  await user.sees("There is a draft of this name already");
+  await user.click(user.button(/^Create a journey/));
+  await user.sees(/^The journey covers 4 paths/);
+  await user.page.getByLabel("Journey ID").fill("quick_shop");
+  await user.click(user.button("Open draft"));
+  await user.sees("A draft with this ID already exists");
   expect(user.errors).toEqual([]);
 });
 
@@ -294,7 +294,7 @@ test("an activity that says nothing is hidden, and what is shown becomes a file"
   await user.click(user.button("Paths"));
   await user.page.locator("tbody tr").filter({ hasText: "seen, paid" }).first().waitFor();
   const download = user.page.waitForEvent("download");
-  await user.click(user.button("Save as CSV"));
+  await user.click(user.button("Export CSV"));
   const file = await download;
   expect(file.suggestedFilename()).toBe("paths.csv");
   const lines = (await readFile(await file.path(), "utf8")).replace(/^\uFEFF/, "").split("\r\n");
@@ -309,13 +309,13 @@ test("any figure is a table or lines over time, and a cell opens its customers",
   await user.open(`/w/${space}/`);
   user.begin();
   await user.click(user.link("Analytics"));
-  await user.click(user.button("Who reaches the goal, by week of the begin"));
+  await user.click(user.button("Conversion by entry week"));
   expect(user.clicks).toBe(2);
   await user.page.getByLabel("Goal", { exact: true }).selectOption({ label: "Goal: paid" });
   const rows = user.page.locator("tbody tr");
-  await rows.last().getByText("53 %").waitFor();
+  await rows.last().getByText("53 % (53 of 100)").waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button("How many do what, by month"));
+  await user.click(user.button("Activity by month"));
   const ordered = rows.filter({ hasText: /^ordered/ });
   await user.click(ordered.getByRole("link", { name: "83" }).last());
   await user.sees(/^83 customers$/);
@@ -353,7 +353,7 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
   await other.press("Escape");
   await other.click(other.button("Saved as Who does not pay"));
   await other.sees(/^Kim saved this page/);
-  await other.click(other.button("Delete the view"));
+  await other.click(other.button("Delete view"));
   await other.link("Who does not pay").waitFor({ state: "detached" });
   expect([...user.errors, ...other.errors]).toEqual([]);
 });
@@ -361,10 +361,10 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
 test("saved figures are a dashboard", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/dashboard`);
-  await user.sees("No figures are saved yet");
+  await user.sees("No saved reports yet");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.link("Open Analytics"));
-  for (const question of ["The busiest hours", "How many do what, by month"]) {
+  for (const question of ["Busiest hours", "Activity by month"]) {
     await user.click(user.button(question));
     await user.page.locator("tbody tr").first().waitFor();
     await user.click(user.button("Save this view"));
@@ -373,12 +373,12 @@ test("saved figures are a dashboard", async () => {
     await user.button(`Saved as ${question}`).waitFor();
   }
   await user.click(user.link("Dashboard"));
-  const hours = user.page.getByRole("region", { name: "The busiest hours" });
+  const hours = user.page.getByRole("region", { name: "Busiest hours" });
   await hours.getByRole("columnheader", { name: "All" }).waitFor();
-  const months = user.page.getByRole("region", { name: "How many do what, by month" });
+  const months = user.page.getByRole("region", { name: "Activity by month" });
   await months.getByRole("link", { name: "83" }).last().waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("When paths began").selectOption({ label: "Begun in the last 7 days" });
+  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 7 days" });
   await months.getByRole("link", { name: "83" }).first().waitFor({ state: "detached" });
   expect(user.errors).toEqual([]);
 });
@@ -386,14 +386,14 @@ test("saved figures are a dashboard", async () => {
 test("paths are those that began in a time, and where there are none the page says why", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("When paths began").selectOption({ label: "Begun in the last 30 days" });
+  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 30 days" });
   await user.sees(/^100 customers/);
-  await user.page.getByLabel("When paths began").selectOption({ label: "Begun in the last 7 days" });
-  await user.sees("No such customers");
+  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 7 days" });
+  await user.sees("No matching customers");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Show all customers"));
   await user.sees(/^100 customers/);
-  await user.page.getByLabel("When paths began").selectOption({ label: "Begun between two days…" });
+  await user.page.getByLabel("Entry date").selectOption({ label: "Custom range…" });
   await user.page.getByLabel("First day").fill("2020-01-01");
   await user.sees(/^100 customers/);
   expect(user.page.url()).toContain("since=2020-01-01&until=");
@@ -448,7 +448,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   await apiOf(inject("server")).paths.publishDefinition({ workspace: space, text, actor: "Ada" });
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("What paths are made of").selectOption({ label: "From looking to paying" });
+  await user.page.getByLabel("Data source").selectOption({ label: "From looking to paying" });
   // 53 who paid have one touchpoint more than the others
   await user.sees(/^100 customers · 153 events/);
   await arrow(user, "to paid for it: 53").waitFor({ state: "attached" });
@@ -459,7 +459,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   await user.page.getByLabel("Columns").selectOption({ label: "None" });
   await user.page.getByLabel("Rows").selectOption({ label: "bought" });
   const rows = user.page.locator("tbody tr");
-  await rows.filter({ hasText: "unknown" }).getByText("47").first().waitFor();
+  await rows.filter({ hasText: "Not set" }).getByText("47").first().waitFor();
   await user.click(rows.filter({ hasText: "yes" }).getByRole("link", { name: "53" }).first());
   await user.sees(/^53 customers$/);
   await user.sees("bought is yes");
@@ -473,17 +473,17 @@ test("a path definition shows its stages instead of all signals", async () => {
 test("the stages of a journey are paths as well, those of its own past included", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("What paths are made of").selectOption({ label: "Stages of shop" });
-  await user.sees(/^100 customers/);
+  await user.page.getByLabel("Data source").selectOption({ label: "Stages of Shop" });
+  await user.sees(/^100 entries, 100 customers/);
   // who ordered was gone before they paid
-  await arrow(user, "to gone: 85").waitFor({ state: "attached" });
+  await arrow(user, "to Gone: 85").waitFor({ state: "attached" });
   expect(user.page.url()).toContain("stages=shop");
-  await user.page.getByLabel("with what happened there").check();
-  await user.sees(/^100 customers/);
+  await user.page.getByLabel("Include stage events").check();
+  await user.sees(/^100 entries/);
   expect(user.page.url()).toContain("details=yes");
   await user.click(user.page.locator('[data-activity="gone"]'));
   await user.click(user.link("85, 85 %").first());
-  await user.sees(/^85 customers$/);
+  await user.sees(/^85 entries$/);
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });

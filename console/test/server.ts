@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import { Cluster, Executions, Journeys, Signals } from "../src/wire";
+import { Cluster, Customers, Executions, Journeys, Signals } from "../src/wire";
 import { Tasks } from "../src/wire/tasks";
 import { Templates } from "../src/wire/templates";
 import { Views } from "../src/wire/views";
@@ -26,6 +26,7 @@ export function binary(): string {
 
 export interface Api {
   cluster: Client<typeof Cluster>;
+  customers: Client<typeof Customers>;
   executions: Client<typeof Executions>;
   journeys: Client<typeof Journeys>;
   paths: Client<typeof Paths>;
@@ -50,6 +51,7 @@ export function apiOf(url: string): Api {
   const transport = createGrpcWebTransport({ baseUrl: url, defaultTimeoutMs: 60_000 });
   return {
     cluster: createClient(Cluster, transport),
+    customers: createClient(Customers, transport),
     executions: createClient(Executions, transport),
     journeys: createClient(Journeys, transport),
     paths: createClient(Paths, transport),

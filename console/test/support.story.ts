@@ -31,7 +31,7 @@ async function reminded(who: string) {
 async function atHome(options?: Parameters<typeof User.with>[2]) {
   const user = await User.with(browser, inject("console"), options);
   await user.open("/");
-  await user.sees("Inside now");
+  await user.sees("In progress");
   return user;
 }
 
@@ -49,9 +49,9 @@ describe("a support person", () => {
     user.begin();
     await find(user, "ada");
     expect(user.clicks).toBe(2);
-    await user.sees(/Waits until Shop\.Order\.status == "paid"/);
-    await user.sees("does not hold");
-    await user.sees("status became open; total became 45");
+    await user.sees(/Waiting until Shop\.Order\.status == "paid"/);
+    await user.sees("not met");
+    await user.sees("status set to open; total set to 45");
     await user.sees("Signed up → Confirmed");
     await user.sees("Ada Lovelace");
     expect(user.clicks).toBe(2);
@@ -64,15 +64,15 @@ describe("a support person", () => {
     await user.page.getByRole("combobox", { name: "Search" }).fill("ada@");
     await user.page.getByRole("option", { name: /ada@example.com.*in 1 journey/ }).waitFor();
     await user.click(user.link("Customers"));
-    await user.page.getByLabel("How an identifier begins").fill("application_id=21300");
-    const found = user.page.getByRole("list", { name: "Found customers" });
+    await user.page.getByLabel("Identifier").fill("application_id=21300");
+    const found = user.page.getByRole("list", { name: "Matching customers" });
     await found.getByRole("link", { name: "213007", exact: true }).click();
     await user.page.getByRole("heading", { level: 1, name: "213007" }).waitFor();
     await user.sees(/email=213007@example.com/);
     // known by another identifier, the customer is the same
     await user.open(`/w/${workspace}/customers#email=213007@example.com`);
     await user.sees(/application_id=213007/);
-    await user.sees(/^Waits |^Ended /);
+    await user.sees(/^Waiting |^Ended /);
     expect(user.errors).toEqual([]);
   });
 
@@ -82,9 +82,9 @@ describe("a support person", () => {
     await find(user, `ines-${run}`);
     user.begin();
     await user.click(user.button("Move…"));
-    await user.sees("Needs your name, a reason and where to.");
+    await user.sees("Required: your name, a reason and a stage.");
     await user.type("Kim");
-    await user.page.getByLabel("Why").fill("She called us");
+    await user.page.getByLabel("Reason").fill("She called us");
     await user.click(user.page.getByRole("radio", { name: /^Confirmed/ }));
     await user.sees(/Then waits for/);
     expect(await user.barriers()).toEqual([]);
@@ -154,15 +154,15 @@ describe("a support person", () => {
     await reminded(`jo-${run}`);
     const user = await atHome();
     await find(user, `jo-${run}`);
-    await user.click(user.button("Hold…"));
+    await user.click(user.button("Pause…"));
     await user.type("Fraud is checked");
-    await user.click(user.button("Hold execution"));
-    await user.sees("Held by Kim: Fraud is checked. Nothing moves until it is resumed.");
+    await user.click(user.button("Pause record"));
+    await user.sees("Paused by Kim: Fraud is checked. Nothing moves until it is resumed.");
     await send(api, [{ who: `jo-${run}@example.com`, type: "web.email.confirmed" }]);
-    await user.sees("1 signal waits until then.");
+    await user.sees("1 signal is queued.");
     await user.click(user.button("Resume…"));
     await user.type("No fraud");
-    await user.click(user.button("Resume execution"));
+    await user.click(user.button("Resume record"));
     await expect.poll(async () => (await executionOf(`jo-${run}`)).stage, { timeout: 20_000 }).toBe("confirmed");
     expect(user.errors).toEqual([]);
   });
@@ -184,8 +184,8 @@ describe("a support person", () => {
     await user.type("He called us");
     await user.click(user.page.getByRole("radio", { name: /^Confirmed/ }));
     await user.click(user.button("Move to Confirmed"));
-    await user.sees("It may have been done");
-    await user.click(user.button("Ask again"));
+    await user.sees("The outcome is unknown");
+    await user.click(user.button("Try again"));
     await user.sees(`kit-${run}@example.com moved to Confirmed`);
     const { visit, stage } = await executionOf(`kit-${run}`);
     const visits = (
@@ -197,10 +197,35 @@ describe("a support person", () => {
     expect(visit).toBeGreaterThan(1);
   });
 
+  test("corrects an attribute, and a journey that waits for it moves on", async () => {
+    const own = `attribute-${run}`;
+    const text =
+      "journey: vip\nentry: [{ on: a.b }]\nstages: [{ stage: new, transitions: [{ to: top, when: customer.points > 100 }] }, { stage: top, end: converted }]";
+    await publish(api, text, "Kim", own);
+    await send(api, [{ who: "lea@example.com", type: "a.b", attributes: { points: 12 } }], own);
+    const user = await User.with(browser, inject("console"));
+    await user.open(`/w/${own}/customers#email=lea@example.com`);
+    await user.click(user.button("Edit points"));
+    await user.page.getByLabel("Value").fill("lots");
+    await user.sees("Enter a number");
+    expect(await user.barriers()).toEqual([]);
+    await user.page.getByLabel("Value").fill("120");
+    await user.click(user.button("Save attribute"));
+    await user.sees(/^Ended as converted in Top/);
+    await user.click(user.button("Add attribute"));
+    await user.type("zip");
+    await user.page.getByLabel("Value").fill("01234");
+    await user.click(user.button("Save attribute"));
+    await user.sees("zip set to 01234");
+    const { attributes } = await api.customers.get({ workspace: own, customer: email("lea") });
+    expect(attributes.zip?.value?.kind).toEqual({ case: "string", value: "01234" });
+    expect(user.errors).toEqual([]);
+  });
+
   test("text of users stays text", async () => {
     const user = await atHome();
     await find(user, "<b>eve</b>");
-    await user.sees("plan became <img src=x onerror=alert(1)>");
+    await user.sees("plan set to <img src=x onerror=alert(1)>");
     expect(await user.page.locator("main b:text-is('eve'), main img").count()).toBe(0);
     expect(user.errors).toEqual([]);
   });
@@ -208,7 +233,7 @@ describe("a support person", () => {
   test("sees when a customer is not known, and what to do", async () => {
     const user = await atHome();
     await find(user, "nobody");
-    await user.sees("No customer email=nobody@example.com is known");
+    await user.sees("Customer email=nobody@example.com not found");
     expect(await user.barriers()).toEqual([]);
   });
 });

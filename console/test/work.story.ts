@@ -23,6 +23,7 @@ stages:
       - { to: granted, when: action.look.result == "yes" }
       - { to: declined, when: action.look.status == "done" }
       - { to: declined, when: action.look.status == "failed" }
+      - { to: declined, on: loan.withdrawn }
   - { stage: granted, end: converted }
   - { stage: declined, end: lost }
 `;
@@ -44,23 +45,31 @@ test("somebody takes a task and answers it, and the customer moves on", async ()
   await user.sees("2 open tasks, 1 overdue");
   const rows = user.page.locator("tbody tr");
   expect(await rows.first().textContent()).toMatch(/Look at ann@example.com.*overdue/);
-  await user.click(rows.first().getByRole("button", { name: "Take" }));
-  await rows.first().getByText("you", { exact: true }).waitFor();
+  await user.click(rows.first().getByRole("button", { name: "Assign to me" }));
+  await rows.first().getByText("You", { exact: true }).waitFor();
   // somebody is sooner with the other one
   const { tasks } = await api.tasks.list({ workspace: space });
   await user.page.route("**/sojourn.v1.Tasks/List", (route) => route.abort());
   await api.tasks.claim({ workspace: space, id: tasks[1]?.id, to: "Ada", requestId: "1", actor: "Ada" });
-  await user.click(rows.nth(1).getByRole("button", { name: "Take" }));
-  await user.sees("Ada has taken this task");
+  await user.click(rows.nth(1).getByRole("button", { name: "Assign to me" }));
+  await user.sees("This task is now assigned to Ada");
   await user.page.unroute("**/sojourn.v1.Tasks/List");
   expect(await user.barriers()).toEqual([]);
   await user.click(rows.first().getByRole("button", { name: "Complete…" }));
-  await user.click(user.page.getByRole("button", { name: "yes", exact: true }));
+  await user.click(user.page.getByRole("radio", { name: "no", exact: true }));
+  await user.sees("The customer moves to Declined.");
+  // typed in another case, it is still the outcome that the journey tests for
+  await user.click(user.page.getByRole("radio", { name: "Other" }));
+  await user.page.getByLabel("Value").fill("Yes");
+  await user.sees("The customer moves to Granted.");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Complete task"));
   await user.sees("1 open task");
   const credit = { workspace: space, customer: { name: "email", value: "ann@example.com" }, journey: "credit" };
   await expect.poll(async () => (await api.executions.get({ execution: credit })).execution?.stage).toBe("granted");
+  // the other customer leaves while their task is open
+  await send(api, [{ who: "ben@example.com", type: "loan.withdrawn" }], space);
+  await rows.first().getByText("Journey ended as lost").waitFor();
 });
 
 /** The tags and texts of HTML: without attributes, and without the marks that only the preview has. */
@@ -74,7 +83,7 @@ test("somebody writes an e-mail, sees it as readers will, and overwrites nobody"
   const space = `mail-${run}`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/journeys`);
-  await user.click(user.link("E-mail templates"));
+  await user.click(user.link("Email templates"));
   await user.click(user.button("New template…"));
   await user.type("welcome");
   await user.press("Enter");
@@ -107,25 +116,28 @@ test("somebody makes a hook for an application, and sees what became of what it 
   const space = `hook-${run}`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${space}/signals`);
-  await user.click(user.link("Hooks"));
-  await user.click(user.button("New hook…"));
+  await user.click(user.link("Incoming webhooks"));
+  await user.click(user.button("New webhook…"));
   await user.type("shop");
   const sent = { buyer: { mail: "ann@example.com" }, total: 45 };
-  await user.page.getByLabel("An example of what is sent").fill(JSON.stringify(sent));
-  await user.page.getByLabel("Type of its signals").fill("shop.order.paid");
-  await user.page.getByLabel("Place in the body").fill("/buyer/mail");
+  await user.page.getByLabel("Sample payload").fill(JSON.stringify(sent));
+  await user.page.getByLabel("Signal type").fill("shop.order.paid");
+  await user.page.getByLabel("Field").fill("/buyer/mail");
   await user.sees("ann@example.com");
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button("Make hook"));
+  await user.click(user.button(/^Create$/));
   const address = user.page.getByText(/^http.*\/hooks\//);
-  await user.sees("Nothing has arrived yet");
+  await user.sees("No deliveries yet");
   const post = async (body: object) =>
     (await fetch((await address.first().textContent()) ?? "", { method: "POST", body: JSON.stringify(body) })).status;
   expect([await post(sent), await post({ total: 1 })]).toEqual([200, 422]);
-  const rows = user.page.getByRole("table", { name: "Last deliveries" }).locator("tbody tr");
+  const rows = user.page.getByRole("table", { name: "Recent deliveries" }).locator("tbody tr");
   await expect.poll(() => rows.count(), { timeout: 20_000 }).toBe(2);
   expect(await rows.first().textContent()).toMatch(/422.*buyer\/mail/);
   await rows.nth(1).getByRole("link", { name: "ann@example.com" }).waitFor();
+  await user.click(user.button("Send test payload…"));
+  await user.click(user.button("Send payload"));
+  await rows.first().getByRole("link", { name: "test@example.com" }).waitFor();
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });

@@ -28,13 +28,13 @@ const pages: readonly (readonly [words: string, to: Place, icon: IconName])[] = 
   ["Analytics", { page: "paths", view: "figures" }, "figures"],
   ["Dashboard", { page: "dashboard" }, "figures"],
   ["Journeys", { page: "journeys" }, "journeys"],
-  ["E-mail templates", { page: "templates" }, "journeys"],
-  ["Executions", { page: "executions", filter: {} }, "executions"],
+  ["Email templates", { page: "templates" }, "journeys"],
+  ["Records", { page: "executions", filter: {} }, "executions"],
   ["Incidents", { page: "executions", filter: { incident: ["yes"] } }, "warning"],
   ["Tasks", { page: "tasks" }, "tasks"],
   ["My tasks", { page: "tasks", mine: true }, "tasks"],
-  ["Signals that moved nothing", { page: "signals" }, "signals"],
-  ["Hooks", { page: "hooks" }, "signals"],
+  ["Unmatched signals", { page: "signals" }, "signals"],
+  ["Incoming webhooks", { page: "hooks" }, "signals"],
   ["Cluster", { page: "cluster" }, "cluster"],
   ["Endpoints", { page: "settings", part: "endpoints" }, "settings"],
   ["Settings", { page: "settings", part: "me" }, "settings"],
@@ -61,7 +61,7 @@ export function find(typed: string, known: Known): Found[] {
   const has = (...words: string[]) => words.some((word) => word.toLowerCase().includes(small));
   const found: Found[] = [];
   if (isExecution(text))
-    found.push({ to: { page: "execution", id: small }, words: text, kind: "execution", icon: "executions" });
+    found.push({ to: { page: "execution", id: small }, words: text, kind: "record", icon: "executions" });
   const named = identifiersOf(text, known.identifiers).map((customer): Found => ({
     to: { page: "customer", customer },
     words: customer.value,
@@ -97,7 +97,7 @@ export function find(typed: string, known: Known): Found[] {
       found.push({
         to: { page: "journey", name: journey, at: name },
         words: title,
-        kind: `stage of ${journey}`,
+        kind: `stage of ${journeyTitle(known.journeys.find((one) => one.name === journey) ?? { name: journey, title: "" })}`,
         icon: "flag",
       });
   }

@@ -3,6 +3,7 @@ import { Link, type Place, usePlace, write } from "../address";
 import { Announcer, Button, Icon, type IconName, IconButton, Spoken, TroubleBox, Waiting } from "../parts";
 import { clockSeconds, clockTime, micros } from "../words/times";
 import { myName } from "../words/me";
+import { refusal } from "../words/trouble";
 import { useConnection } from "../wire";
 import style from "./frame.module.css";
 import { fetchAhead, pages } from "./pages";
@@ -46,7 +47,7 @@ const entries: Entry[] = [
   },
   {
     to: { page: "executions", filter: {} },
-    words: "Executions",
+    words: "Records",
     icon: "executions",
     pages: ["executions", "execution"],
   },
@@ -99,19 +100,13 @@ class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
   override render() {
     if (this.state.error === undefined) return this.props.children;
     const trouble = {
-      title: "This page has a defect",
-      advice: "The other pages work. Please report what you did, and this text.",
+      ...refusal("This page crashed", "Other pages still work. Please report what you did, along with this message."),
       detail: String(this.state.error),
-      fields: [],
-      cause: "",
-      unknown: false,
-      passing: false,
-      missing: false,
     };
     return (
       <TroubleBox trouble={trouble}>
         <Button small onClick={() => this.setState({ error: undefined })}>
-          Show it again
+          Reload page
         </Button>
       </TroubleBox>
     );
@@ -124,7 +119,7 @@ function Heard() {
   const at = micros(heardAt);
   return (
     <span className={lost ? style.lost : undefined}>
-      {lost ? `last heard ${clockTime(at)}` : `exact at ${clockSeconds(at)}`}
+      {lost ? `Last updated ${clockTime(at)}` : `Updated ${clockSeconds(at)}`}
     </span>
   );
 }
@@ -135,8 +130,8 @@ function LostBar() {
     <div role="status">
       {lost && (
         <div className={style.bar}>
-          The server does not answer{heardAt > 0 && `, last heard ${clockTime(micros(heardAt))}`}. The page asks again
-          by itself.
+          The server is not responding{heardAt > 0 && ` (last updated ${clockTime(micros(heardAt))})`}. Retrying
+          automatically.
         </div>
       )}
     </div>
@@ -175,7 +170,7 @@ export function Frame() {
           main.current?.focus();
         }}
       >
-        Go to the page
+        Skip to content
       </a>
       <Navigation open={open} close={() => setOpen(false)} />
       <header className={style.top}>

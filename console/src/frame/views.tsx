@@ -4,7 +4,7 @@ import { Link, usePlace } from "../address";
 import { Decision, Icon, IconButton, TextField } from "../parts";
 import { myName } from "../words/me";
 import { when } from "../words/times";
-import { Failed } from "../words/trouble";
+import { Failed, refusal } from "../words/trouble";
 import { change, refreshAll } from "../wire";
 import { addressOf, placeOf, useViews, type View, Views } from "../wire/views";
 import style from "./frame.module.css";
@@ -34,7 +34,7 @@ export function SavedViews({ close }: { close: () => void }) {
           </li>
         ))}
       </ul>
-      {views.length > most && <p className={style.more}>The search finds {views.length - most} more.</p>}
+      {views.length > most && <p className={style.more}>Use search to find {views.length - most} more.</p>}
     </>
   );
 }
@@ -48,34 +48,28 @@ function Save({ workspace, address, close }: { workspace: string; address: strin
     const request = { workspace, name: given, address, expectedRevision: known?.revision ?? 0n, actor: myName() };
     const { saved } = await change(Views.method.put, request);
     if (!saved) {
-      throw new Failed({
-        title: "Somebody else saved a view of this name meanwhile",
-        advice: "Nothing was saved. Choose another name, or save again to replace it.",
-        fields: [],
-        cause: "",
-        unknown: false,
-        passing: false,
-        missing: false,
-      });
+      throw new Failed(
+        refusal("Someone else just saved a view with this name", "Choose another name, or save again to replace it."),
+      );
     }
     void refreshAll();
   };
   return (
     <Decision
       title="Save this view"
-      verb={known ? "Replace it" : "Save"}
+      verb={known ? "Replace" : "Save"}
       needs={given === "" ? ["a name"] : []}
       close={close}
       act={act}
-      done="The view is saved"
+      done="View saved"
     >
       <TextField
         data-first
         label="Name"
         hint={
           known
-            ? `${known.actor || "Somebody"} saved a view of this name ${when(known.savedAt)}.`
-            : "Everybody in this workspace sees it in the navigation."
+            ? `${known.actor || "Someone"} saved a view with this name ${when(known.savedAt)}.`
+            : "Appears in the navigation for everyone in this workspace."
         }
         value={name}
         maxLength={100}
@@ -89,18 +83,17 @@ function Saved({ workspace, view, close }: { workspace: string; view: View; clos
   return (
     <Decision
       title={view.name}
-      verb="Delete the view"
+      verb="Delete view"
       danger
       close={close}
       act={async () => {
         await change(Views.method.delete, { workspace, name: view.name, actor: myName() });
         void refreshAll();
       }}
-      done="The view is deleted"
+      done="View deleted"
     >
       <p>
-        {view.actor || "Somebody"} saved this page {when(view.savedAt)}. Deleting the view deletes nothing that it
-        shows.
+        {view.actor || "Someone"} saved this page {when(view.savedAt)}. Deleting the view doesn't affect any data.
       </p>
     </Decision>
   );

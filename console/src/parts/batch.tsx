@@ -52,8 +52,8 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
     setFailed(results);
     throw new Failed({
       ...first,
-      title: `${many(results.length, "of them is", "of them are")} left`,
-      advice: `${many(items.length - results.length, "is", "are")} done, and will not be done twice. Ask again for the others.`,
+      title: `${results.length} of ${items.length} failed`,
+      advice: `${many(items.length - results.length, "item")} succeeded and won't be repeated. Try again for the rest.`,
       detail: undefined,
       unknown: results.some(({ trouble }) => trouble.unknown),
     });

@@ -106,10 +106,10 @@ export function Decision({
           {trouble && <TroubleBox trouble={trouble} />}
         </div>
         <div className={style.buttons}>
-          {needs.length > 0 && <p className={style.needs}>Needs {list(needs)}.</p>}
-          <Button onClick={close}>{trouble?.unknown ? "Leave it" : "Cancel"}</Button>
+          {needs.length > 0 && <p className={style.needs}>Required: {list(needs)}.</p>}
+          <Button onClick={close}>{trouble?.unknown ? "Close" : "Cancel"}</Button>
           <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
-            {busy ? "One moment…" : trouble?.unknown ? "Ask again" : verb}
+            {busy ? "Working…" : trouble?.unknown ? "Try again" : verb}
           </Button>
         </div>
       </form>

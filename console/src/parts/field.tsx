@@ -4,71 +4,76 @@ import style from "./field.module.css";
 interface Labelled {
   label: string;
   hint?: ReactNode;
+  /** A validation error, shown in place of the hint. */
+  error?: string;
 }
 
-export function TextField({ label, hint, code, ...others }: Labelled & { code?: boolean } & ComponentProps<"input">) {
+type ControlProps = Pick<ComponentProps<"input">, "id" | "aria-describedby" | "aria-invalid">;
+
+function Field({ label, hint, error, children }: Labelled & { children: (control: ControlProps) => ReactNode }) {
   const id = useId();
   return (
     <div className={style.field}>
       <label className={style.label} htmlFor={id}>
         {label}
       </label>
-      <input
-        autoComplete="off"
-        spellCheck={false}
-        {...others}
-        id={id}
-        className={`${style.input} ${code ? style.code : ""}`}
-        aria-describedby={hint ? `${id}-hint` : undefined}
-      />
-      {hint && (
-        <span className={style.hint} id={`${id}-hint`}>
-          {hint}
+      {children({
+        id,
+        "aria-describedby": error || hint ? `${id}-hint` : undefined,
+        ...(error && { "aria-invalid": true }),
+      })}
+      {error ? (
+        <span key="error" className={style.error} id={`${id}-hint`} role="alert">
+          {error}
         </span>
+      ) : (
+        hint && (
+          <span className={style.hint} id={`${id}-hint`}>
+            {hint}
+          </span>
+        )
       )}
     </div>
   );
 }
 
-export function TextArea({ label, hint, code, ...others }: Labelled & { code?: boolean } & ComponentProps<"textarea">) {
-  const id = useId();
+const inputClass = (code?: boolean) => `${style.input} ${code ? style.code : ""}`;
+
+export function TextField({
+  label,
+  hint,
+  error,
+  code,
+  ...others
+}: Labelled & { code?: boolean } & ComponentProps<"input">) {
   return (
-    <div className={style.field}>
-      <label className={style.label} htmlFor={id}>
-        {label}
-      </label>
-      <textarea
-        spellCheck={false}
-        {...others}
-        id={id}
-        className={`${style.input} ${code ? style.code : ""}`}
-        aria-describedby={hint ? `${id}-hint` : undefined}
-      />
-      {hint && (
-        <span className={style.hint} id={`${id}-hint`}>
-          {hint}
-        </span>
+    <Field label={label} hint={hint} error={error}>
+      {(control) => (
+        <input autoComplete="off" spellCheck={false} {...others} {...control} className={inputClass(code)} />
       )}
-    </div>
+    </Field>
   );
 }
 
-export function SelectField({ label, hint, children, ...others }: Labelled & ComponentProps<"select">) {
-  const id = useId();
+export function TextArea({
+  label,
+  hint,
+  error,
+  code,
+  ...others
+}: Labelled & { code?: boolean } & ComponentProps<"textarea">) {
   return (
-    <div className={style.field}>
-      <label className={style.label} htmlFor={id}>
-        {label}
-      </label>
-      <select {...others} id={id} className={style.input} aria-describedby={hint ? `${id}-hint` : undefined}>
-        {children}
-      </select>
-      {hint && (
-        <span className={style.hint} id={`${id}-hint`}>
-          {hint}
-        </span>
-      )}
-    </div>
+    <Field label={label} hint={hint} error={error}>
+      {(control) => <textarea spellCheck={false} {...others} {...control} className={inputClass(code)} />}
+    </Field>
+  );
+}
+
+export function SelectField({ label, hint, error, ...others }: Labelled & ComponentProps<"select">) {
+  return (
+    <Field label={label} hint={hint} error={error}>
+      {(control) => <select {...others} {...control} className={inputClass()} />}
+    </Field>
   );
 }
 

@@ -5,7 +5,7 @@ import { Command } from "./text";
 export function AsCommand({ children }: { children: string }) {
   return (
     <details className={style.more}>
-      <summary>As a command</summary>
+      <summary>Command line</summary>
       <Command>{children}</Command>
     </details>
   );

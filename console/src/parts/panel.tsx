@@ -57,7 +57,7 @@ export function TroubleBox({
           <div className={style.buttons}>
             {again && (
               <Button small onClick={again}>
-                Ask again
+                Try again
               </Button>
             )}
             {children}

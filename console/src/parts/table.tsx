@@ -137,7 +137,7 @@ export function Table<T>({ file, ...props }: TableProps<T>) {
       {table}
       <div className={style.below}>
         <Button small look="quiet" onClick={() => save(file, fileOf(props))}>
-          Save as CSV
+          Export CSV
         </Button>
       </div>
     </>

@@ -14,7 +14,7 @@ export interface Who {
   fields: ReactNode;
 }
 
-export function useWho({ why = "Why", optional = false }: { why?: string | false; optional?: boolean } = {}): Who {
+export function useWho({ why = "Reason", optional = false }: { why?: string | false; optional?: boolean } = {}): Who {
   const [known] = useState(myName);
   const [name, setName] = useState(known);
   const [reason, setReason] = useState("");
@@ -32,7 +32,7 @@ export function useWho({ why = "Why", optional = false }: { why?: string | false
         {known === "" && (
           <TextField
             label="Your name"
-            hint="Asked once; everybody sees it beside what you do."
+            hint="Shown next to your changes. You only need to enter it once."
             required
             data-first
             value={name}

@@ -35,6 +35,7 @@ test("fields that are wrong are named", () => {
   const bad = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(violation).finish();
   const trouble = troubleOf(failed(Code.InvalidArgument, "actor: too long", [["BadRequest", bad]]));
   expect(trouble.fields).toEqual([{ field: "actor", description: "expected at most 256 bytes" }]);
+  expect(trouble.detail).toBeUndefined();
 });
 
 test("without an answer a change may have been done, a read has just failed", () => {
@@ -45,7 +46,7 @@ test("without an answer a change may have been done, a read has just failed", ()
   ]) {
     expect(troubleOf(error, true).unknown).toBe(true);
     expect(troubleOf(error).unknown).toBe(false);
-    expect(troubleOf(error).title).toBe("The server does not answer");
+    expect(troubleOf(error).title).toBe("The server is not responding");
   }
   expect(troubleOf(failed(Code.FailedPrecondition, "it has ended", [info("refused")]), true)).toMatchObject({
     unknown: false,

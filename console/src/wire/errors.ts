@@ -76,46 +76,52 @@ interface Sentence {
 
 const sentences: Record<string, Sentence> = {
   not_owner: {
-    title: "Nobody decides for this shard now",
-    advice: "Nothing was done. Another node takes over within a second or two; if it does not, look at Cluster.",
+    title: "This shard has no owner right now",
+    advice: "Nothing was changed. Another node usually takes over within seconds; if not, check the Cluster page.",
   },
-  behind: { title: "This node has not caught up", advice: "It answers in a moment, or ask another node." },
-  busy: { title: "Another change is being made", advice: "Nothing was done. Try again in a moment." },
+  behind: { title: "This node has not caught up", advice: "Try again in a moment, or use another node." },
+  busy: { title: "Another change is in progress", advice: "Nothing was changed. Try again in a moment." },
   unreadable: {
     title: "Stored data cannot be read",
-    advice: "A file on this node is damaged. The page on repair in the documentation says what to do.",
+    advice: "A file on this node is damaged. See the repair guide in the documentation.",
   },
   no_version: {
     title: "This version of the journey cannot be compiled",
     advice: "It was published by another build of Sojourn. Update this node, or publish the journey again.",
   },
   overloaded_disk: { title: "The disk is almost full", advice: "Free some space on the node, or enlarge its disk." },
-  overloaded_watches: { title: "Too many pages watch this node", advice: "The page asks every few seconds instead." },
+  overloaded_watches: {
+    title: "This node has too many live connections",
+    advice: "The page refreshes every few seconds instead.",
+  },
 };
 
 /** A call that got no answer at all. */
 const unreachable: Sentence = {
-  title: "The server does not answer",
-  advice: "The page asks again by itself. If it stays like this, see whether the node runs.",
+  title: "The server is not responding",
+  advice: "The page retries automatically. If this continues, check that the node is running.",
 };
 
 const byCode: Partial<Record<Code, Sentence>> = {
-  [Code.InvalidArgument]: { title: "Something in this is not valid", advice: "Correct it and try again." },
-  [Code.NotFound]: { title: "Not found", advice: "It may have another name, or it is in another workspace." },
-  [Code.FailedPrecondition]: { title: "This was refused", advice: "Nothing was changed." },
-  [Code.Aborted]: { title: "Somebody else changed it first", advice: "Nothing was changed. Look at it again." },
-  [Code.ResourceExhausted]: {
-    title: "The server has too much to do",
-    advice: "Nothing was done. Try again in a moment.",
+  [Code.InvalidArgument]: { title: "Invalid input", advice: "Correct it and try again." },
+  [Code.NotFound]: { title: "Not found", advice: "Check the name and the workspace." },
+  [Code.FailedPrecondition]: { title: "The request was refused", advice: "Nothing was changed." },
+  [Code.Aborted]: {
+    title: "Someone else changed this first",
+    advice: "Nothing was changed. Review the latest version and try again.",
   },
-  [Code.PermissionDenied]: { title: "You may not do this", advice: "An administrator can give you the permission." },
+  [Code.ResourceExhausted]: {
+    title: "The server is overloaded",
+    advice: "Nothing was changed. Try again in a moment.",
+  },
+  [Code.PermissionDenied]: { title: "Permission denied", advice: "An administrator can give you the permission." },
   [Code.Unauthenticated]: { title: "You are not logged in", advice: "Log in, and come back to this page." },
-  [Code.Unimplemented]: { title: "This server cannot do this", advice: "It is older than this page. Update it." },
+  [Code.Unimplemented]: { title: "The server doesn't support this", advice: "Upgrade the server to use this feature." },
   [Code.Unavailable]: unreachable,
-  [Code.Internal]: { title: "A defect of the server", advice: "Its log says more. Please report it." },
+  [Code.Internal]: { title: "Internal server error", advice: "See the server log for details, and please report it." },
   [Code.DataLoss]: {
     title: "Stored data cannot be read",
-    advice: "The page on repair in the documentation says what to do.",
+    advice: "See the repair guide in the documentation.",
   },
 };
 
@@ -132,15 +138,16 @@ export function troubleOf(error: unknown, changes = false): Trouble {
   const unknown = changes && (silent || broken);
   const base = unknown
     ? {
-        title: "It may have been done",
-        advice: "No answer came in time. Ask again: it is done once, however often you ask.",
+        title: "The outcome is unknown",
+        advice: "The server didn't respond in time. It is safe to try again: the change is applied only once.",
       }
     : (sentences[cause] ?? (silent ? unreachable : byCode[wrong.code]) ?? unreachable);
   const detail = upper(wrong.rawMessage);
-  const known = cause === "" || sentences[cause] === undefined;
+  // The message of a validation error only repeats its fields.
+  const informative = (cause === "" || sentences[cause] === undefined) && details.fields.length === 0;
   return {
     ...base,
-    detail: !unknown && !broken && !silent && known && detail !== "" ? detail : undefined,
+    detail: !unknown && !broken && !silent && informative && detail !== "" ? detail : undefined,
     fields: details.fields,
     cause,
     unknown,

@@ -25,8 +25,8 @@ const status = (more: MessageInitShape<typeof ClusterStatusSchema>) =>
 
 test("a whole cluster has no problem, and says how many nodes answer", () => {
   expect(problemsOf(status({}))).toEqual([]);
-  expect(wellOf(status({}))).toBe("All 2 shards have an owner. 3 nodes answer");
-  expect(wellOf(status({ nodes: [node(1n)] }))).toContain("without a spare");
+  expect(wellOf(status({}))).toBe("All 3 nodes are responding");
+  expect(wellOf(status({ nodes: [node(1n)] }))).toContain("without redundancy");
 });
 
 test("what is grave comes first, each with what to do", () => {
@@ -44,7 +44,7 @@ test("what is grave comes first, each with what to do", () => {
   );
   expect(problems.map(({ text, grave }) => [text, grave])).toEqual([
     ["1 shard has no owner: 0", true],
-    ["node-3 does not answer", true],
+    ["node-3 is not responding", true],
     ["The clock of node-2 is 3 s off", false],
     ["1 shard has fewer replicas than planned: 1", false],
   ]);

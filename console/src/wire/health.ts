@@ -46,7 +46,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     problems.push({
       grave: true,
       text: "The catalog has no majority",
-      advice: `Customers go on moving. Nothing can be published, and no node added, until ${down.length > 0 ? down.join(", ") : "more nodes"} can be reached again.`,
+      advice: `Journeys keep running, but you can't publish or add nodes until ${down.length > 0 ? down.join(", ") : "more nodes"} can be reached again.`,
     });
   }
   const ownerless = status.shards.filter((shard) => shard.owner === 0n);
@@ -55,7 +55,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
       grave: true,
       text: `${plural(ownerless.length, "shard has", "shards have")} no owner: ${first(ownerless)}`,
       advice:
-        "Signals of their customers wait. This ends within seconds while a majority of their replicas runs; else start the missing nodes.",
+        "Signals for these shards are delayed. They recover within seconds if a majority of replicas is running; otherwise start the missing nodes.",
       shard: ownerless[0]?.shard,
     });
   }
@@ -65,15 +65,15 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     if (!node.reachable) {
       problems.push({
         grave: true,
-        text: `${name} does not answer`,
-        advice: `${node.why ? `${node.why}. ` : ""}Start it again; if it is gone for good, remove it, and its replicas are made elsewhere.`,
+        text: `${name} is not responding`,
+        advice: `${node.why ? `${node.why}. ` : ""}Restart it. If it is gone for good, remove it so that its replicas are rebuilt on other nodes.`,
         node: id,
       });
     } else if (node.clockOffsetUs > clockLimit || node.clockOffsetUs < -clockLimit) {
       problems.push({
         grave: false,
         text: `The clock of ${name} is ${Math.round(Number(node.clockOffsetUs) / 1e6)} s off`,
-        advice: "Deadlines come early or late by as much. Synchronise the clocks.",
+        advice: "Deadlines fire early or late by the same amount. Synchronise the clocks.",
         node: id,
       });
     }
@@ -84,7 +84,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     problems.push({
       grave: true,
       text: `${plural(closed.length, "shard has", "shards have")} a closed replica: ${first(closed)}`,
-      advice: `${why ? `${why}. ` : ""}The others go on. The page on repair in the documentation says what to do.`,
+      advice: `${why ? `${why}. ` : ""}The other replicas keep running. See the repair guide in the documentation.`,
       shard: closed[0]?.shard,
     });
   }
@@ -93,14 +93,14 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     problems.push({
       grave: false,
       text: `${plural(wanting.length, "shard has", "shards have")} fewer replicas than planned: ${first(wanting)}`,
-      advice: "They are being made. If this lasts, look at the change under way.",
+      advice: "The missing replicas are being created. If this persists, check the change in progress.",
       shard: wanting[0]?.shard,
     });
   }
   if (status.change?.state === ChangeState.PAUSED) {
     problems.push({
       grave: false,
-      text: "A change of the cluster is paused",
+      text: "A cluster change is paused",
       advice: status.change.note || "Resume or cancel it.",
     });
   }
@@ -112,9 +112,8 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
   return problems.toSorted((a, b) => Number(b.grave) - Number(a.grave));
 }
 
-/** All is well, in a sentence that says what that means here. */
+/** Describes a healthy cluster. */
 export function wellOf(status: ClusterStatus): string {
   const nodes = status.nodes.filter(isIn).length;
-  const shards = `All ${status.shards.length} shards have an owner`;
-  return nodes === 1 ? `${shards}. One node: a whole cluster, without a spare` : `${shards}. ${nodes} nodes answer`;
+  return nodes === 1 ? "Running on a single node, without redundancy" : `All ${nodes} nodes are responding`;
 }

@@ -28,6 +28,9 @@ const isStatusWord = (word: string): word is StatusWord => word in statusWords;
 export const statusWord = (status: Status): StatusWord | "" =>
   (Object.keys(statusWords) as StatusWord[]).find((word) => statusWords[word] === status) ?? "";
 
+/** A status as the console words it; the API and addresses call a pause "held". */
+export const statusLabel = (word: string) => (word === "held" ? "paused" : word);
+
 export const isInside = (execution: Execution) =>
   execution.status === Status.ACTIVE || execution.status === Status.HELD;
 

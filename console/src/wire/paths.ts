@@ -117,6 +117,7 @@ export interface PivotCell {
   times: number;
   cases: number;
   ended: number;
+  converted?: number;
   conversion?: number | null;
   wait: Spread;
   duration: Spread;
@@ -228,7 +229,7 @@ export function usePathReports<K extends keyof Reports>(
   whose: Whose,
   names: readonly K[],
   config: object = {},
-  options: Pick<AskOptions, "keep"> = {},
+  options: AskOptions = {},
 ): Read<Answered<K>> {
   const { workspace, of = "", stages = "", version = 0, model = "" } = whose;
   const request = {

@@ -2,7 +2,9 @@
 import { useQueries } from "@tanstack/react-query";
 import { call } from "./client";
 import { Journeys, type ReportResponse } from "./generated/sojourn/v1/journeys_pb";
-import { percent } from "../words/numbers";
+import { Status } from "./generated/sojourn/v1/types_pb";
+import { rate } from "../words/numbers";
+import { statusWord } from "./list";
 import { keyOf } from "./read";
 
 /** Journeys whose reports are asked for at once. */
@@ -42,7 +44,7 @@ export interface Ends {
   converted: bigint;
 }
 
-/** How many ended, and how many of them as the journey wishes. */
+/** How many executions ended, and how many of them converted. */
 export function endsOf(report: ReportResponse): Ends {
   let [ended, converted] = [0n, 0n];
   for (const { outcome, count } of report.outcomes) {
@@ -52,8 +54,14 @@ export function endsOf(report: ReportResponse): Ends {
   return { ended, converted };
 }
 
-/** The share of those that ended as the journey wishes. */
-export function convertedOf(report: ReportResponse): string {
-  const { ended, converted } = endsOf(report);
-  return percent(converted, ended);
-}
+/** The last steps, as Path Finder names them, of the executions that `convertedOf` counts. Exit rules convert too. */
+export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
+  ...new Set(
+    outcomes
+      .filter(({ outcome }) => outcome === "converted")
+      .map(({ status, stage }) => (status === Status.COMPLETED ? stage : `${statusWord(status)}: converted`)),
+  ),
+];
+
+/** The conversion rate, of all who entered: "33 % (1 of 3)". */
+export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, report.started);

@@ -1,6 +1,12 @@
 // What signals look like, from those that moved nothing.
 import type { NoMatchSample, UnmatchedSignal } from "./generated/sojourn/v1/signals_pb";
 
+/** The signal with which the console edits attributes. No journey is expected to match it. */
+export const attributeEdit = { source: "console", type: "console.attribute.edited" } as const;
+
+export const isAttributeEdit = ({ signal }: NoMatchSample) =>
+  signal?.source === attributeEdit.source && signal.type === attributeEdit.type;
+
 export interface TypeRow {
   type: string;
   source: string;

@@ -15,8 +15,8 @@ async function sooner(workspace: string, task: Task, claims: boolean): Promise<s
   try {
     const { execution } = await call(Executions.method.get, { execution: { workspace, id: task.execution } });
     const owed = execution && owedOf(task, execution);
-    if (!owed) return "Somebody else has settled this task";
-    return claims && owed.claimedBy !== "" ? `${owed.claimedBy} has taken this task` : undefined;
+    if (!owed) return "Someone else has already closed this task";
+    return claims && owed.claimedBy !== "" ? `This task is now assigned to ${owed.claimedBy}` : undefined;
   } catch {
     return undefined;
   }

@@ -45,7 +45,7 @@ test("a cause and its effects are one entry, the newest first", () => {
   );
   expect(started).toMatchObject({ title: "web.form.submitted", source: "crm" });
   expect(moved?.effects).toMatchObject([
-    { text: "Applied → Nudged → Abandoned; Status became Lost; does email", tone: "plain" },
+    { text: "Applied → Nudged → Abandoned; Status set to Lost; send email", tone: "plain" },
   ]);
 });
 
@@ -77,8 +77,8 @@ test("by hand: who and why", () => {
   );
   expect(items[0]).toMatchObject({
     source: "Kim",
-    title: "Held",
-    effects: [{ text: "held by Kim: She called" }],
+    title: "Paused",
+    effects: [{ text: "paused by Kim: She called" }],
   });
 });
 

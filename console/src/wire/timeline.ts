@@ -6,8 +6,10 @@ import { placeOf, placeWords, titleOf } from "../words/states";
 import { dayKey } from "../words/times";
 import type { ExecutionEvents, TimelineEntry } from "./generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "./generated/sojourn/v1/types_pb";
+import { type ActionLabels, describeAction } from "./actions";
 import { statusWord } from "./list";
-import { readJson, valueText } from "./values";
+import { attributeEdit } from "./signals";
+import { readJson, showPlain, valueText } from "./values";
 
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
@@ -30,6 +32,8 @@ export interface Item {
   /** What happened. */
   title: string;
   effects: Effect[];
+  /** What changed in the customer record. */
+  note?: string;
   /** Nothing came of it, or what always does. */
   routine: boolean;
   /** The records behind it, the newest first. */
@@ -51,10 +55,8 @@ function short(path: string, type: string): string {
 const by = (who: { actor: string; reason: string } | undefined) =>
   who && who.actor !== "" ? ` by ${who.actor}${who.reason === "" ? "" : `: ${who.reason}`}` : "";
 
-const actionWords = ({ kind, to }: { kind: string; to: string }) => (to === "" ? kind : `${kind} to ${to}`);
-
 /** The names of actions by their number, as far as the timeline has them. */
-type Actions = Map<string, string>;
+type Actions = Map<string, ActionLabels>;
 
 interface Phrase {
   text: string;
@@ -64,7 +66,7 @@ interface Phrase {
 interface Telling {
   title: (stage: string) => string;
   type: string;
-  actionOf: (number: bigint) => string;
+  actionOf: (number: bigint) => ActionLabels;
 }
 
 const say = (text: string, tone: Tone = "plain"): Phrase => ({ text, tone });
@@ -76,16 +78,16 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
       return say(`started in ${title(what.value.stage)}`, "good");
     case "fact":
       return what.value.changed
-        ? say(`${short(what.value.path, type)} became ${valueText(what.value.value)}`)
+        ? say(`${short(what.value.path, type)} set to ${valueText(what.value.value)}`)
         : undefined;
     case "variable":
-      return what.value.changed ? say(`${what.value.name} became ${valueText(what.value.value)}`) : undefined;
+      return what.value.changed ? say(`${what.value.name} set to ${valueText(what.value.value)}`) : undefined;
     case "kept":
-      return say(`kept ${what.value.name}: ${valueText(what.value.value)}`);
+      return say(`saved ${what.value.name}: ${valueText(what.value.value)}`);
     case "seen":
-      return say(`noted for ${placeWords(what.value.place, title)}`);
+      return say(`counted towards ${placeWords(what.value.place, title)}`);
     case "goalReached":
-      return what.value.within ? say("goal reached", "good") : say("goal reached, after its time", "warn");
+      return what.value.within ? say("goal reached", "good") : say("goal reached late", "warn");
     case "overdue":
       return say("overdue", "warn");
     case "stalled":
@@ -93,17 +95,17 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
     case "incident":
       return say(`incident at ${placeWords(what.value.place, title)}: ${what.value.message}`, "bad");
     case "incidentCleared":
-      return say(what.value.by ? `incident cleared${by(what.value.by)}` : "incident over: its cause is gone", "good");
+      return say(what.value.by ? `incident cleared${by(what.value.by)}` : "incident resolved", "good");
     case "held":
-      return say(`held${by(what.value)}`, "warn");
+      return say(`paused${by(what.value)}`, "warn");
     case "resumed":
       return say(`resumed${by(what.value)}`);
     case "signalWaits":
-      return say("waits for the hold to end", "warn");
+      return say("queued until resumed", "warn");
     case "signalTaken":
-      return say("was taken after the hold");
+      return say("processed after resuming");
     case "timerWaits":
-      return say("waits for the hold to end", "warn");
+      return say("queued until resumed", "warn");
     case "ended": {
       const { status, outcome } = what.value;
       const as = outcome ? ` as ${outcome.replaceAll("_", " ")}` : "";
@@ -115,23 +117,23 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
     case "refused":
       return say(`refused: ${what.value.reason}`, "bad");
     case "retried":
-      return say(`${actionOf(what.value.action)} is tried again${by(what.value.by)}`);
+      return say(`${actionOf(what.value.action).name} retried${by(what.value.by)}`);
     case "claimed": {
       const { action, to } = what.value;
-      return say(to ? `${actionOf(action)} is taken by ${to}` : `${actionOf(action)} is released`);
+      return say(to ? `${actionOf(action).name} assigned to ${to}` : `${actionOf(action).name} unassigned`);
     }
     case "skipped":
-      return say(`${actionOf(what.value.action)} is skipped${by(what.value.by)}`);
+      return say(`${actionOf(what.value.action).name} skipped${by(what.value.by)}`);
     case "attempted":
-      return say(`${actionOf(what.value.action)} failed: ${what.value.error}`, "warn");
+      return say(`attempt failed: ${what.value.error}`, "warn");
     case "settled": {
       const outcome = what.value.outcome?.outcome;
-      const action = actionOf(what.value.action);
-      const times = what.value.attempt > 1 ? `, at attempt ${what.value.attempt}` : "";
+      const { name, done } = actionOf(what.value.action);
+      const times = what.value.attempt > 1 ? ` on attempt ${what.value.attempt}` : "";
       if (outcome?.case === "failed")
-        return say(`${action} failed after ${many(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
-      if (outcome?.case === "skipped") return say(`${action} was skipped: ${outcome.value}`, "quiet");
-      return say(`${action} is done${times}`, "quiet");
+        return say(`${name} failed after ${many(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
+      if (outcome?.case === "skipped") return say(`${name} skipped: ${outcome.value}`, "warn");
+      return say(`${done}${times}`, "quiet");
     }
     default:
       return undefined;
@@ -162,11 +164,11 @@ function effectOf(part: ExecutionEvents, telling: Telling): Effect {
   );
   const phrases = reported.map((event) => eventWords(event, telling)).filter((words) => words !== undefined);
   const path = moves(part.events, telling.title);
-  const owed = part.events.flatMap(({ what }) => (what.case === "action" ? [actionWords(what.value)] : []));
+  const owed = part.events.flatMap(({ what }) => (what.case === "action" ? [describeAction(what.value).queued] : []));
   const words = [...(path === undefined ? [] : [path]), ...new Set(phrases.map(({ text }) => text))];
   const nothing = words.length === 0 && owed.length === 0;
-  if (owed.length > 0) words.push(`does ${list([...new Set(owed)])}`);
-  const text = nothing ? "nothing moved" : words.join("; ");
+  if (owed.length > 0) words.push(list([...new Set(owed)]));
+  const text = nothing ? "no change" : words.join("; ");
   const tones = [
     ...phrases.map(({ tone }) => tone),
     ...(path === undefined && owed.length === 0 ? [] : (["plain"] as const)),
@@ -175,17 +177,17 @@ function effectOf(part: ExecutionEvents, telling: Telling): Effect {
 }
 
 const commandWords: Record<string, string> = {
-  override: "Moved by hand",
-  hold: "Held",
+  override: "Moved manually",
+  hold: "Paused",
   resume: "Resumed",
   stop: "Stopped",
-  retry: "Action tried again",
-  retry_action: "Action tried again",
+  retry: "Action retried",
+  retry_action: "Action retried",
   skip: "Action skipped",
   skip_action: "Action skipped",
   clear_incident: "Incident cleared",
-  claim_task: "Task taken",
-  complete_task: "Task settled",
+  claim_task: "Task assigned",
+  complete_task: "Task closed",
 };
 
 function actorOf(entry: TimelineEntry): { actor: string; reason: string } | undefined {
@@ -204,9 +206,9 @@ function timerTitle(place: string, journey: Journey | undefined, title: (stage: 
   const ways = journey?.stages.find((one) => one.name === stage)?.ways ?? [];
   const way = ways.find((one) => one.deadline === (part === "deadline") && one.path.at(-1) === (number ?? 0) - 1);
   if ((part === "transition" || part === "deadline") && way) return titleOf(way.text.split(", if ")[0] ?? way.text);
-  if (part === "stalled_after") return `Too long in ${title(stage ?? "")}`;
-  if (part === "repeat") return `Repeats in ${title(stage ?? "")}`;
-  if (part === "deadline") return stage === undefined ? "The journey's deadline" : `Deadline of ${title(stage)}`;
+  if (part === "stalled_after") return `Stalled in ${title(stage ?? "")}`;
+  if (part === "repeat") return `Repeat in ${title(stage ?? "")}`;
+  if (part === "deadline") return stage === undefined ? "Journey deadline" : `Deadline of ${title(stage)}`;
   return titleOf(placeWords(place, title));
 }
 
@@ -216,31 +218,43 @@ function causeOf(entry: TimelineEntry, find: Find, actions: Actions): Pick<Item,
   const title = stages(journey);
   switch (cause?.case) {
     case "signal":
-      return { source: cause.value.source, sourceKind: "application", title: cause.value.type };
+      return {
+        source: cause.value.source,
+        sourceKind: "application",
+        title: cause.value.type === attributeEdit.type ? "Attribute edited" : cause.value.type,
+      };
     case "timer":
       return { source: "clock", sourceKind: "clock", title: timerTitle(cause.value.place, journey, title) };
     case "command": {
       const who = actorOf(entry);
       const word = cause.value.split(" ")[0] ?? "";
-      return { source: who?.actor || "by hand", sourceKind: "person", title: commandWords[word] ?? titleOf(word) };
+      return { source: who?.actor || "manual", sourceKind: "person", title: commandWords[word] ?? titleOf(word) };
     }
     case "action": {
-      const name = actions.get(`${entry.parts[0]?.execution} ${cause.value}`);
+      const name = actions.get(`${entry.parts[0]?.execution} ${cause.value}`)?.name;
       return {
         source: "action",
         sourceKind: "action",
-        title: name === undefined ? `Action ${cause.value}` : titleOf(name),
+        title: name === undefined ? `Action ${cause.value}` : name.charAt(0).toUpperCase() + name.slice(1),
       };
     }
     case "other":
       return {
         source: "server",
         sourceKind: "server",
-        title: cause.value === "release" ? "Signals that waited are taken" : titleOf(cause.value),
+        title: cause.value === "release" ? "Queued signals processed" : titleOf(cause.value),
       };
     default:
-      return { source: "server", sourceKind: "server", title: "Something that this page does not know" };
+      return { source: "server", sourceKind: "server", title: "Unknown event" };
   }
+}
+
+/** The attributes that were edited in the console. */
+function attributesSet({ cause }: TimelineEntry): string | undefined {
+  if (cause?.cause.case !== "signal" || cause.cause.value.type !== attributeEdit.type) return undefined;
+  const attributes = readJson(cause.cause.value.attributes);
+  const pairs = typeof attributes === "object" && attributes !== null ? Object.entries(attributes) : [];
+  return pairs.length > 0 ? pairs.map(([name, value]) => `${name} set to ${showPlain(value)}`).join("; ") : undefined;
 }
 
 /** From how many microseconds on it is reported that something was decided later than it happened: as after an import. */
@@ -250,7 +264,8 @@ export function itemsOf(entries: readonly TimelineEntry[], find: Find): Item[] {
   const actions: Actions = new Map();
   for (const part of entries.flatMap((entry) => entry.parts)) {
     for (const event of part.events) {
-      if (event.what.case === "action") actions.set(`${part.execution} ${event.number}`, actionWords(event.what.value));
+      if (event.what.case === "action")
+        actions.set(`${part.execution} ${event.number}`, describeAction(event.what.value));
     }
   }
   const items: Item[] = [];
@@ -262,16 +277,23 @@ export function itemsOf(entries: readonly TimelineEntry[], find: Find): Item[] {
       effectOf(part, {
         title: stages(find(part.journey)),
         type,
-        actionOf: (number) => actions.get(`${part.execution} ${number}`) ?? `action ${number}`,
+        actionOf: (number) =>
+          actions.get(`${part.execution} ${number}`) ?? {
+            name: `action ${number}`,
+            queued: "",
+            done: "action completed",
+          },
       }),
     );
-    const routine = effects.every((effect) => effect.tone === "quiet");
+    const note = attributesSet(entry);
+    const routine = note === undefined && effects.every((effect) => effect.tone === "quiet");
     const item: Item = {
       key: `${entry.position?.shard} ${entry.position?.index} ${entry.decision}`,
       at: entry.occurred,
       decidedAt: entry.at - entry.occurred > later ? entry.at : undefined,
       ...cause,
       effects,
+      note,
       routine,
       entries: [entry],
     };

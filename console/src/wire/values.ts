@@ -30,7 +30,7 @@ export const showPlain = (value: unknown): string =>
   typeof value === "string"
     ? value
     : value === null || value === undefined
-      ? "nothing"
+      ? "Not set"
       : typeof value === "object"
         ? JSON.stringify(value)
         : String(value);

@@ -33,14 +33,14 @@ test("what is waited for, and what happens if it does not come", () => {
     deadlines: [{ place: "deadline/0", to: "expired", opensAt: today + 80n * day }],
   });
   expect(summary(nudged, loan, today)).toBe(
-    "Waits for docs.file.uploaded. If nothing comes: Abandoned, on Thu 24 Dec at 10:00.",
+    "Waiting for docs.file.uploaded. Otherwise: Abandoned, on Thu 24 Dec at 10:00.",
   );
   expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
-    { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "has not arrived" },
+    { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not received" },
     { number: 2, sign: "time", text: "after 11d", to: "Abandoned", state: "" },
   ]);
   expect(nudged.deadlines.map((way) => deadlineRow(way, loan))).toMatchObject([
-    { text: "after 90d, in all", does: "Expired" },
+    { text: "after 90d overall", does: "Expired" },
   ]);
 });
 
@@ -50,20 +50,20 @@ test("a condition says which part does not hold, and what never arrived", () => 
     { source: "Shop.Order.total >= 20", state: State.HOLDS },
   ];
   const confirmed = why("confirmed", { ways: [{ place: "stage/confirmed/transition/0", to: "customer", conditions }] });
-  expect(summary(confirmed, welcome, today)).toBe('Waits until Shop.Order.status == "paid".');
+  expect(summary(confirmed, welcome, today)).toBe('Waiting until Shop.Order.status == "paid".');
   const [way] = confirmed.ways;
   expect(way && wayRow(way, welcome)).toMatchObject({
     sign: "condition",
-    text: "all of these hold",
+    text: "all of these conditions",
     to: "First order paid",
-    conditions: [{ state: "never arrived", detail: "Shop.Order.status" }, { state: "holds" }],
+    conditions: [{ state: "not set", detail: "Shop.Order.status" }, { state: "met" }],
   });
 });
 
 test("of a pattern, what is still missing is named", () => {
   const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
   const [only] = why("documents_submitted", { ways: [way] }).ways;
-  expect(only && wayRow(only, loan).state).toBe("waits for books.account.opened still");
+  expect(only && wayRow(only, loan).state).toBe("still waiting for books.account.opened");
 });
 
 test("held, switched off, by hand, ended: each is named first", () => {
@@ -73,10 +73,10 @@ test("held, switched off, by hand, ended: each is named first", () => {
     ways = [{ place: "x", text: "" }],
   ) => summary(create(WhyResponseSchema, { execution, ways }), welcome, today);
   expect(of({ status: Status.HELD, hold: by, waiting: 2 })).toBe(
-    "Held by Kim: Fraud is checked. Nothing moves until it is resumed. 2 signals wait until then.",
+    "Paused by Kim: Fraud is checked. Nothing moves until it is resumed. 2 signals are queued.",
   );
   expect(of({ status: Status.ACTIVE, journeyState: "dropped" })).toContain("signals are dropped");
-  expect(of({ status: Status.ACTIVE })).toBe("Somebody has to move it by hand.");
+  expect(of({ status: Status.ACTIVE })).toBe("Waiting to be moved manually.");
   expect(of({ status: Status.COMPLETED, outcome: "converted", stage: "customer", endedAt: today - day })).toBe(
     "Ended as converted in First order paid, yesterday at 10:00.",
   );

@@ -17,7 +17,7 @@ export type Sign = "signal" | "time" | "condition" | "hand";
 
 export interface ConditionRow {
   source: string;
-  state: "holds" | "does not hold" | "never arrived" | "cannot be computed" | "each signal";
+  state: "met" | "not met" | "not set" | "error" | "each signal";
   /** What has never arrived, or why it cannot be computed. */
   detail: string;
 }
@@ -38,17 +38,17 @@ export interface WayRow {
 }
 
 const conditionStates: Record<Condition_State, ConditionRow["state"]> = {
-  [Condition_State.UNSPECIFIED]: "does not hold",
-  [Condition_State.HOLDS]: "holds",
-  [Condition_State.DOES_NOT_HOLD]: "does not hold",
-  [Condition_State.UNKNOWN]: "never arrived",
-  [Condition_State.ERROR]: "cannot be computed",
+  [Condition_State.UNSPECIFIED]: "not met",
+  [Condition_State.HOLDS]: "met",
+  [Condition_State.DOES_NOT_HOLD]: "not met",
+  [Condition_State.UNKNOWN]: "not set",
+  [Condition_State.ERROR]: "error",
   [Condition_State.PER_SIGNAL]: "each signal",
 };
 
 const conditionRow = ({ source, state, missing, error }: Condition): ConditionRow => ({
   source,
-  state: conditionStates[state] ?? "does not hold",
+  state: conditionStates[state] ?? "not met",
   detail: state === Condition_State.ERROR ? error : missing.join(", "),
 });
 
@@ -72,16 +72,16 @@ function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: str
   const absent = absentOf(way);
   if (absent !== undefined) return { sign: "time", text: `no ${absent}` };
   if (way.opensAt !== undefined) return { sign: "time", text: "time" };
-  return way.conditions.length > 0 ? { sign: "condition", text: "" } : { sign: "hand", text: "by hand" };
+  return way.conditions.length > 0 ? { sign: "condition", text: "" } : { sign: "hand", text: "manual" };
 }
 
 function stateOf(way: Way, sign: Sign, signals: number): string {
-  if (way.text.includes("not in this visit any more")) return "its time has ended";
+  if (way.text.includes("not in this visit any more")) return "window closed";
   const left = way.waitsFor.length;
-  if (sign === "signal" && left < signals) return `waits for ${list(way.waitsFor)} still`;
-  if (sign === "signal") return left === 1 ? "has not arrived" : "none has arrived";
-  if (sign === "time") return way.opensAt === undefined ? "does not run now" : "";
-  if (sign === "hand") return "only by hand";
+  if (sign === "signal" && left < signals) return `still waiting for ${list(way.waitsFor)}`;
+  if (sign === "signal") return left === 1 ? "not received" : "none received";
+  if (sign === "time") return way.opensAt === undefined ? "not scheduled" : "";
+  if (sign === "hand") return "manual only";
   return "";
 }
 
@@ -105,8 +105,8 @@ export function wayRow(way: Way, journey: Journey | undefined): WayRow {
     text:
       text === ""
         ? conditions.length > 1
-          ? "all of these hold"
-          : (conditions[0]?.source ?? "a condition holds")
+          ? "all of these conditions"
+          : (conditions[0]?.source ?? "condition is met")
         : text,
     to: way.to === "" ? "" : titles(journey)(way.to),
     opensAt: way.opensAt,
@@ -134,13 +134,13 @@ export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow
       ? journey?.deadlines[number - 1]
       : own?.find((one) => one.deadline && one.path.at(-1) === number - 1);
   const row = { key: `${way.place} ${way.opensAt}`, at: way.opensAt ?? 0n };
-  if (part === "repeat") return { ...row, text: "repeat", does: "does its actions again", moves: false };
-  if (part === "stalled_after") return { ...row, text: "stalled", does: "is marked, and stays", moves: false };
-  const text = stage === undefined ? `${written?.text ?? "deadline"}, in all` : (written?.text ?? "deadline");
+  if (part === "repeat") return { ...row, text: "repeat", does: "runs its actions again", moves: false };
+  if (part === "stalled_after") return { ...row, text: "stalled", does: "flagged as stalled", moves: false };
+  const text = stage === undefined ? `${written?.text ?? "deadline"} overall` : (written?.text ?? "deadline");
   if (way.to !== "") return { ...row, text, does: titles(journey)(way.to), moves: true };
   return stage === undefined
     ? { ...row, text, does: "Expired", moves: true }
-    : { ...row, text, does: "is marked as overdue", moves: false };
+    : { ...row, text, does: "flagged as overdue", moves: false };
 }
 
 /** What an ended execution says about itself. */
@@ -151,26 +151,24 @@ export function endedWords(execution: Execution, title: (stage: string) => strin
 }
 
 function waitsFor(ways: readonly WayRow[]): string {
-  const signals = ways
-    .filter((way) => way.sign === "signal" && way.state !== "its time has ended")
-    .map((way) => way.text);
+  const signals = ways.filter((way) => way.sign === "signal" && way.state !== "window closed").map((way) => way.text);
   const conditions = ways
     .filter((way) => way.sign === "condition")
     .map((way) => {
-      const open = way.conditions.filter((condition) => condition.state !== "holds");
+      const open = way.conditions.filter((condition) => condition.state !== "met");
       return open.map((condition) => condition.source).join(" and ");
     })
     .filter((text) => text !== "");
   const parts = [...new Set(signals)];
   if (parts.length > 0 && conditions.length > 0)
-    return `Waits for ${list(parts, "or")}, or until ${list(conditions, "or")}.`;
-  if (parts.length > 0) return `Waits for ${list(parts, "or")}.`;
-  if (conditions.length > 0) return `Waits until ${list(conditions, "or")}.`;
+    return `Waiting for ${list(parts, "or")}, or until ${list(conditions, "or")}.`;
+  if (parts.length > 0) return `Waiting for ${list(parts, "or")}.`;
+  if (conditions.length > 0) return `Waiting until ${list(conditions, "or")}.`;
   return ways.length === 0
-    ? "No way leads out of this stage."
+    ? "This stage has no transitions."
     : ways.every((way) => way.sign === "hand")
-      ? "Somebody has to move it by hand."
-      : "Waits for time to pass.";
+      ? "Waiting to be moved manually."
+      : "Waiting for a time delay.";
 }
 
 /** Why nothing happens, in one or two sentences. */
@@ -181,16 +179,15 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
   if (execution.endedAt !== undefined) return `${endedWords(execution, title)}, ${atTime(execution.endedAt, today)}.`;
   const waiting =
     execution.waiting > 0
-      ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal waits" : "signals wait"} until then.`
+      ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal is" : "signals are"} queued.`
       : "";
   if (execution.status === Status.HELD) {
     const { actor = "", reason = "" } = execution.hold ?? {};
-    return `Held${actor && ` by ${actor}`}${reason && `: ${reason.replace(/\.$/, "")}`}. Nothing moves until it is resumed.${waiting}`;
+    return `Paused${actor && ` by ${actor}`}${reason && `: ${reason.replace(/\.$/, "")}`}. Nothing moves until it is resumed.${waiting}`;
   }
-  if (execution.journeyState === "held")
-    return `The journey is held: nobody in it moves until it is activated.${waiting}`;
+  if (execution.journeyState === "held") return `The journey is paused: no one moves until it is activated.${waiting}`;
   if (execution.journeyState === "dropped")
-    return "The journey is switched off: signals are dropped until it is activated.";
+    return "The journey is deactivated: signals are dropped until it is activated.";
   const ways = why.ways.map((way) => wayRow(way, journey));
   const times = [
     ...ways
@@ -204,6 +201,6 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
   const next = times[0];
   const first = waitsFor(ways);
   if (!next) return first;
-  const lead = first === "Waits for time to pass." ? "" : `${first} If nothing comes: `;
+  const lead = first === "Waiting for a time delay." ? "" : `${first} Otherwise: `;
   return `${lead}${next.does}, ${atTime(next.at, today)}.`;
 }

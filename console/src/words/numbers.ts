@@ -48,3 +48,7 @@ export function bytes(value: number | bigint): string {
   }
   return `${fine.format(size)} ${units[unit]}`;
 }
+
+/** A rate with its base: "33 % (1 of 3)". */
+export const rate = (part: number | bigint, all: number | bigint): string =>
+  Number(all) === 0 ? "–" : `${percent(part, all)} (${number(part)} of ${number(all)})`;

@@ -26,3 +26,32 @@ export class Failed extends Error {
     super(trouble.title);
   }
 }
+
+/** A refusal that the console detects itself. */
+export const refusal = (title: string, advice: string): Trouble => ({
+  title,
+  advice,
+  fields: [],
+  cause: "",
+  unknown: false,
+  passing: false,
+  missing: false,
+});
+
+/**
+ * Assigns validation errors to the inputs of a form. `inputs` maps each input to the prefix of the request fields it fills;
+ * `rest` is what no input shows, and belongs in an error box.
+ */
+export function fieldErrors<K extends string>(
+  trouble: Trouble | undefined,
+  inputs: Record<K, string>,
+): { errors: Partial<Record<K, string>>; rest: Trouble | undefined } {
+  const errors: Partial<Record<K, string>> = {};
+  if (!trouble || trouble.fields.length === 0) return { errors, rest: trouble };
+  const unplaced = trouble.fields.filter(({ field, description }) => {
+    const input = (Object.keys(inputs) as K[]).find((key) => field.startsWith(inputs[key]));
+    if (input !== undefined) errors[input] ??= description.charAt(0).toUpperCase() + description.slice(1);
+    return input === undefined;
+  });
+  return { errors, rest: unplaced.length > 0 ? { ...trouble, fields: unplaced } : undefined };
+}

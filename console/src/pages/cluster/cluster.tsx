@@ -69,14 +69,19 @@ const controls = {
     kind: ControlKind.PAUSE,
     verb: "Pause",
     done: "paused",
-    does: "The move under way is finished; no other begins until the change is resumed.",
+    does: "The current move finishes. No others start until you resume the change.",
   },
-  resume: { kind: ControlKind.RESUME, verb: "Resume", done: "resumed", does: "The change goes on where it paused." },
+  resume: {
+    kind: ControlKind.RESUME,
+    verb: "Resume",
+    done: "resumed",
+    does: "The change continues where it left off.",
+  },
   cancel: {
     kind: ControlKind.CANCEL,
     verb: "Cancel",
     done: "cancelled",
-    does: "What has moved stays where it is; the rest does not move.",
+    does: "Completed moves are kept; the remaining ones are cancelled.",
   },
 } as const;
 
@@ -93,7 +98,7 @@ function Control({ id, deed, close }: { id: string; deed: keyof typeof controls;
       needs={who.needs}
       close={close}
       act={act}
-      done={`The change is ${done}`}
+      done={`Change ${done}`}
     >
       <p>{does}</p>
       {who.fields}
@@ -128,7 +133,7 @@ function UnderWay({ status, now }: { status: ClusterStatus; now: Change }) {
       <div className={style.change}>
         <div>
           {number(now.moved)} of {many(now.moves, "move")}
-          <progress max={Math.max(1, now.moves)} value={now.moved} aria-label="Moves that are done" />
+          <progress max={Math.max(1, now.moves)} value={now.moved} aria-label="Completed moves" />
         </div>
         {now.note && <p>{now.note}</p>}
         <ul className={style.steps}>
@@ -163,7 +168,7 @@ function NodeTag({ node: { info, reachable, unreachableSince } }: { node: NodeSt
   if (!reachable) {
     return (
       <Tag tone="bad" icon="warning">
-        no answer{unreachableSince > 0n && ` for ${since(unreachableSince)}`}
+        not responding{unreachableSince > 0n && ` for ${since(unreachableSince)}`}
       </Tag>
     );
   }
@@ -177,7 +182,7 @@ function NodeTag({ node: { info, reachable, unreachableSince } }: { node: NodeSt
 
 function clock(status: ClusterStatus, { info, clockOffsetUs, reachable }: NodeStatus) {
   if (!reachable) return null;
-  if (info?.id === status.node) return <Quiet>this one</Quiet>;
+  if (info?.id === status.node) return <Quiet>this node</Quiet>;
   return `${clockOffsetUs < 0n ? "−" : "+"}${span(Math.abs(Number(clockOffsetUs)) / 1e6, 1)}`;
 }
 
@@ -196,14 +201,14 @@ function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, nod
       ),
     },
     ...(nodes.some(({ info }) => info?.zone) ? [zone] : []),
-    { key: "state", title: "State", render: (node) => <NodeTag node={node} /> },
-    { key: "owns", title: "Owns", number: true, render: ({ owns }) => number(owns) },
+    { key: "state", title: "Status", render: (node) => <NodeTag node={node} /> },
+    { key: "owns", title: "Shards owned", number: true, render: ({ owns }) => number(owns) },
     { key: "replicas", title: "Replicas", number: true, render: ({ replicas }) => number(replicas) },
-    { key: "clock", title: "Clock", number: true, render: (node) => clock(status, node) },
+    { key: "clock", title: "Clock offset", number: true, render: (node) => clock(status, node) },
     { key: "address", title: "gRPC", render: ({ info }) => <code>{info?.grpc}</code> },
     {
       key: "deeds",
-      title: "Change",
+      title: "Actions",
       silent: true,
       render: (node) =>
         nodes.length > 1 && (
@@ -233,7 +238,7 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
       <div className={style.compare}>
         {!verdict && !read.trouble && (
           <>
-            <p>Every replica computes a hash of its state…</p>
+            <p>Hashing the state of each replica…</p>
             <Waiting lines={2} />
           </>
         )}
@@ -244,7 +249,7 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
               <Icon name={verdict.equal ? "check" : "warning"} />
               {verdict.equal
                 ? `All replicas of ${many(verdict.shards.length, "shard")} are equal.`
-                : `${many(differ.length, "shard")} could not be found equal.`}
+                : `${many(differ.length, "shard")} could not be verified.`}
             </p>
             <ul className={style.verdicts}>
               {differ.map((shard) => (
@@ -277,7 +282,7 @@ export default function ClusterPage({ place }: { place: Extract<Placed, { page: 
     <Page
       title="Cluster"
       named="Cluster"
-      beside={status && `as ${nodeName(status, status.node)} sees it, ${clockSeconds(status.at)}`}
+      beside={status && `as seen by ${nodeName(status, status.node)} at ${clockSeconds(status.at)}`}
       actions={
         status && (
           <>

@@ -21,9 +21,9 @@ export type Deed = (typeof deeds)[number];
 
 const words: Record<Deed, { verb: string; does: string }> = {
   balance: { verb: "Balance", does: "Spreads replicas and owners evenly over the nodes." },
-  drain: { verb: "Drain", does: "The node gives all its replicas away, and takes no new ones. It goes on answering." },
-  activate: { verb: "Activate", does: "The node takes replicas again." },
-  remove: { verb: "Remove", does: "For a node that is gone or empty. It never comes back under its number." },
+  drain: { verb: "Drain", does: "Moves all replicas off the node. It keeps serving requests." },
+  activate: { verb: "Activate", does: "Lets the node hold replicas again." },
+  remove: { verb: "Remove", does: "Removes a node that is gone or empty. Its ID can’t be reused." },
 };
 
 export const deedWords = (deed: Deed) => words[deed].verb;
@@ -46,7 +46,7 @@ function Loads({ status, plan }: { status: ClusterStatus; plan: PlanResponse }) 
       <thead>
         <tr>
           <th scope="col">Node</th>
-          <th scope="col">Owns</th>
+          <th scope="col">Shards owned</th>
           <th scope="col">Replicas</th>
         </tr>
       </thead>
@@ -97,7 +97,7 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
       needs={who.needs}
       close={close}
       act={act}
-      done={`${verb}: begun`}
+      done={`${verb}: started`}
     >
       {wanted === undefined && (
         <>
@@ -125,10 +125,10 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
             <p>
               <b>
                 {nothing
-                  ? "Nothing to do: the cluster is like that already."
+                  ? "Nothing to do: the cluster is already in this state."
                   : would.moves.length === 0
                     ? "No replica moves."
-                    : `${many(would.moves.length, "shard moves", "shards move")}, one after the other.`}
+                    : `${many(would.moves.length, "shard moves", "shards move")}, one at a time.`}
               </b>
             </p>
             {would.notes.map((note) => (
@@ -139,14 +139,14 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
             {!nothing && <Loads status={status} plan={would} />}
             {would.moves.length > 0 && (
               <details>
-                <summary>The moves</summary>
+                <summary>Show moves</summary>
                 <ol className={style.moves}>
                   {would.moves.map(({ shard, add, remove }) => (
                     <li key={shard}>
                       Shard {shard}: {add.length > 0 && `to ${list(add.map((id) => nodeName(status, id)))}`}
                       {add.length > 0 && remove.length > 0 && ", "}
-                      {remove.length > 0 && `away from ${list(remove.map((id) => nodeName(status, id)))}`}
-                      {add.length + remove.length === 0 && "another owner"}
+                      {remove.length > 0 && `off ${list(remove.map((id) => nodeName(status, id)))}`}
+                      {add.length + remove.length === 0 && "new owner"}
                     </li>
                   ))}
                 </ol>

@@ -22,7 +22,7 @@ function lookOf(shard: ShardStatus, node: bigint): Look {
 const looks: Record<Look, { words: string; tone: Tone }> = {
   owner: { words: "owner", tone: "accent" },
   replica: { words: "replica", tone: "quiet" },
-  behind: { words: "copy that catches up", tone: "warn" },
+  behind: { words: "catching up", tone: "warn" },
   closed: { words: "closed", tone: "bad" },
   none: { words: "none", tone: "quiet" },
 };
@@ -60,7 +60,7 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
   return (
     <Panel
       title="Shards"
-      beside={<Quiet>{many(status.shards.length, "shard")}; choose one to see its replicas</Quiet>}
+      beside={<Quiet>{many(status.shards.length, "shard")}; select one to see its replicas</Quiet>}
       flush
     >
       <div className={style.map}>
@@ -130,14 +130,14 @@ function Transfer({ status, shard, to, close }: TransferProps) {
   const act = () => change(Cluster.method.transfer, { shard, to, actor: who.actor() }).finally(refreshAll);
   return (
     <Decision
-      title={`Give shard ${shard} to ${name}`}
-      verb={`Give it to ${name}`}
+      title={`Transfer shard ${shard} to ${name}`}
+      verb={`Transfer to ${name}`}
       needs={who.needs}
       close={close}
       act={act}
       done={`${name} owns shard ${shard}`}
     >
-      <p>{name} decides for its customers from then on. Their signals wait for some milliseconds.</p>
+      <p>{name} becomes the owner of this shard. Signals are delayed by a few milliseconds.</p>
       {who.fields}
     </Decision>
   );
@@ -166,11 +166,11 @@ export function OneShard({ status, shard, close }: { status: ClusterStatus; shar
               <Quiet>
                 {replica
                   ? `applied ${number(replica.applied)} of ${number(replica.last)}${replica.why ? `. ${replica.why}` : ""}`
-                  : "did not answer"}
+                  : "not responding"}
               </Quiet>
               {look === "replica" && shard.voters.includes(id) && (
                 <Button small onClick={() => setTo(id)}>
-                  Make it the owner…
+                  Make owner…
                 </Button>
               )}
             </li>

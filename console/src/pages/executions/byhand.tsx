@@ -6,6 +6,7 @@ import { Check, Decision, useBatch, useWho } from "../../parts";
 import { list, many } from "../../words/numbers";
 import { placeWords } from "../../words/states";
 import style from "./executions.module.css";
+import { actionName } from "../../wire/actions";
 import { titles } from "../../wire/why";
 
 export type Deed = "move" | "hold" | "resume" | "stop" | "clear";
@@ -18,7 +19,7 @@ interface Props {
   close: () => void;
 }
 
-export const customerText = ({ customer }: Execution) => customer?.value ?? "nobody";
+export const customerText = ({ customer }: Execution) => customer?.value ?? "Unknown customer";
 const labelOf = (execution: Execution) => `${customerText(execution)} · ${execution.journey}`;
 
 function useCommands(executions: readonly Execution[], run: (execution: Execution, id: string) => Promise<unknown>) {
@@ -38,7 +39,7 @@ const commandOf = (workspace: string, execution: Execution, id: string, actor: s
 
 const whom = (executions: readonly Execution[]) => {
   const [first] = executions;
-  return executions.length === 1 && first ? customerText(first) : many(executions.length, "execution");
+  return executions.length === 1 && first ? customerText(first) : many(executions.length, "record");
 };
 
 function follows(journey: Journey | undefined, to: string): ReactNode {
@@ -47,7 +48,7 @@ function follows(journey: Journey | undefined, to: string): ReactNode {
   if (stage.end !== undefined) return `This ends the journey as ${stage.end.replaceAll("_", " ")}.`;
   const ways = stage.ways.map((way) => way.text);
   return ways.length === 0
-    ? "No way leads out of this stage."
+    ? "This stage has no transitions."
     : `Then waits for: ${list(ways.slice(0, 3), "or")}${ways.length > 3 ? " …" : ""}.`;
 }
 
@@ -69,14 +70,14 @@ function Move({ workspace, executions, journey, close }: Props) {
     <Decision
       title={`Move ${whom(executions)}`}
       verb={to === "" ? "Move" : `Move to ${title(to)}`}
-      needs={[...who.needs, ...(to === "" ? ["where to"] : [])]}
+      needs={[...who.needs, ...(to === "" ? ["a stage"] : [])]}
       close={close}
       act={act}
       done={`${whom(executions)} moved to ${title(to)}`}
     >
       {who.fields}
       <fieldset className={style.stages}>
-        <legend>Where to</legend>
+        <legend>Next stage</legend>
         {stages.map((stage) => (
           <label key={stage.name}>
             <input
@@ -92,8 +93,8 @@ function Move({ workspace, executions, journey, close }: Props) {
         ))}
       </fieldset>
       <Check
-        label="Do the actions of leaving and entering"
-        hint="Webhooks and the like, as if the customer had moved by themselves."
+        label="Run exit and entry actions"
+        hint="Sends emails and webhooks as a normal transition would."
         checked={runActions}
         onChange={(event) => setRunActions(event.target.checked)}
       />
@@ -105,31 +106,31 @@ function Move({ workspace, executions, journey, close }: Props) {
 
 const simple = {
   hold: {
-    verb: "Hold",
-    one: "Hold execution",
-    done: "held",
-    text: "Nothing moves: signals and deadlines wait until it is resumed.",
+    verb: "Pause",
+    one: "Pause record",
+    done: "paused",
+    text: "Signals, deadlines and unsent messages wait until you resume the record.",
     danger: false,
   },
   resume: {
     verb: "Resume",
-    one: "Resume execution",
+    one: "Resume record",
     done: "resumed",
-    text: "Signals and deadlines that waited are taken now, in their order.",
+    text: "Queued signals and deadlines are processed now, in order.",
     danger: false,
   },
   stop: {
     verb: "Stop",
-    one: "Stop execution",
+    one: "Stop record",
     done: "stopped",
-    text: "The execution ends here, and does not begin again by itself.",
+    text: "The customer leaves the journey now. This can't be undone.",
     danger: true,
   },
   clear: {
-    verb: "Clear the incident of",
+    verb: "Clear the incident for",
     one: "Clear incident",
-    done: "without incident",
-    text: "It is looked after: the incident ends, and failed actions are skipped. The execution stays where it is.",
+    done: "cleared",
+    text: "Closes the incident and skips its failed actions. The customer stays in the current stage.",
     danger: false,
   },
 } as const;
@@ -173,7 +174,7 @@ export const deedsFor = (execution: Execution): Deed[] =>
 
 export const deedWords: Record<Deed, string> = {
   move: "Move…",
-  hold: "Hold…",
+  hold: "Pause…",
   resume: "Resume…",
   stop: "Stop…",
   clear: "Clear incident…",
@@ -189,10 +190,10 @@ export function Settle({
 }: Omit<Props, "executions"> & { skip: boolean; execution: Execution; action: FailedInfo }) {
   const who = useWho({ optional: !skip });
   const [newKey, setNewKey] = useState(false);
-  const what = `${action.action?.kind}${action.action?.to ? ` to ${action.action.to}` : ""}`;
+  const what = actionName(action.action);
   const { act } = useCommands([execution], (_, id) => {
     // The action is named; in which stage the execution is by now is of no concern.
-    const reason = who.reason || "tried again from the console";
+    const reason = who.reason || "retried from the console";
     const command = { ...commandOf(workspace, execution, id, who.actor(), reason), expectedVisit: undefined };
     const request = { command, action: action.number };
     return skip
@@ -207,7 +208,7 @@ export function Settle({
       needs={who.needs}
       close={close}
       act={act}
-      done={skip ? `${what} is skipped` : `${what} is tried again`}
+      done={skip ? "Action skipped" : "Action queued for retry"}
     >
       <p>
         {placeWords(action.action?.place ?? "", titles(journey))} failed after {many(action.attempts, "attempt")}:{" "}
@@ -216,8 +217,8 @@ export function Settle({
       {who.fields}
       {!skip && (
         <Check
-          label="With a new key"
-          hint="The receiver then takes it for another request, even if it did the first one."
+          label="Use a new idempotency key"
+          hint="The receiver treats it as a new request, even if it processed the first one."
           checked={newKey}
           onChange={(event) => setNewKey(event.target.checked)}
         />

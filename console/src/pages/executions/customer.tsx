@@ -14,10 +14,9 @@ import {
   useAnswer,
   useFound,
   useWatch,
-  valueText,
 } from "../../wire";
 import { useJourneys } from "../../wire/journey";
-import { sourceOf } from "../../wire/timeline";
+import { Attributes } from "./attributes";
 import style from "./executions.module.css";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
@@ -49,15 +48,15 @@ function Ask({ workspace }: { workspace: string }) {
       <Panel title="Find a customer">
         <form className={style.find} onSubmit={open}>
           <TextField
-            label="How an identifier begins"
-            hint="ada@ or application_id=213. Capital letters do not count."
+            label="Identifier"
+            hint="Type the first few characters, such as ada@ or application_id=213."
             value={text}
             onChange={(event) => setText(event.target.value)}
           />
         </form>
         {found.trouble && wanted !== "" && <TroubleBox trouble={found.trouble} again={found.again} />}
         {customers.length > 0 && (
-          <ul className={style.found} aria-label="Found customers">
+          <ul className={style.found} aria-label="Matching customers">
             {customers.map((one) => {
               const customer = matching(one, wanted);
               if (!customer) return null;
@@ -68,23 +67,26 @@ function Ask({ workspace }: { workspace: string }) {
                     {customer.value}
                   </Link>
                   <span>{[customer.name, ...others.map(textOf)].join(" · ")}</span>
-                  <span>{one.inside === 0 ? "in no journey now" : `in ${many(one.inside, "journey")}`}</span>
+                  <span>{one.inside === 0 ? "not in a journey" : `in ${many(one.inside, "journey")}`}</span>
                 </li>
               );
             })}
           </ul>
         )}
-        {found.data?.more && customers.length > 0 && <Quiet>There are more: type some more of it.</Quiet>}
+        {found.data?.more && customers.length > 0 && (
+          <Quiet>More customers match. Keep typing to narrow the list.</Quiet>
+        )}
         {wanted !== "" && found.data && customers.length === 0 && (
           <Empty
-            title={`Nobody with an identifier that begins with ${wanted}`}
+            title={`No identifier starts with ${wanted}`}
             action={
               named && (
                 <Button onClick={() => go({ page: "customer", customer: named })}>Open {textOf(named)} anyway</Button>
               )
             }
           >
-            Customers whose journeys ended long ago are found by their whole first identifier, as email=ada@example.com.
+            To find a customer whose journeys ended long ago, enter their full primary identifier, such as
+            email=ada@example.com.
           </Empty>
         )}
       </Panel>
@@ -130,11 +132,10 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
         ) : found.trouble ? (
           <Panel>
             <Empty
-              title={`No customer ${textOf(customer)} is known`}
-              action={<Link to={{ page: "customer" }}>Find a customer by how an identifier begins</Link>}
-              command={`sojourn signal send web.signup --customer ${quoted(textOf(customer))}`}
+              title={`Customer ${textOf(customer)} not found`}
+              action={<Link to={{ page: "customer" }}>Search customers</Link>}
             >
-              A customer is known from the first signal on. Capital letters count, except in email.
+              Customers are created by their first signal. Identifiers other than email are case-sensitive.
             </Empty>
           </Panel>
         ) : (
@@ -144,7 +145,7 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
     );
   }
   const others = known.identifiers.map(textOf).filter((identifier) => identifier !== textOf(customer));
-  const attributes = Object.entries(known.attributes).toSorted(([a], [b]) => (a < b ? -1 : 1));
+
   return (
     <Page title={name} named={name} beside={[customer.name, ...others].join(" · ")}>
       {full.map(({ execution }) => (
@@ -152,7 +153,7 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
       ))}
       {executions.length === 0 && (
         <Panel>
-          <Empty title="In no journey">Signals of this customer arrived, and no journey began with them.</Empty>
+          <Empty title="Not in a journey">None of this customer’s signals has started a journey.</Empty>
         </Panel>
       )}
       <div className={style.two}>
@@ -176,7 +177,7 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
                 {rest.slice(0, 50).map((run) => (
                   <li key={run.execution}>
                     <Link to={{ page: "execution", id: run.execution }}>{titleFor(run)}</Link>{" "}
-                    <b>{run.endedAt === undefined ? "inside" : titleOf(run.outcome || statusWord(run.status))}</b>
+                    <b>{run.endedAt === undefined ? "In progress" : titleOf(run.outcome || statusWord(run.status))}</b>
                     <small>
                       <Time at={run.endedAt ?? run.startedAt} />
                     </small>
@@ -186,24 +187,12 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
               {rest.length > 50 && <p>{many(rest.length - 50, "more")}</p>}
             </Panel>
           )}
-          {attributes.length > 0 && (
-            <Panel title="Known">
-              <ul className={style.known}>
-                {attributes.map(([attribute, { value, occurred }]) => {
-                  const source = sourceOf(read.data?.entries ?? [], attribute, occurred);
-                  return (
-                    <li key={attribute}>
-                      {attribute} <b>{valueText(value)}</b>
-                      <small>
-                        {source !== undefined && `${source} · `}
-                        <Time at={occurred} />
-                      </small>
-                    </li>
-                  );
-                })}
-              </ul>
-            </Panel>
-          )}
+          <Attributes
+            workspace={workspace}
+            customer={key}
+            attributes={known.attributes}
+            entries={read.data?.entries ?? []}
+          />
         </div>
       </div>
     </Page>

@@ -2,6 +2,7 @@ import { useCallback, useMemo } from "react";
 import { go, Link, type Placed } from "../../address";
 import { Page, Panel, Time, TroubleBox } from "../../parts";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../wire";
+import { useTitles } from "../../wire/titles";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
 import { TimelineView, useTimeline } from "./timelineview";
@@ -18,7 +19,7 @@ function Known({ execution }: { execution: Execution }) {
     Object.entries(values).map(([name, value]) => ({ name, value: valueText(value) }));
   const groups: [string, Row[]][] = [
     ["Variables", rows(execution.variables)],
-    ["Kept", rows(execution.kept)],
+    ["Saved values", rows(execution.kept)],
     [
       "Facts",
       Object.entries(execution.facts).map(([name, { value, occurred }]) => ({
@@ -56,6 +57,7 @@ export default function ExecutionPage({ place }: { place: Extract<Placed, { page
   const { workspace, id, kinds = "all" } = place;
   const reference = { workspace, id };
   const read = useRead(Executions.method.why, { execution: reference });
+  const titles = useTitles(workspace);
   const timeline = useTimeline(reference, kinds);
   const execution = read.data?.execution;
   const { journey, version } = execution ?? {};
@@ -66,7 +68,7 @@ export default function ExecutionPage({ place }: { place: Extract<Placed, { page
   );
   if (read.trouble && !read.data) {
     return (
-      <Page title="Execution" named="Execution">
+      <Page title="Record" named="Record">
         <TroubleBox trouble={read.trouble} again={read.again} />
       </Page>
     );
@@ -74,14 +76,14 @@ export default function ExecutionPage({ place }: { place: Extract<Placed, { page
   const customer = execution?.customer;
   return (
     <Page
-      named={execution ? `${customerText(execution)}, ${execution.journey}` : "Execution"}
+      named={execution ? `${customerText(execution)}, ${titles.journey(execution.journey)}` : "Record"}
       title={
         customer ? (
           <Link to={{ page: "customer", customer: { name: customer.name, value: customer.value } }}>
             {customer.value}
           </Link>
         ) : (
-          "Execution"
+          "Record"
         )
       }
       beside={customer?.name}

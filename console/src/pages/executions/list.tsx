@@ -15,6 +15,7 @@ import {
   AsCommand,
   batchLimit,
   Button,
+  buttonClass,
   Chip,
   type Column,
   Empty,
@@ -37,6 +38,7 @@ import {
   isInside,
   Journeys,
   listExecutions,
+  statusLabel,
   statusWords,
   useAnswer,
   useCount,
@@ -51,10 +53,10 @@ import { Flags, StatusTag } from "./whyview";
 const steps = [200, 1_000, 3_000, 10_000] as const;
 
 const orderWords: Record<Order, [oldest: string, newest: string]> = {
-  entered: ["longest here first", "newest here first"],
-  started: ["oldest first", "newest first"],
-  ended: ["ended first", "ended last"],
-  due: ["due first", "due last"],
+  entered: ["Longest in stage", "Shortest in stage"],
+  started: ["Oldest first", "Newest first"],
+  ended: ["Exited earliest", "Exited most recently"],
+  due: ["Earliest deadline", "Latest deadline"],
 };
 
 const flagKeys: readonly FilterKey[] = ["incident", "overdue", "stalled"];
@@ -74,7 +76,7 @@ function useOffers(workspace: string, filter: Filter) {
     ["journey", (journeys ?? []).map((journey) => [journey.name, journeyTitle(journey)])],
     ["stage", stages.map((stage) => [stage.name, stage.title])],
     ["visited", stages.map((stage) => [stage.name, `has been in ${stage.title}`])],
-    ["status", Object.keys(statusWords).map((word) => [word, titleOf(word)])],
+    ["status", Object.keys(statusWords).map((word) => [word, titleOf(statusLabel(word))])],
     ["outcome", outcomes.map((outcome) => [outcome, titleOf(outcome)])],
     ["incident", [["yes", "with an incident"]]],
     ["overdue", [["yes", "overdue"]]],
@@ -83,23 +85,23 @@ function useOffers(workspace: string, filter: Filter) {
       "started",
       [
         ["today", "started today"],
-        ["7d", "started within a week"],
-        ["30d", "started within 30 days"],
+        ["7d", "started in the last 7 days"],
+        ["30d", "started in the last 30 days"],
       ],
     ],
     [
       "entered",
       [
-        ["1d", "here since a day at most"],
-        ["7d", "here since a week at most"],
+        ["1d", "in stage for under a day"],
+        ["7d", "in stage for under a week"],
       ],
     ],
     [
       "ended",
       [
-        ["today", "ended today"],
-        ["7d", "ended within a week"],
-        ["30d", "ended within 30 days"],
+        ["today", "exited today"],
+        ["7d", "exited in the last 7 days"],
+        ["30d", "exited in the last 30 days"],
       ],
     ],
     [
@@ -175,7 +177,7 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
       {rest.map(([key, value]) => (
         <Chip key={`${key} ${value}`}>
           <i>
-            {key}: {value} (unknown: no effect)
+            {key}: {value} (unknown filter, ignored)
           </i>
         </Chip>
       ))}
@@ -230,9 +232,9 @@ function Without({
   return (
     <li>
       <Button small onClick={show}>
-        Leave out {chip.words}
+        Remove filter: {chip.words}
       </Button>
-      {data && <span>{many(data.count, "execution")}</span>}
+      {data && <span>{many(data.count, "record")}</span>}
     </li>
   );
 }
@@ -243,16 +245,20 @@ function Nothing({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
   if (chips.length === 0) {
     return (
       <Empty
-        title="Nobody is in a journey yet"
-        command="sojourn signal send web.signup --customer email=ada@example.com"
+        title="No records yet"
+        action={
+          <Link to={{ page: "signals" }} className={buttonClass({ look: "primary" })}>
+            Add a test customer
+          </Link>
+        }
       >
-        An execution begins with a signal that an entry rule of a journey names.
+        A record is created when a signal matches a journey’s entry trigger.
       </Empty>
     );
   }
   return (
     <Empty
-      title={all ? `0 of ${many(all.count, "execution")}` : "No execution passes this filter"}
+      title={all ? `0 of ${many(all.count, "record")}` : "No matching records"}
       action={
         <ul className={style.without}>
           {chips.map((chip) => (
@@ -267,14 +273,14 @@ function Nothing({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
           {chips.length > 1 && (
             <li>
               <Button small look="quiet" onClick={() => show({})}>
-                Remove the whole filter
+                Clear all filters
               </Button>
             </li>
           )}
         </ul>
       }
     >
-      No execution passes all parts of this filter.
+      No records match all of these filters.
     </Empty>
   );
 }
@@ -329,12 +335,12 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   const columns: Column<Execution>[] = [
     {
       key: "tick",
-      title: "Choose",
+      title: "Select",
       silent: true,
       render: (row) => (
         <input
           type="checkbox"
-          aria-label={`Choose ${customerText(row)}`}
+          aria-label={`Select ${customerText(row)}`}
           checked={ticked.has(row.id)}
           onChange={() => {
             const next = new Set(ticked);
@@ -356,7 +362,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
       render: (row) => (
         <span>
           {textOf({ name: row.journey, version: row.version })?.title ?? titleOf(row.journey)}{" "}
-          <Quiet>{row.version}</Quiet>
+          <Quiet>v{row.version}</Quiet>
         </span>
       ),
     },
@@ -367,9 +373,10 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
         textOf({ name: row.journey, version: row.version })?.stages.find((stage) => stage.name === row.stage)?.title ??
         titleOf(row.stage),
     },
+    { key: "started", title: "Started", render: (row) => <Time at={row.startedOccurred} /> },
     {
       key: "here",
-      title: "Here for",
+      title: "Time in stage",
       render: (row) =>
         isInside(row) ? (
           <span title={exact(row.enteredOccurred)}>{since(row.enteredOccurred)}</span>
@@ -377,7 +384,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
           <Quiet>
             {row.endedAt !== undefined && (
               <>
-                ended <Time at={row.endedAt} />
+                exited <Time at={row.endedAt} />
               </>
             )}
           </Quiet>
@@ -406,20 +413,19 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   ];
 
   return (
-    <Page title="Executions" named="Executions">
+    <Page title="Records" named="Records">
       <Filters place={place} chips={chips} show={show} />
       <Panel flush>
         <div className={style.total}>
           <b role="status">
-            {total === undefined ? "…" : `${count?.atLeast ? "at least " : ""}${many(total, "execution")}`}
+            {total === undefined ? "…" : `${count?.atLeast ? "at least " : ""}${many(total, "record")}`}
           </b>
           {found && found.missing.length > 0 && (
             <Tag tone="warn" icon="warning">
-              without {many(found.missing.length, "shard")}: nobody decides for{" "}
-              {found.missing.length === 1 ? "it" : "them"} now
+              Incomplete: {many(found.missing.length, "shard")} unavailable
             </Tag>
           )}
-          {found?.ordered === false && <Quiet>too many to be ordered: narrow the filter</Quiet>}
+          {found?.ordered === false && <Quiet>Too many records to sort. Narrow the filter.</Quiet>}
           <label>
             <Spoken>Order</Spoken>
             <select
@@ -446,7 +452,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             ) : (
               <>
                 <Table
-                  caption="Executions"
+                  caption="Records"
                   columns={columns}
                   rows={rows}
                   keyOf={(row) => row.id}
@@ -455,7 +461,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
                 />
                 {found?.more && !more && total !== undefined && total > rows.length && (
                   <p className={style.note}>
-                    These are the first {number(rows.length)}. A filter or another order shows the others.
+                    Showing the first {number(rows.length)}. Filter or change the order to see the rest.
                   </p>
                 )}
               </>
@@ -464,8 +470,8 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
         </Shown>
       </Panel>
       {chosen.length > 0 && (
-        <div className={style.chosen} role="region" aria-label="Chosen executions">
-          <b>{number(chosen.length)} chosen</b>
+        <div className={style.chosen} role="region" aria-label="Selected records">
+          <b>{number(chosen.length)} selected</b>
           {Math.max(inside.length, withIncident.length) > batchLimit ? (
             <Quiet>At most {batchLimit} at once</Quiet>
           ) : (
@@ -475,7 +481,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
                   key={one}
                   small
                   disabled={inside.length === 0 || (one === "move" && !oneVersion)}
-                  title={one === "move" && !oneVersion ? "Choose executions of one version of a journey" : undefined}
+                  title={one === "move" && !oneVersion ? "Select records from a single journey version" : undefined}
                   onClick={() => setDeed({ deed: one, executions: inside })}
                 >
                   {deedWords[one]}
@@ -489,10 +495,10 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             </>
           )}
           <Button small look="quiet" onClick={() => setTicked(new Set(rows.slice(0, batchLimit).map((row) => row.id)))}>
-            {rows.length <= batchLimit ? `Choose all ${number(rows.length)}` : `Choose the first ${batchLimit}`}
+            {rows.length <= batchLimit ? `Select all ${number(rows.length)}` : `Select the first ${batchLimit}`}
           </Button>
           <Button small look="quiet" onClick={() => setTicked(new Set())}>
-            Choose none
+            Clear selection
           </Button>
         </div>
       )}

@@ -78,7 +78,7 @@ const kindWords: Record<Kind, string> = {
   moves: "Moves",
   signals: "Signals",
   actions: "Actions",
-  "by-hand": "By hand",
+  "by-hand": "Manual",
 };
 
 const sourceIcons: Record<Item["sourceKind"], IconName> = {
@@ -95,11 +95,11 @@ function FullRecord({ entry }: { entry: TimelineEntry }) {
   return (
     <div className={style.record}>
       <dl>
-        <dt>Happened</dt>
+        <dt>Occurred</dt>
         <dd>{exact(entry.occurred)}</dd>
         {entry.at !== entry.occurred && (
           <>
-            <dt>Decided</dt>
+            <dt>Processed</dt>
             <dd>{exact(entry.at)}</dd>
           </>
         )}
@@ -164,14 +164,17 @@ function Entry({ item, journeyTitle }: { item: Item; journeyTitle?: (name: strin
             {item.entries.length > 1 && <small> {many(item.entries.length, "attempt")}</small>}
           </span>
           <span className={style.effects}>
-            {item.effects.map((effect) => (
-              <span key={`${effect.journey} ${effect.execution}`} data-tone={effect.tone}>
-                {journeyTitle && effect.journey !== "" && <b>{journeyTitle(effect.journey)}: </b>}
-                {effect.tone === "bad" && <Icon name="warning" size={14} />}
-                {effect.text}
-              </span>
-            ))}
-            {item.effects.length === 0 && <span data-tone="quiet">concerned no journey</span>}
+            {item.note && <span>{item.note}</span>}
+            {item.effects
+              .filter(({ tone }) => !item.note || tone !== "quiet")
+              .map((effect) => (
+                <span key={`${effect.journey} ${effect.execution}`} data-tone={effect.tone}>
+                  {journeyTitle && effect.journey !== "" && <b>{journeyTitle(effect.journey)}: </b>}
+                  {effect.tone === "bad" && <Icon name="warning" size={14} />}
+                  {effect.text}
+                </span>
+              ))}
+            {item.effects.length === 0 && !item.note && <span data-tone="quiet">matched no journey</span>}
           </span>
         </summary>
         {item.entries.map((entry) => (
@@ -190,7 +193,7 @@ function Folded({ run, journeyTitle }: { run: Run; journeyTitle?: (name: string)
     <li className={style.folded}>
       <button type="button" onClick={() => setOpen(true)}>
         <Icon name="down" size={14} />
-        {many(run.items.length, "entry", "entries")} that moved nothing: {words.slice(0, 3).join(", ")}
+        {many(run.items.length, "entry", "entries")} with no stage change: {words.slice(0, 3).join(", ")}
         {words.length > 3 && " …"}
       </button>
     </li>
@@ -238,8 +241,8 @@ export function TimelineView({ workspace, read, versions, kind, choose, several,
         {({ more }) => (
           <div className={style.timeline}>
             {shown.length === 0 && (
-              <Empty title={kind === "all" ? "Nothing has happened yet" : "Nothing of this kind"}>
-                {kind === "all" ? "Signals, moves and actions will be here." : "All shows what else happened."}
+              <Empty title={kind === "all" ? "No activity yet" : "No matching activity"}>
+                {kind === "all" ? "Signals, moves and actions appear here." : "Select All to see everything."}
               </Empty>
             )}
             {daysOf(shown, kind === "all").map(({ key, at, runs }) => (
@@ -265,7 +268,9 @@ export function TimelineView({ workspace, read, versions, kind, choose, several,
               </p>
             ) : (
               more && (
-                <p className={style.note}>The newest {number(entries?.length ?? 0)} entries. The command shows all.</p>
+                <p className={style.note}>
+                  Showing the latest {number(entries?.length ?? 0)} entries. Use the command line to see all.
+                </p>
               )
             )}
             {shown.length > 0 && <AsCommand>{command}</AsCommand>}

@@ -7,23 +7,24 @@ import { many } from "../../words/numbers";
 import { placeWords, titleOf } from "../../words/states";
 import { at as atTime, exact, since } from "../../words/times";
 import { type Execution, Executions, type FailedInfo, isInside, Status, useRead, type WhyResponse } from "../../wire";
+import { actionName } from "../../wire/actions";
 import { useJourneys } from "../../wire/journey";
 import { ByHand, type Deed, deedsFor, deedWords, Settle } from "./byhand";
 import style from "./executions.module.css";
 import { type ConditionRow, deadlineRow, type Sign, summary, titles, wayRow, type WayRow } from "../../wire/why";
 
 const signs: Record<Sign, { icon: IconName; words: string }> = {
-  signal: { icon: "signal", words: "by a signal" },
-  time: { icon: "clock", words: "by time" },
-  condition: { icon: "condition", words: "by a condition" },
-  hand: { icon: "hand", words: "by hand" },
+  signal: { icon: "signal", words: "Signal" },
+  time: { icon: "clock", words: "Time delay" },
+  condition: { icon: "condition", words: "Condition is met" },
+  hand: { icon: "hand", words: "Manual" },
 };
 
 const conditionLook: Record<ConditionRow["state"], { tone: Tone; icon: IconName }> = {
-  holds: { tone: "good", icon: "check" },
-  "does not hold": { tone: "warn", icon: "cross" },
-  "never arrived": { tone: "quiet", icon: "question" },
-  "cannot be computed": { tone: "bad", icon: "warning" },
+  met: { tone: "good", icon: "check" },
+  "not met": { tone: "warn", icon: "cross" },
+  "not set": { tone: "quiet", icon: "question" },
+  error: { tone: "bad", icon: "warning" },
   "each signal": { tone: "quiet", icon: "signal" },
 };
 
@@ -40,7 +41,7 @@ export function StatusTag({ execution }: { execution: Execution }) {
     case Status.HELD:
       return (
         <Tag tone="held" icon="pause">
-          Held
+          Paused{" "}
         </Tag>
       );
     case Status.COMPLETED:
@@ -101,12 +102,12 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
           <li key={source}>
             {!alone && <code>{source}</code>}
             <Tag tone={tone} icon={icon}>
-              {state === "never arrived" && detail !== ""
-                ? `${detail} never arrived`
+              {state === "not set" && detail !== ""
+                ? `${detail} is not set`
                 : state === "each signal"
-                  ? "must hold for the signal"
+                  ? "checked on each signal"
                   : state}
-              {state === "cannot be computed" && `: ${detail}`}
+              {state === "error" && `: ${detail}`}
             </Tag>
           </li>
         );
@@ -148,7 +149,7 @@ function Ways({ why, journey }: { why: WhyResponse; journey: Journey | undefined
   if (ways.length + exits.length + deadlines.length === 0) return null;
   return (
     <div className={style.ways}>
-      <ol aria-label="Ways out, in the order in which they are tried">
+      <ol aria-label="Transitions, in order of priority">
         {ways.map((way) => (
           <WayLine key={way.key} way={way} />
         ))}
@@ -175,7 +176,7 @@ function Ways({ why, journey }: { why: WhyResponse; journey: Journey | undefined
       )}
       {exits.length > 0 && (
         <details>
-          <summary>{many(exits.length, "rule ends", "rules end")} it from any stage</summary>
+          <summary>{many(exits.length, "exit rule")}</summary>
           <ul>
             {exits.map((way) => (
               <WayLine key={way.key} way={{ ...way, to: way.to === "" ? "Ends" : `Ends as ${way.to.toLowerCase()}` }} />
@@ -223,11 +224,10 @@ function Incident({
           <li key={String(action.number)}>
             <div>
               <Tag tone="bad" icon="warning">
-                {action.action?.kind}
-                {action.action?.to && ` to ${action.action.to}`} failed
+                {actionName(action.action)} failed
               </Tag>
               <p>
-                {action.error} · {many(action.attempts, "attempt")}, the last <Time at={action.at} />
+                {action.error} · {many(action.attempts, "attempt")}, most recently <Time at={action.at} />
               </p>
             </div>
             <Button small onClick={() => setOpen({ action, skip: false })}>
@@ -266,7 +266,7 @@ export function ExecutionCard({ workspace, id, link }: { workspace: string; id: 
   return (
     <section
       className={style.card}
-      aria-label={execution ? `Execution of ${journey?.title ?? execution.journey}` : "Execution"}
+      aria-label={execution ? `Record in ${journey?.title ?? execution.journey}` : "Record"}
     >
       <Shown read={read}>
         {(why) => {

@@ -1,8 +1,8 @@
-// Whether all is well, and where everybody is.
+// The overview: totals, anything that needs attention, and where customers are.
 import type { ReactNode } from "react";
 import { type Filter, Link, type Place, type Placed } from "../../address";
 import { buttonClass, type Column, Empty, Icon, Page, Panel, Shown, Table, Tag } from "../../parts";
-import { many, number } from "../../words/numbers";
+import { many, number, percent } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
 import { now } from "../../words/times";
 import {
@@ -13,6 +13,7 @@ import {
   endsOf,
   type Execution,
   Executions,
+  isAttributeEdit,
   type JourneyInfo,
   JourneyState,
   Journeys,
@@ -60,7 +61,14 @@ interface Matter {
 function failedBy(executions: readonly Execution[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { action } of executions.flatMap((execution) => execution.failed)) {
-    if (action?.to) counts.set(action.to, (counts.get(action.to) ?? 0) + 1);
+    if (
+      action?.to &&
+      action.kind !== "email" &&
+      action.kind !== "task" &&
+      action.kind !== "call" &&
+      action.kind !== "signal"
+    )
+      counts.set(action.to, (counts.get(action.to) ?? 0) + 1);
   }
   return counts;
 }
@@ -91,8 +99,8 @@ function useMatters(workspace: string): Matter[] | undefined {
       key: `endpoint ${name}`,
       tone: "bad",
       to: { page: "settings", part: "endpoints", at: name },
-      words: `Endpoint ${name} ${disabled ? "is disabled" : "does not answer"}`,
-      more: `${error}${waiting > 0n ? `; ${many(waiting, "call waits", "calls wait")}` : ""}`,
+      words: `Endpoint ${name} ${disabled ? "is disabled" : "is not responding"}`,
+      more: `${error}${waiting > 0n ? `; ${many(waiting, "call is waiting", "calls are waiting")}` : ""}`,
     });
   }
   if (incidents && incidents.count > 0n) {
@@ -101,7 +109,7 @@ function useMatters(workspace: string): Matter[] | undefined {
       tone: "bad",
       to: { page: "executions", filter: { incident: ["yes"] } },
       words: `${countText(incidents)} ${incidents.count === 1n ? "incident" : "incidents"}`,
-      more: "something failed, and somebody has to decide",
+      more: "Something failed and needs a decision",
     });
   }
   for (const [name, count] of failedBy(failed?.executions ?? [])) {
@@ -109,8 +117,8 @@ function useMatters(workspace: string): Matter[] | undefined {
       key: `failed ${name}`,
       tone: "bad",
       to: { page: "settings", part: "endpoints", at: name },
-      words: `${many(count, "failed action")} of endpoint ${name}`,
-      more: "to retry or skip together",
+      words: `${many(count, "failed action")} on endpoint ${name}`,
+      more: "Retry or skip them in bulk",
     });
   }
   if (stalled && stalled.count > 0n) {
@@ -119,7 +127,7 @@ function useMatters(workspace: string): Matter[] | undefined {
       tone: "warn",
       to: { page: "executions", filter: { stalled: ["yes"], ...inside } },
       words: `${countText(stalled)} stalled`,
-      more: "longer in their stage than the journey expects",
+      more: "In a stage for longer than expected",
     });
   }
   const late = (tasks?.tasks ?? []).filter(({ due }) => due !== undefined && due < now()).length;
@@ -129,22 +137,24 @@ function useMatters(workspace: string): Matter[] | undefined {
       tone: "warn",
       to: { page: "tasks" },
       words: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : many(late, "task")} overdue`,
-      more: "somebody has to do what a journey waits for",
+      more: "Customers may be waiting on these",
     });
   }
-  const nobody = new Set((unmatched?.noMatch ?? []).map(({ signal }) => signal?.type ?? ""));
+  const nobody = new Set(
+    (unmatched?.noMatch ?? []).filter((sample) => !isAttributeEdit(sample)).map(({ signal }) => signal?.type ?? ""),
+  );
   if (nobody.size > 0) {
     matters.push({
       key: "no match",
       tone: "warn",
       to: { page: "signals" },
-      words: `Signals of ${many(nobody.size, "type")} concern nobody`,
+      words: `${many(nobody.size, "signal type")} matched no journey`,
       more: [...nobody].slice(0, 3).join(", "),
     });
   }
   return matters.length > 0
     ? matters
-    : [{ key: "well", tone: "good", to: { page: "cluster" }, words: "All is well", more: wellOf(cluster) }];
+    : [{ key: "well", tone: "good", to: { page: "cluster" }, words: "No issues", more: wellOf(cluster) }];
 }
 
 /** Stages that are named for each journey; the others are one link. */
@@ -163,7 +173,7 @@ function Stages({ name, counts, title }: { name: string; counts: StageCount[]; t
       ))}
       {others > 0n && (
         <Link to={{ page: "journey", name }}>
-          other stages <b>{number(others)}</b>
+          Other stages <b>{number(others)}</b>
         </Link>
       )}
     </span>
@@ -171,8 +181,8 @@ function Stages({ name, counts, title }: { name: string; counts: StageCount[]; t
 }
 
 const stateWords: Partial<Record<JourneyState, string>> = {
-  [JourneyState.HELD]: "held",
-  [JourneyState.DROPPED]: "switched off",
+  [JourneyState.HELD]: "paused",
+  [JourneyState.DROPPED]: "deactivated",
   [JourneyState.DRAINING]: "draining",
 };
 
@@ -196,6 +206,8 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
     const report = reports.get(name);
     return report ? endsOf(report) : { ended: 0n, converted: 0n };
   };
+  const entered = sum((name) => reports.get(name)?.started ?? 0n);
+  const converted = sum((name) => ends(name).converted);
   const figure = (value: bigint) => (reports.complete ? number(value) : "…");
 
   const columns: Column<JourneyInfo>[] = [
@@ -216,7 +228,7 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
     },
     {
       key: "inside",
-      title: "Inside",
+      title: "In progress",
       number: true,
       render: ({ name, active }) => (
         <Link to={{ page: "executions", filter: { journey: [name], ...inside } }}>{number(active)}</Link>
@@ -224,7 +236,7 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
     },
     {
       key: "where",
-      title: "Where they are",
+      title: "Current stages",
       render: ({ name }) => (
         <Stages
           name={name}
@@ -244,13 +256,13 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
     },
     {
       key: "ended",
-      title: "Ended",
+      title: "Exited",
       number: true,
       render: ({ name }) => reports.text(name, (report) => number(endsOf(report).ended)),
     },
     {
       key: "converted",
-      title: "Converted",
+      title: "Conversion rate",
       number: true,
       render: ({ name }) => reports.text(name, convertedOf),
     },
@@ -262,15 +274,15 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
         <div className={style.figures}>
           <Figure
             to={{ page: "executions", filter: inside }}
-            words="Inside now"
+            words="In progress"
             value={number(sum((name) => journeys.find((one) => one.name === name)?.active ?? 0n))}
             below={many(journeys.length, "journey")}
           />
           <Figure
             to={{ page: "executions", filter: {}, order: "started", newest: true }}
             words="Entered"
-            value={figure(sum((name) => reports.get(name)?.started ?? 0n))}
-            below={journeys.length > mostReports ? `in the first ${mostReports} journeys` : "since the beginning"}
+            value={figure(entered)}
+            below={journeys.length > mostReports ? `in the first ${mostReports} journeys` : "all time"}
           />
           <Figure
             to={{
@@ -279,20 +291,26 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
               order: "ended",
               newest: true,
             }}
-            words="Ended"
+            words="Exited"
             value={figure(sum((name) => ends(name).ended))}
-            below={reports.complete ? `${number(sum((name) => ends(name).converted))} converted` : undefined}
+            below="all time"
+          />
+          <Figure
+            to={{ page: "executions", filter: { outcome: ["converted"] }, order: "ended", newest: true }}
+            words="Conversion rate"
+            value={reports.complete ? percent(converted, entered) : "…"}
+            below={reports.complete ? `${number(converted)} of ${number(entered)} who entered` : undefined}
           />
           <Figure
             to={{ page: "executions", filter: { ...inside, overdue: ["yes"] }, order: "due" }}
             words="Overdue"
             value={countText(overdue)}
-            below="a deadline has passed"
+            below="past a deadline"
           />
         </div>
       )}
       {matters && (
-        <Panel title={matters[0]?.tone === "good" ? "State" : "Needs attention"}>
+        <Panel title={matters[0]?.tone === "good" ? "Status" : "Needs attention"}>
           <ul className={style.attention}>
             {matters.map(({ key, tone, to, words, more }) => (
               <li key={key} data-tone={tone}>
@@ -309,15 +327,14 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
           {() =>
             journeys.length === 0 ? (
               <Empty
-                title="No journey is published yet"
+                title="No journeys yet"
                 action={
                   <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
-                    Draw a journey
+                    Create a journey
                   </Link>
                 }
-                command="sojourn journey publish examples/welcome/journey.yaml"
               >
-                A journey says in which stages a customer can be, and what leads from one to the next.
+                A journey defines the stages a customer goes through and what moves them from one to the next.
               </Empty>
             ) : (
               <Table caption="Journeys" columns={columns} rows={journeys} keyOf={(journey) => journey.name} />

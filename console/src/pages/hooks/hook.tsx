@@ -20,6 +20,7 @@ import { change, jsonText, refreshAll, useRead } from "../../wire";
 import { type Delivery, type GetHookResponse, type Hook, Hooks } from "../../wire/hooks";
 import style from "./hooks.module.css";
 import { PutHook } from "./put";
+import { TestPayload } from "./test-payload";
 
 interface NamedProps {
   workspace: string;
@@ -32,22 +33,22 @@ function Renew({ workspace, name, close }: NamedProps) {
   const [now, setNow] = useState(false);
   return (
     <Decision
-      title={`Renew the address of ${name}`}
-      verb="Renew address"
+      title={`Regenerate the URL of ${name}`}
+      verb="Regenerate URL"
       danger={now}
       needs={who.needs}
       close={close}
       act={() => change(Hooks.method.renew, { workspace, name, now, actor: who.actor() }).finally(refreshAll)}
-      done={`Hook ${name} has another address`}
+      done={`Webhook ${name} has a new URL`}
     >
       <p>
         {now
-          ? "What is sent to the old address is refused from now on."
-          : "The old address works for a day more: time to give the new one to the sender."}
+          ? "Requests to the old URL are rejected immediately."
+          : "The old URL keeps working for one day, so you have time to update the sender."}
       </p>
       <Check
-        label="End the old address now"
-        hint="Somebody has it who should not."
+        label="Revoke the old URL now"
+        hint="Use this if the URL has leaked."
         checked={now}
         onChange={({ target }) => setNow(target.checked)}
       />
@@ -60,8 +61,8 @@ function Delete({ workspace, name, close }: NamedProps) {
   const who = useWho({ why: false });
   return (
     <Decision
-      title={`Delete hook ${name}`}
-      verb="Delete hook"
+      title={`Delete webhook ${name}`}
+      verb="Delete webhook"
       danger
       needs={who.needs}
       close={close}
@@ -70,9 +71,9 @@ function Delete({ workspace, name, close }: NamedProps) {
         go({ page: "hooks" });
         void refreshAll();
       }}
-      done={`Hook ${name} is deleted`}
+      done={`Webhook ${name} deleted`}
     >
-      <p>What is sent to its address is refused from then on. A hook of the same name gets another address.</p>
+      <p>Requests to its URL will be rejected. A new webhook with the same name gets a different URL.</p>
       {who.fields}
     </Decision>
   );
@@ -87,27 +88,27 @@ function customerOf(text: string): Identifier | undefined {
 /** What became of the signal; other texts say what was wrong. */
 const fates: Record<string, string> = {
   moved: "moved the customer",
-  started: "began a journey",
-  recorded: "noted; nothing moved",
+  started: "started a journey",
+  recorded: "recorded; no stage change",
   exited: "ended a journey",
-  unmatched: "nothing moved",
-  ended: "their journey had ended already",
-  held: "waits until the execution is resumed",
-  no_match: "concerned nobody: no journey begins with it, and nobody waits for it",
+  unmatched: "no stage change",
+  ended: "the journey had already ended",
+  held: "queued until the record is resumed",
+  no_match: "matched no journey",
 };
 
 const columns: Column<Delivery>[] = [
   { key: "at", title: "When", render: ({ at }) => <Time at={at} /> },
   {
     key: "status",
-    title: "Answer",
+    title: "Status",
     render: ({ status }) => (
       <Tag tone={status < 300 ? "good" : "bad"} icon={status < 300 ? "check" : "cross"}>
         {status}
       </Tag>
     ),
   },
-  { key: "said", title: "What became of it", render: ({ said }) => fates[said] ?? said },
+  { key: "said", title: "Outcome", render: ({ said }) => fates[said] ?? said },
   {
     key: "customer",
     title: "Customer",
@@ -118,11 +119,11 @@ const columns: Column<Delivery>[] = [
   },
   {
     key: "body",
-    title: "Body",
+    title: "Payload",
     silent: true,
     render: ({ body }) => (
       <details className={style.body}>
-        <summary>Body</summary>
+        <summary>Payload</summary>
         <pre>{jsonText(body)}</pre>
       </details>
     ),
@@ -132,16 +133,16 @@ const columns: Column<Delivery>[] = [
 function Address({ hook }: { hook: GetHookResponse }) {
   return (
     <div className={style.address}>
-      <h3 className={style.legend}>Address, to give to the application</h3>
-      <Command what="the address">{hook.address}</Command>
+      <h3 className={style.legend}>Webhook URL</h3>
+      <Command what="the URL">{hook.address}</Command>
       {hook.oldUntil !== undefined && (
         <Quiet>
-          The address before works until <Time at={hook.oldUntil} />.
+          The previous URL works until <Time at={hook.oldUntil} />.
         </Quiet>
       )}
       {hook.secret !== "" && (
         <details>
-          <summary>Secret with which the application signs</summary>
+          <summary>Signing secret</summary>
           <Command what="the secret">{hook.secret}</Command>
         </details>
       )}
@@ -151,7 +152,7 @@ function Address({ hook }: { hook: GetHookResponse }) {
 
 export function OneHook({ workspace, name }: { workspace: string; name: string }) {
   const read = useRead(Hooks.method.get, { workspace, name });
-  const [open, setOpen] = useState<"renew" | "delete" | { hook: Hook; last: string }>();
+  const [open, setOpen] = useState<"renew" | "delete" | "test" | { hook: Hook; last: string }>();
   const close = () => setOpen(undefined);
   const hook = read.data?.hook;
   const last = read.data?.deliveries[0]?.body;
@@ -163,10 +164,15 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
           hook && (
             <span className={style.buttons}>
               <Button small onClick={() => setOpen({ hook, last: last ? jsonText(last) : "" })}>
-                Change…
+                Edit…{" "}
               </Button>
+              {!hook.check && (
+                <Button small onClick={() => setOpen("test")}>
+                  Send test payload…
+                </Button>
+              )}
               <Button small onClick={() => setOpen("renew")}>
-                Renew address…
+                Regenerate URL…
               </Button>
               <Button small onClick={() => setOpen("delete")}>
                 Delete…
@@ -178,17 +184,12 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
         <Shown read={read}>{(one) => <Address hook={one} />}</Shown>
       </Panel>
       {read.data && (
-        <Panel title="Last deliveries" flush>
+        <Panel title="Recent deliveries" flush>
           {read.data.deliveries.length === 0 ? (
-            <Empty
-              title="Nothing has arrived yet"
-              command={`curl -H 'content-type: application/json' -d '{"email": "ann@example.org"}' ${read.data.address}`}
-            >
-              The last 32 are shown here, with what became of each.
-            </Empty>
+            <Empty title="No deliveries yet">The last 32 deliveries appear here with their outcome.</Empty>
           ) : (
             <Table
-              caption="Last deliveries"
+              caption="Recent deliveries"
               columns={columns}
               rows={read.data.deliveries}
               keyOf={({ at, customer, status }) => `${at} ${customer} ${status}`}
@@ -197,6 +198,7 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
         </Panel>
       )}
       {open === "renew" && <Renew workspace={workspace} name={name} close={close} />}
+      {open === "test" && hook && read.data && <TestPayload hook={hook} url={read.data.address} close={close} />}
       {open === "delete" && <Delete workspace={workspace} name={name} close={close} />}
       {typeof open === "object" && <PutHook workspace={workspace} {...open} close={close} />}
     </>

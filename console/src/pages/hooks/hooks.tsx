@@ -9,35 +9,31 @@ import { OneHook } from "./hook";
 import { PutHook } from "./put";
 
 const checkWords = ({ check }: Hook) =>
-  check === undefined
-    ? "everybody who knows the address"
-    : check.header === ""
-      ? "signed"
-      : `signed in ${check.header}`;
+  check === undefined ? "None (secret URL)" : check.header === "" ? "Standard Webhooks" : `HMAC in ${check.header}`;
 
 const columns: Column<Hook>[] = [
   {
     key: "name",
-    title: "Hook",
+    title: "Name",
     main: true,
     render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{name}</Link>,
   },
   {
     key: "type",
-    title: "Type of its signals",
+    title: "Signal type",
     render: ({ type, typeAt }) => (
       <span>
         {type}
-        {typeAt !== "" && <Quiet>{type === "" ? `as ${typeAt} says` : ` and what ${typeAt} says`}</Quiet>}
+        {typeAt !== "" && <Quiet>{type === "" ? `from ${typeAt}` : ` + ${typeAt}`}</Quiet>}
       </span>
     ),
   },
   {
     key: "customer",
-    title: "Customer",
-    render: ({ customer }) => customer.map(({ name, value }) => `${name} at ${value}`).join(", "),
+    title: "Identifier",
+    render: ({ customer }) => customer.map(({ name, value }) => `${name} from ${value}`).join(", "),
   },
-  { key: "check", title: "Who may send", render: checkWords },
+  { key: "check", title: "Authentication", render: checkWords },
 ];
 
 export default function HooksPage({ place }: { place: Extract<Placed, { page: "hooks" }> }) {
@@ -47,15 +43,15 @@ export default function HooksPage({ place }: { place: Extract<Placed, { page: "h
   const hooks = read.data?.hooks ?? [];
   return (
     <Page
-      title="Hooks"
-      named="Hooks"
-      beside={hooks.length > 0 && many(hooks.length, "hook")}
+      title="Incoming webhooks"
+      named="Incoming webhooks"
+      beside={hooks.length > 0 && many(hooks.length, "webhook")}
       actions={
         <>
           <Link to={{ page: "signals" }} className={buttonClass()}>
             Signals
           </Link>
-          <Button onClick={() => setOpen(true)}>New hook…</Button>
+          <Button onClick={() => setOpen(true)}>New webhook…</Button>
         </>
       }
     >
@@ -64,20 +60,19 @@ export default function HooksPage({ place }: { place: Extract<Placed, { page: "h
           {() =>
             hooks.length === 0 ? (
               <Empty
-                title="No hook yet"
+                title="No incoming webhooks yet"
                 action={
                   <Button look="primary" onClick={() => setOpen(true)}>
-                    Make a hook
+                    Create a webhook
                   </Button>
                 }
-                command="sojourn hook put form --type web.form.submitted --customer email=/email"
               >
-                A hook is an address for another application, such as a shop or a form. What it sends there, in a form
-                of its own, becomes a signal.
+                An incoming webhook gives another application, such as a shop or a form, a URL to post to. Each payload
+                becomes a signal.
               </Empty>
             ) : (
               <Table
-                caption="Hooks"
+                caption="Incoming webhooks"
                 columns={columns}
                 rows={hooks}
                 keyOf={({ name }) => name}

@@ -30,3 +30,24 @@ export function valueAt(example: unknown, place: string): unknown {
   }
   return value;
 }
+
+/** Builds a payload that has each value at its pointer. Empty pointers are skipped. */
+export function payloadWith(values: readonly (readonly [pointer: string, value: string])[]): object {
+  type Tree = Record<string, unknown>;
+  const root: Tree = Object.create(null) as Tree;
+  for (const [pointer, value] of values) {
+    const keys = pointer
+      .split("/")
+      .slice(1)
+      .map((key) => key.replaceAll("~1", "/").replaceAll("~0", "~"));
+    const last = keys.pop();
+    if (last === undefined) continue;
+    let parent = root;
+    for (const key of keys) {
+      if (typeof parent[key] !== "object") parent[key] = Object.create(null);
+      parent = parent[key] as Tree;
+    }
+    parent[last] ??= value;
+  }
+  return root;
+}

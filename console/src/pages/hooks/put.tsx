@@ -22,7 +22,7 @@ const found = ({ body }: Example, place: string): string | undefined => {
   if (body === undefined || place === "") return undefined;
   const value = valueAt(body, place);
   const text = showPlain(value);
-  return value === undefined ? "The example has nothing there" : text.length > 80 ? `${text.slice(0, 80)}…` : text;
+  return value === undefined ? "Not in the sample payload" : text.length > 80 ? `${text.slice(0, 80)}…` : text;
 };
 
 interface PlaceProps {
@@ -65,30 +65,24 @@ function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
         // oxlint-disable-next-line react/no-array-index-key
         <div key={at}>
           <TextField label="Name" placeholder={name} {...bind(pair.name, (next) => put(at, { name: next }))} />
-          <Place
-            label="Place in the body"
-            usual={place}
-            example={example}
-            value={pair.value}
-            set={(value) => put(at, { value })}
-          />
+          <Place label="Field" usual={place} example={example} value={pair.value} set={(value) => put(at, { value })} />
           <IconButton
             icon="close"
-            label={`Remove ${pair.name || "this one"}`}
+            label={`Remove ${pair.name || "this row"}`}
             small
             onClick={() => set(pairs.filter((_, number) => number !== at))}
           />
         </div>
       ))}
       <Button small onClick={() => set([...pairs, { name: "", value: "" }])}>
-        Add one
+        Add
       </Button>
     </fieldset>
   );
 }
 
 const checks = [
-  ["none", "Everybody who knows the address"],
+  ["none", "None (secret URL)"],
   ["signed", "Standard Webhooks"],
   ["hmac", "HMAC in a header"],
 ] as const;
@@ -167,46 +161,39 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   };
   const needs = [
     ...who.needs,
-    ...(name.trim() === "" ? ["a name"] : taken.includes(name.trim()) ? ["another name"] : []),
-    ...(places.type.trim() === "" && places.typeAt.trim() === "" ? ["a type"] : []),
-    ...(clean(customer).some((one) => one.name !== "" && one.value !== "") ? [] : ["where the customer is"]),
+    ...(name.trim() === "" ? ["a name"] : taken.includes(name.trim()) ? ["an unused name"] : []),
+    ...(places.type.trim() === "" && places.typeAt.trim() === "" ? ["a signal type"] : []),
+    ...(clean(customer).some((one) => one.name !== "" && one.value !== "") ? [] : ["an identifier"]),
     ...(kind === "hmac" && secret.header.trim() === "" ? ["a header"] : []),
     ...(kind === "hmac" && (secret.secretEnv + secret.secretFile).trim() === "" ? ["a secret"] : []),
   ];
   return (
     <Decision
-      title={hook ? `Change hook ${hook.name}` : "New hook"}
-      verb={hook ? "Save hook" : "Make hook"}
+      title={hook ? `Edit ${hook.name}` : "New incoming webhook"}
+      verb={hook ? "Save" : "Create"}
       wide
       needs={needs}
       close={close}
       act={act}
-      done={`Hook ${name.trim()} is saved`}
+      done={`Webhook ${name.trim()} saved`}
     >
       {who.fields}
       {!hook && (
         <TextField
           label="Name"
-          hint={
-            taken.includes(name.trim())
-              ? "There is a hook of this name."
-              : "A small letter, then small letters, digits and _"
-          }
+          hint="Lowercase letters, digits, underscores"
+          error={taken.includes(name.trim()) ? "A webhook with this name already exists." : undefined}
           data-first
           {...bind(name, setName)}
         />
       )}
       <TextArea
-        label="An example of what is sent (optional)"
+        label="Sample payload (optional)"
         code
         rows={4}
         value={text}
-        aria-invalid={text.trim() !== "" && example.body === undefined}
-        hint={
-          text.trim() !== "" && example.body === undefined
-            ? "This is not JSON"
-            : "Its places are offered below, with what is there. It is not kept."
-        }
+        error={text.trim() !== "" && example.body === undefined ? "This is not valid JSON." : undefined}
+        hint="Used to suggest fields below. It isn’t saved."
         onChange={({ target }) => setText(target.value)}
       />
       <datalist id={list}>
@@ -216,14 +203,14 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
       </datalist>
       <div className={style.pair}>
         <TextField
-          label={places.typeAt.trim() === "" ? "Type of its signals" : "What comes before that type"}
+          label={places.typeAt.trim() === "" ? "Signal type" : "Signal type prefix"}
           placeholder={places.typeAt.trim() === "" ? "web.form.submitted" : "mail."}
           {...bind(places.type, set("type"))}
         />
-        {place("typeAt", "or where the body says the type", "/type")}
+        {place("typeAt", "Or read the type from", "/type")}
       </div>
       <Pairs
-        title="Who the customer is"
+        title="Identifier"
         name="email"
         place="/data/customer/email"
         example={example}
@@ -231,14 +218,14 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
         set={setCustomer}
       />
       <details open={hasMore}>
-        <summary>Data, id, time and attributes</summary>
+        <summary>Data, ID, time and attributes</summary>
         <div className={style.more}>
           <div className={style.pair}>
-            {place("dataAt", "Data", "all of the body")}
-            {place("timeAt", "Time", "when it arrives")}
-            {!noId && place("idAt", "Id", "header webhook-id, or the body itself")}
+            {place("dataAt", "Data", "the whole payload")}
+            {place("timeAt", "Time", "time of receipt")}
+            {!noId && place("idAt", "ID", "webhook-id header, or a payload hash")}
             <TextField
-              label="Signals a second, on each node"
+              label="Signals per second, per node"
               type="number"
               min={0}
               step="any"
@@ -247,8 +234,8 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
             />
           </div>
           <Check
-            label="Equal bodies are different signals"
-            hint="Otherwise a delivery that is repeated changes nothing."
+            label="Treat identical payloads as separate signals"
+            hint="By default, repeated deliveries are ignored."
             checked={noId}
             onChange={({ target }) => {
               setNoId(target.checked);
@@ -256,7 +243,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
             }}
           />
           <Pairs
-            title="Attributes of the customer"
+            title="Customer attributes"
             name="name"
             place="/data/customer/name"
             example={example}
@@ -267,8 +254,8 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
       </details>
       <div className={style.more}>
         <div>
-          <h3 className={style.legend}>Who may send</h3>
-          <Choice label="Who may send" value={kind} options={checks} choose={setKind} />
+          <h3 className={style.legend}>Authentication</h3>
+          <Choice label="Authentication" value={kind} options={checks} choose={setKind} />
         </div>
         {kind === "hmac" && (
           <TextField
@@ -280,12 +267,12 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
         {kind !== "none" && (
           <div className={style.pair}>
             <TextField
-              label="Secret of the sender: environment variable"
-              hint={kind === "signed" ? "Without one, the hook gets a secret to give to the sender." : undefined}
+              label="Secret: environment variable"
+              hint={kind === "signed" ? "Leave both empty to generate a secret." : undefined}
               {...bind(secret.secretEnv, (secretEnv) => setSecret({ ...secret, secretEnv }))}
             />
             <TextField
-              label="or file on the server"
+              label="Secret: file on the server"
               {...bind(secret.secretFile, (secretFile) => setSecret({ ...secret, secretFile }))}
             />
           </div>

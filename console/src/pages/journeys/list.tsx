@@ -55,7 +55,7 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
               <Quiet>
                 {" "}
                 · <Link to={{ page: "builder", name }}>draft</Link>
-                {draft.actor && ` of ${draft.actor}`}, <Time at={draft.savedAt} />
+                {draft.actor && ` by ${draft.actor}`}, <Time at={draft.savedAt} />
               </Quiet>
             )}
           </span>
@@ -64,20 +64,20 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
     },
     {
       key: "state",
-      title: "Version and state",
+      title: "Version and status",
       render: (journey) => (
         <span>
           {journey.liveVersion}{" "}
           <Button small look="quiet" onClick={() => setChanging(journey)}>
             <StateTag state={journey.state} />
-            <Spoken>, change the state of {journeyTitle(journey)}</Spoken>
+            <Spoken>, change the status of {journeyTitle(journey)}</Spoken>
           </Button>
         </span>
       ),
     },
     {
       key: "inside",
-      title: "Inside",
+      title: "In progress",
       number: true,
       render: ({ name, active }) => (
         <Link to={{ page: "executions", filter: { journey: [name], status: ["active", "held"] } }}>
@@ -93,7 +93,7 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
     },
     {
       key: "converted",
-      title: "Converted",
+      title: "Conversion rate",
       number: true,
       render: ({ name }) => reports.text(name, convertedOf),
     },
@@ -120,7 +120,7 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
       actions={
         <>
           <Link to={{ page: "templates" }} className={buttonClass()}>
-            E-mail templates
+            Email templates
           </Link>
           <Link to={{ page: "builder" }} className={buttonClass()}>
             New journey
@@ -133,15 +133,14 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
           {() =>
             journeys.length === 0 ? (
               <Empty
-                title="No journey is published yet"
+                title="No journeys yet"
                 action={
                   <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
-                    Draw a journey
+                    Create a journey
                   </Link>
                 }
-                command="sojourn journey publish examples/welcome/journey.yaml"
               >
-                A journey says in which stages a customer can be, and what leads from one to the next.
+                A journey defines the stages a customer goes through and what moves them from one to the next.
               </Empty>
             ) : (
               <Table caption="Journeys" columns={columns} rows={journeys} keyOf={(journey) => journey.name} />
@@ -150,7 +149,7 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
         </Shown>
       </Panel>
       {fresh.length > 0 && (
-        <Panel title="Not published yet" flush>
+        <Panel title="Drafts" flush>
           <Table
             caption="Drafts of new journeys"
             columns={draftColumns}

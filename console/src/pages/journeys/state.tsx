@@ -8,33 +8,44 @@ import style from "./journeys.module.css";
 interface Look {
   state: JourneyState;
   word: string;
+  verb: string;
   tone: Tone;
   icon: IconName;
   does: string;
 }
 
 const looks: Look[] = [
-  { state: JourneyState.ACTIVE, word: "live", tone: "good", icon: "play", does: "Customers enter and move." },
+  {
+    state: JourneyState.ACTIVE,
+    word: "live",
+    verb: "Activate",
+    tone: "good",
+    icon: "play",
+    does: "Customers enter and move through the journey.",
+  },
   {
     state: JourneyState.HELD,
-    word: "held",
+    word: "paused",
+    verb: "Pause",
     tone: "held",
     icon: "pause",
-    does: "Nothing moves. Signals and deadlines wait, and are taken in their order when it is live again.",
+    does: "No one moves. Signals and deadlines are queued, then processed in order when the journey is live again.",
   },
   {
     state: JourneyState.DRAINING,
     word: "draining",
+    verb: "Drain",
     tone: "warn",
     icon: "action",
-    does: "Nobody enters any more. Those inside go on to their end.",
+    does: "No new customers enter. Those in progress continue to the end.",
   },
   {
     state: JourneyState.DROPPED,
-    word: "switched off",
+    word: "deactivated",
+    verb: "Deactivate",
     tone: "bad",
     icon: "stop",
-    does: "Signals are dropped and cannot be brought back; deadlines wait. Nobody enters.",
+    does: "No one enters. Signals are discarded permanently; deadlines are queued.",
   },
 ];
 
@@ -64,18 +75,18 @@ export function DeleteJourney({ workspace, journey, close }: Deciding) {
   return (
     <Decision
       title={`Delete ${title}?`}
-      verb="Delete it"
+      verb="Delete journey"
       danger
       ready
       needs={who.needs}
       close={close}
       act={act}
-      done={`${title} is deleted`}
+      done={`${title} deleted`}
     >
       {who.fields}
       <p>
-        It leaves all lists, and nobody can enter any more. The timelines of those who were in it stay as they are.
-        Publishing the journey again brings it back.
+        The journey is removed from all lists and no one can enter it. Customer timelines are kept. Publish it again to
+        restore it.
       </p>
     </Decision>
   );
@@ -96,8 +107,8 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
   };
   return (
     <Decision
-      title={`Change the state of ${title}`}
-      verb={`Make it ${word}`}
+      title={`Change the status of ${title}`}
+      verb={`${lookOf(state)?.verb} journey`}
       danger={state === JourneyState.DROPPED}
       ready={state !== journey.state}
       needs={who.needs}
@@ -107,14 +118,14 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
     >
       {who.fields}
       <fieldset className={style.states}>
-        <legend>State</legend>
+        <legend>Status</legend>
         {looks.map((look) => (
           <label key={look.state}>
             <input type="radio" name="state" checked={state === look.state} onChange={() => setState(look.state)} />
             <span>
               <Tag tone={look.tone} icon={look.icon}>
                 {titleOf(look.word)}
-                {look.state === journey.state && ", as it is now"}
+                {look.state === journey.state && " (current)"}
               </Tag>
               <small>{look.does}</small>
             </span>

@@ -3,7 +3,7 @@ import { buttonClass, Empty, Page } from "../../parts";
 
 export default function Nowhere({ place }: { place: Extract<Placed, { page: "nowhere" }> }) {
   return (
-    <Page title="There is no such page" named="No such page">
+    <Page title="Page not found" named="Page not found">
       <Empty
         title={place.path}
         action={
@@ -12,7 +12,7 @@ export default function Nowhere({ place }: { place: Extract<Placed, { page: "now
           </Link>
         }
       >
-        The address may be of another version of the console.
+        The link may be wrong, or from another version of the console.
       </Empty>
     </Page>
   );

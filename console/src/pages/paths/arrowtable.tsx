@@ -56,13 +56,13 @@ export function ArrowTable({ arrows, names, chosen, select, place }: ArrowTableP
     },
     figure(
       "times",
-      "Times",
+      "Event count",
       ({ n }) => n,
       ({ n }) => number(n),
     ),
     figure(
       "customers",
-      "Customers",
+      names.unit,
       ({ cases }) => cases,
       ({ from, to, cases }) => (
         <Behind place={place} of={{ directly: [from, to] }}>
@@ -71,13 +71,13 @@ export function ArrowTable({ arrows, names, chosen, select, place }: ArrowTableP
       ),
     ),
     wait("median", "Median wait"),
-    wait("p95", "95 % at most"),
-    wait("sum", "All waiting"),
+    wait("p95", "95th percentile"),
+    wait("sum", "Total wait"),
   ];
   return (
     <Table
       file="steps"
-      caption="What follows what"
+      caption="Steps between activities"
       columns={columns}
       rows={arrows}
       keyOf={({ from, to }) => `${from}\n${to}`}

@@ -19,7 +19,7 @@ interface BehindProps {
 }
 
 export const Behind = ({ place, of, children }: BehindProps) => (
-  <Link to={customersBehind(place, of)} title="Who they are">
+  <Link to={customersBehind(place, of)} title="View customers">
     {children}
   </Link>
 );

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Condition, groupOf, othersOf } from "../../address";
 import { Button, Chip, type Column, Panel, Shown, Table } from "../../parts";
-import { many, number } from "../../words/numbers";
+import { number } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../wire";
 import { type Compared, type Two, usePathReports } from "../../wire/paths";
@@ -32,8 +32,8 @@ function differences({ duration, goal, activities, follows }: Compared, names: V
   const all: Difference[] = [
     {
       key: "duration",
-      what: "Half of the paths take at most",
-      description: "Half of the paths take at most",
+      what: "Median duration",
+      description: "Median duration",
       figures: duration.median,
       times: true,
       differs: duration.differs,
@@ -42,10 +42,10 @@ function differences({ duration, goal, activities, follows }: Compared, names: V
       key: `has ${activity}`,
       what: (
         <>
-          Have <Step name={activity} names={names} />
+          Reached <Step name={activity} names={names} />
         </>
       ),
-      description: `Have ${activity}`,
+      description: `Reached ${activity}`,
       figures: share,
       differs,
       cases,
@@ -58,12 +58,12 @@ function differences({ duration, goal, activities, follows }: Compared, names: V
         key: `next ${from}\n${to}`,
         what: last ? (
           <>
-            After <Step name={from} names={names} /> nothing comes
+            Ended at <Step name={from} names={names} />
           </>
         ) : (
           <Pair from={from} to={to} names={names} />
         ),
-        description: last ? `After ${from} nothing comes` : `${from}, then ${to}`,
+        description: last ? `Ended at ${from}` : `${from}, then ${to}`,
         figures: share,
         differs: share_differs,
         cases,
@@ -90,8 +90,8 @@ function differences({ duration, goal, activities, follows }: Compared, names: V
   if (goal) {
     all.unshift({
       key: "goal",
-      what: "Reach the goal",
-      description: "Reach the goal",
+      what: "Conversion rate",
+      description: "Conversion rate",
       figures: goal.share,
       differs: goal.differs,
       cases: goal.cases,
@@ -124,12 +124,12 @@ function Group({
     <span className={style.controls}>
       <span className={style.note}>{label}</span>
       {texts.map((text) => (
-        <Chip key={text} description="this condition" remove={() => set(texts.filter((other) => other !== text))}>
+        <Chip key={text} description="this filter" remove={() => set(texts.filter((other) => other !== text))}>
           <Worded text={text} names={names} />
         </Chip>
       ))}
       <AddCondition
-        label={`${label}: add a condition`}
+        label={`${label}: add filter`}
         empty={texts.length > 0 ? "and…" : empty}
         names={names}
         activities={ranked.activities}
@@ -176,24 +176,24 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
   const columns: Column<Difference>[] = [
     {
       key: "what",
-      title: "What differs",
+      title: "Metric",
       main: true,
       render: ({ what }) => <span className={style.then}>{what}</span>,
-      saved: [["What", ({ description }) => description]],
+      saved: [["Metric", ({ description }) => description]],
     },
     side(0, "First group"),
     side(1, second.length > 0 ? "Second group" : "All others"),
   ];
   if (place.all) {
     const word = ({ differs }: Difference) => (differs ? "yes" : "no");
-    columns.push({ key: "sure", title: "More than chance", render: word, saved: [["More than chance", word]] });
+    columns.push({ key: "sure", title: "Significant", render: word, saved: [["Significant", word]] });
   }
   const few = compared.cases.some((cases) => cases < compared.least_cases);
   return (
     <>
       <p className={style.note}>
         <Behind place={place} of={sides[0]}>
-          {many(compared.cases[0], "customer")}
+          {names.count(compared.cases[0])}
         </Behind>{" "}
         in the first group,{" "}
         <Behind place={place} of={sides[1]}>
@@ -201,12 +201,12 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
         </Behind>{" "}
         {second.length > 0 ? "in the second" : "others"}.{" "}
         {few
-          ? `Each group needs ${compared.least_cases} before a difference can be distinguished from chance.`
+          ? `Each group needs ${compared.least_cases} or more for a significance test.`
           : sure.length === 0
-            ? "They differ by no more than chance."
-            : "These differences are more than chance."}{" "}
+            ? "No significant differences."
+            : "These differences are statistically significant."}{" "}
         <Button small look="quiet" onClick={() => change({ all: place.all ? undefined : true })}>
-          {place.all ? "Only what differs" : "Show all figures"}
+          {place.all ? "Show only differences" : "Show all metrics"}
         </Button>
       </p>
       {rows.length > 0 && (
@@ -270,13 +270,13 @@ export function CompareView(props: ViewProps) {
       {group.length === 0 ? (
         <>
           <p className={style.note}>
-            Choose what the customers of a group have in common, such as an activity. What they do differently from all
-            others appears here. Or see what has changed:
+            Define the first group, for example by an activity, to see how it differs from everyone else. Or look at
+            recent changes:
           </p>
           <div className={style.buttons}>
             {["7d", "30d"].map((span) => (
               <Button key={span} small onClick={() => set("group")([span])}>
-                The last {span.replace("d", "")} days and the time before
+                Last {span.replace("d", "")} days vs. earlier
               </Button>
             ))}
           </div>

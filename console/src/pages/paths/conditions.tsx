@@ -10,7 +10,7 @@ import type { ViewProps } from "./view";
 const listOf = (names: string | readonly string[] = []) => (typeof names === "string" ? [names] : names);
 
 /** Conditions on one activity, in words. */
-const words = { has: "with", lacks: "without", begins: "begin with", ends: "end with" } as const;
+const words = { has: "with", lacks: "without", begins: "starting with", ends: "ending with" } as const;
 type Simple = keyof typeof words;
 const simple = Object.keys(words) as Simple[];
 
@@ -20,7 +20,7 @@ function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Na
   if (to === END || to === START) {
     return (
       <>
-        {to === END ? "end" : "begin"} at step {step} with <Step name={from} names={names} />
+        {to === END ? "ending" : "starting"} at step {step} with <Step name={from} names={names} />
       </>
     );
   }
@@ -83,15 +83,16 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
           <Time span={event.at} />
         </>
       )}
-      {version !== undefined && <>begun in version {version} </>}
+      {version !== undefined && <>entered in version {version} </>}
       {Object.entries(vars ?? {}).map(([name, value]) => (
         <span key={name}>
-          {name} {value === null ? "unknown" : <>is {typeof value === "string" ? value : JSON.stringify(value)}</>}{" "}
+          {name}{" "}
+          {value === null ? "is not set" : <>is {typeof value === "string" ? value : JSON.stringify(value)}</>}{" "}
         </span>
       ))}
       {begun && (
         <>
-          begun <Time span={begun} />
+          entered <Time span={begun} />
         </>
       )}
       {directly && <Pair from={directly[0]} to={directly[1]} names={names} />}
@@ -103,7 +104,7 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
       {flow && <Flow flow={flow} names={names} />}
       {funnel && step !== undefined && (
         <>
-          {funnel.reached === undefined ? "no further in the funnel than" : "in the funnel to"}{" "}
+          {funnel.reached === undefined ? "dropped off after" : "reached"}{" "}
           <Step name={listOf(funnel.steps[step - 1]).join(", ")} names={names} />
         </>
       )}
@@ -112,12 +113,12 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
 }
 
 export const spans = [
-  ["", "Begun at any time"],
-  ["1d", "Begun in the last 24 hours"],
-  ["7d", "Begun in the last 7 days"],
-  ["30d", "Begun in the last 30 days"],
-  ["90d", "Begun in the last 90 days"],
-  ["365d", "Begun in the last 365 days"],
+  ["", "All time"],
+  ["1d", "Entered in the last 24 hours"],
+  ["7d", "Entered in the last 7 days"],
+  ["30d", "Entered in the last 30 days"],
+  ["90d", "Entered in the last 90 days"],
+  ["365d", "Entered in the last 365 days"],
 ] as const;
 
 const lower = (words: string) => words.charAt(0).toLowerCase() + words.slice(1);
@@ -138,7 +139,7 @@ export function Begun({ place, change }: { place: Times; change: (next: Times) =
   return (
     <>
       <select
-        aria-label="When paths began"
+        aria-label="Entry date"
         value={known ? since : "days"}
         onChange={({ target: { value } }) =>
           change(
@@ -151,7 +152,7 @@ export function Begun({ place, change }: { place: Times; change: (next: Times) =
             {text}
           </option>
         ))}
-        <option value="days">Begun between two days…</option>
+        <option value="days">Custom range…</option>
       </select>
       {days &&
         (["since", "until"] as const).map((key) => (
@@ -196,7 +197,7 @@ export const AddCondition = ({ label, empty, names, activities, times, versions 
   >
     <option value="">{empty}</option>
     {times && (
-      <optgroup label="Paths by their begin">
+      <optgroup label="Entry date">
         {spans.slice(1).map(([value, text]) => (
           <option key={value} value={value}>
             {lower(text)}
@@ -205,16 +206,16 @@ export const AddCondition = ({ label, empty, names, activities, times, versions 
       </optgroup>
     )}
     {versions.length > 1 && (
-      <optgroup label="Paths by the version of the journey">
+      <optgroup label="Journey version">
         {versions.map((version) => (
           <option key={version} value={`version ${version}`}>
-            begun in version {version}
+            entered in version {version}
           </option>
         ))}
       </optgroup>
     )}
     {simple.map((key) => (
-      <optgroup key={key} label={`Paths ${key === "begins" || key === "ends" ? "that " : ""}${words[key]}`}>
+      <optgroup key={key} label={`Paths ${words[key]}`}>
         {activities.map((name) => (
           <option key={name} value={`${key} ${name}`}>
             {words[key]} {names.title(name)}
@@ -239,7 +240,7 @@ export function Conditions({
       {only.map((text) => (
         <Chip
           key={text}
-          description="this condition"
+          description="this filter"
           remove={() =>
             set(
               "only",
@@ -266,8 +267,8 @@ export function Conditions({
         </Chip>
       ))}
       <AddCondition
-        label="Add a condition"
-        empty="Only customers…"
+        label="Add filter"
+        empty="Add filter…"
         names={names}
         activities={activities}
         add={(text) => set("only", [...only, text])}

@@ -3,6 +3,7 @@ import { Link } from "../../address";
 import { type Column, Panel, Shown, Table } from "../../parts";
 import { many, number } from "../../words/numbers";
 import { type Conformance, usePathReports } from "../../wire/paths";
+import { useTitles } from "../../wire/titles";
 import { Behind } from "./behind";
 import { portion } from "./names";
 import style from "./paths.module.css";
@@ -30,6 +31,7 @@ const conditionOf = ({ from, to }: Outside) =>
 export function ConformanceView({ place, ranked, names }: ViewProps) {
   // the cheapest way back to the model is costly to find, and not shown
   const read = usePathReports(place, ["conformance"], { align_limit: 0 }, { keep: 2 });
+  const titles = useTitles(place.workspace);
   const all = ranked.log.summary.cases;
   return (
     <Shown read={read} lines={8}>
@@ -40,12 +42,12 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
         const columns: Column<Outside>[] = [
           {
             key: "step",
-            title: "Steps outside of these ways",
+            title: "Deviations",
             main: true,
             render: ({ from, to }) =>
               from === undefined ? (
                 <span className={style.then}>
-                  begins with <Step name={to ?? ""} names={names} />
+                  starts with <Step name={to ?? ""} names={names} />
                 </span>
               ) : to === undefined ? (
                 <span className={style.then}>
@@ -61,10 +63,10 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
           },
           {
             key: "times",
-            title: "Times",
+            title: "Event count",
             number: true,
             render: ({ times }) => <Share of={times / most}>{number(times)}</Share>,
-            saved: [["Times", ({ times }) => times]],
+            saved: [["Event count", ({ times }) => times]],
           },
           {
             key: "who",
@@ -72,7 +74,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
             silent: true,
             render: (step) => (
               <Behind place={place} of={conditionOf(step)}>
-                Who did
+                View customers
               </Behind>
             ),
           },
@@ -80,24 +82,23 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
         return (
           <>
             <p className={style.note}>
-              {number(check.conforming_cases)} of {many(all, "customer")}, {portion(check.conforming_cases, all)}, went
-              only{" "}
+              {number(check.conforming_cases)} of {names.count(all)} ({portion(check.conforming_cases, all)}) followed{" "}
               {place.model === undefined ? (
                 <>
-                  the ways of the {many(model.from_top_variants ?? 0, "most frequent path")}. Choose the signals of a
-                  journey above to compare with its ways.
+                  the {many(model.from_top_variants ?? 0, "most frequent path")}. To compare with a journey, select its
+                  signals as the data source.
                 </>
               ) : (
                 <>
-                  ways of the journey <Link to={{ page: "journey", name: place.model }}>{place.model}</Link>, as far as
-                  their signals tell.
+                  the journey <Link to={{ page: "journey", name: place.model }}>{titles.journey(place.model)}</Link>,
+                  judging by their signals.
                 </>
               )}
             </p>
             {rows.length > 0 && (
               <Panel flush>
                 <Table
-                  caption="Steps outside of these ways"
+                  caption="Deviations"
                   columns={columns}
                   rows={rows}
                   keyOf={({ from = "", to = "" }) => `${from}\n${to}`}

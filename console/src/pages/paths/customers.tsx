@@ -1,7 +1,7 @@
 // The customers whose paths are shown, those with the newest events first.
 import { conditionsOf, Link } from "../../address";
 import { AsCommand, Button, type Column, Panel, Shown, Table } from "../../parts";
-import { many, number } from "../../words/numbers";
+import { number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { micros, moment, span } from "../../words/times";
 import { type Case, usePathReports } from "../../wire/paths";
@@ -47,7 +47,7 @@ export function CustomersView({ place, names, change }: ViewProps) {
       ),
       saved: [
         ["Customer", (row) => row.case],
-        ["Known by", ({ identifier }) => identifier],
+        ["Identifier", ({ identifier }) => identifier],
         ["Path", ({ path }) => path],
       ],
     },
@@ -60,18 +60,18 @@ export function CustomersView({ place, names, change }: ViewProps) {
     },
     {
       key: "first",
-      title: "Begins with",
+      title: "First activity",
       render: ({ first }) => <Step name={first} names={names} />,
       saved: [
-        ["Begins with", ({ first }) => first],
+        ["First activity", ({ first }) => first],
         ["First event", ({ first_event: at }) => at],
       ],
     },
     {
       key: "last",
-      title: "Last",
+      title: "Last activity",
       render: ({ last }) => <Step name={last} names={names} />,
-      saved: [["Last", ({ last }) => last]],
+      saved: [["Last activity", ({ last }) => last]],
     },
     {
       key: "at",
@@ -82,10 +82,10 @@ export function CustomersView({ place, names, change }: ViewProps) {
     },
     {
       key: "took",
-      title: "Took",
+      title: "Duration",
       number: true,
       render: ({ duration_s: seconds }) => span(seconds),
-      saved: [["Took, in seconds", ({ duration_s: seconds }) => seconds]],
+      saved: [["Duration in seconds", ({ duration_s: seconds }) => seconds]],
     },
   ];
   const known = new Set(read.data?.reports.cases.cases.flatMap(({ vars = {} }) => Object.keys(vars)));
@@ -98,13 +98,13 @@ export function CustomersView({ place, names, change }: ViewProps) {
       {({ reports: { cases } }) => (
         <>
           <p className={style.note}>
-            {many(cases.total, "customer")}
+            {names.count(cases.total)}
             {cases.total > cases.cases.length && (
               <>
-                ; the {number(cases.cases.length)} with the newest events are listed.{" "}
+                ; showing the {number(cases.cases.length)} most recently active.{" "}
                 {!place.all && (
                   <Button small look="quiet" onClick={() => change({ all: true })}>
-                    List {number(Math.min(most, cases.total))}
+                    Show {number(Math.min(most, cases.total))}
                   </Button>
                 )}
               </>
@@ -113,7 +113,7 @@ export function CustomersView({ place, names, change }: ViewProps) {
           <Panel flush>
             <Table
               file="customers"
-              caption="Customers, those with the newest events first"
+              caption="Customers, most recently active first"
               columns={columns}
               rows={cases.cases}
               keyOf={({ case: value, identifier = "", path }) => `${identifier}\n${value}\n${path}`}

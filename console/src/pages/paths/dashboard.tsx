@@ -1,13 +1,14 @@
 // All figures that somebody saved, beside one another.
-import { useMemo } from "react";
+
 import { go, Link, type Placed } from "../../address";
 import { buttonClass, Empty, Page, Panel, Shown } from "../../parts";
 import type { Pivot } from "../../wire/paths";
 import { placeOf, useViewList } from "../../wire/views";
 import { Begun } from "./conditions";
 import { Figures, figuresOf, useFigures } from "./figurestable";
-import { namesOf } from "./names";
+
 import style from "./paths.module.css";
+import { useNames } from "./use-names";
 import type { ViewProps } from "./view";
 
 /** The activities in a table; other keys have no titles. */
@@ -21,7 +22,7 @@ const activitiesOf = ({ rows, columns }: Pivot, place: ViewProps["place"]) => {
 function Card({ name, place }: { name: string; place: ViewProps["place"] }) {
   const read = useFigures(place);
   const pivot = read.data?.reports.pivot;
-  const names = useMemo(() => namesOf(pivot ? activitiesOf(pivot, place) : []), [pivot, place]);
+  const names = useNames(place, pivot ? activitiesOf(pivot, place) : []);
   const heading = <Link to={place}>{name}</Link>;
   if (pivot) return <Figures place={place} names={names} pivot={pivot} heading={heading} />;
   return (
@@ -39,14 +40,14 @@ function Cards({ place, cards }: { place: DashboardPlace; cards: readonly Parame
     return (
       <Panel>
         <Empty
-          title="No figures are saved yet"
+          title="No saved reports yet"
           action={
             <Link to={{ page: "paths", view: "figures" }} className={buttonClass({ look: "primary" })}>
               Open Analytics
             </Link>
           }
         >
-          Choose a figure there, and save it with the star at the top: then it is here, for everybody.
+          Build a report in Analytics and save it with the star at the top. It appears here for everyone.
         </Empty>
       </Panel>
     );

@@ -35,8 +35,8 @@ const List = ({ figures, place }: { figures: Figures; place: ViewProps["place"] 
 
 const times = ({ median = 0, p95 = 0, sum = 0 }: Pick<Follows, "median" | "p95" | "sum">): Figures => [
   ["Median wait", span(median)],
-  ["95 % wait at most", span(p95)],
-  ["All waiting", short(sum)],
+  ["95th percentile", span(p95)],
+  ["Total wait", short(sum)],
 ];
 
 function Neighbours({
@@ -73,13 +73,13 @@ function Neighbours({
 function Activity({ name, place, ranked: { log }, names, change }: ViewProps & { name: string }) {
   const { measure = "times" } = place;
   const own = Object.hasOwn(log.activities, name) ? log.activities[name] : undefined;
-  if (!own) return <p className={style.note}>There is no such activity.</p>;
+  if (!own) return <p className={style.note}>Activity not found.</p>;
   const all = log.summary.cases;
   const share = (value = 0) => `${number(value)}, ${portion(value, all)}`;
   const figures: Figures = [
-    ["Customers", share(own.cases), { has: name }],
-    ["Times", number(own.events)],
-    ["Begin here", share(log.start_activities[name]), { begins: name }],
+    [names.unit, share(own.cases), { has: name }],
+    ["Event count", number(own.events)],
+    ["Start here", share(log.start_activities[name]), { begins: name }],
     ["End here", share(log.end_activities[name]), { ends: name }],
   ];
   const select = ({ from, to }: Follows) => change({ at: from, next: to });
@@ -96,7 +96,7 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
           Paths through it
         </Button>
         <Button small onClick={() => change({ view: "flow", from: name, to: undefined }, false)}>
-          Flow after it
+          Next steps
         </Button>
         <Button
           small
@@ -111,8 +111,8 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
           Hide
         </Button>
       </div>
-      <Neighbours title="Comes after" rows={near("to", "from")} names={names} measure={measure} select={select} />
-      <Neighbours title="Is followed by" rows={near("from", "to")} names={names} measure={measure} select={select} />
+      <Neighbours title="Preceded by" rows={near("to", "from")} names={names} measure={measure} select={select} />
+      <Neighbours title="Followed by" rows={near("from", "to")} names={names} measure={measure} select={select} />
     </>
   );
 }
@@ -135,11 +135,11 @@ function Path({ place, ranked: { log }, names, change }: ViewProps) {
         place={place}
         figures={[
           [
-            "Customers",
+            names.unit,
             `${number(variant.count)}, ${portion(variant.count, log.summary.cases)}`,
             { path: variant.path },
           ],
-          ["Half take at most", span(variant.median)],
+          ["Median duration", span(variant.median)],
         ]}
       />
       <Steps path={variant.path} names={names} />
@@ -176,7 +176,7 @@ export function Details(props: ViewProps) {
       </Panel>
     );
   }
-  if (at === undefined) return <p className={style.note}>Choose an activity or an arrow to see its figures.</p>;
+  if (at === undefined) return <p className={style.note}>Select an activity or an arrow to see its metrics.</p>;
   if (next === undefined) {
     return (
       <Panel title={names.title(at)} beside={close}>
@@ -188,7 +188,7 @@ export function Details(props: ViewProps) {
   }
   const arrow = ranked.log.dfg.find(({ from, to }) => from === at && to === next);
   return (
-    <Panel title="One after the other" beside={close}>
+    <Panel title="Step" beside={close}>
       <div className={style.details}>
         <Pair from={at} to={next} names={names} />
         {arrow ? (
@@ -196,8 +196,8 @@ export function Details(props: ViewProps) {
             <List
               place={place}
               figures={[
-                ["Times", number(arrow.n)],
-                ["Customers", number(arrow.cases), { directly: [at, next] }],
+                ["Event count", number(arrow.n)],
+                [names.unit, number(arrow.cases), { directly: [at, next] }],
                 ...times(arrow),
               ]}
             />
@@ -208,7 +208,7 @@ export function Details(props: ViewProps) {
             </div>
           </>
         ) : (
-          <p className={style.note}>That never happened.</p>
+          <p className={style.note}>No one took this step.</p>
         )}
       </div>
     </Panel>

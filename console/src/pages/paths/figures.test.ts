@@ -22,7 +22,7 @@ test("a cell has the condition that finds its customers", () => {
 test("rows and columns are named as people say them", () => {
   const title = (name: string) => name.replace("shop.", "");
   expect(labelOf("activity", { key: "shop.paid" }, title)).toBe("paid");
-  expect(labelOf("next", { key: "__END__" }, title)).toBe("nothing");
+  expect(labelOf("next", { key: "__END__" }, title)).toBe("End of path");
   expect(labelOf("weekday", { key: "1" }, title)).toBe("Monday");
   expect(labelOf("hour", { key: "09" }, title)).toBe("09:00");
   expect(labelOf("month", month, title)).toBe("2026-11");

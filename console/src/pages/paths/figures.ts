@@ -7,22 +7,22 @@ import { short } from "./names";
 /** What rows and columns can be. */
 export const axes: readonly (readonly [key: string, words: string, group: string])[] = [
   ["activity", "Activity", "Events"],
-  ["next", "What comes next", "Events"],
-  ["day", "Day", "When it happened"],
-  ["week", "Week", "When it happened"],
-  ["month", "Month", "When it happened"],
-  ["quarter", "Quarter", "When it happened"],
-  ["year", "Year", "When it happened"],
-  ["weekday", "Day of the week", "When it happened"],
-  ["hour", "Hour of the day", "When it happened"],
+  ["next", "Next activity", "Events"],
+  ["day", "Day", "Event time"],
+  ["week", "Week", "Event time"],
+  ["month", "Month", "Event time"],
+  ["quarter", "Quarter", "Event time"],
+  ["year", "Year", "Event time"],
+  ["weekday", "Day of the week", "Event time"],
+  ["hour", "Hour of the day", "Event time"],
   ["first", "First activity", "Whole paths"],
   ["last", "Last activity", "Whole paths"],
-  ["version", "Version of the journey", "Whole paths"],
-  ["begun_day", "Day of the begin", "Whole paths"],
-  ["begun_week", "Week of the begin", "Whole paths"],
-  ["begun_month", "Month of the begin", "Whole paths"],
-  ["begun_quarter", "Quarter of the begin", "Whole paths"],
-  ["begun_year", "Year of the begin", "Whole paths"],
+  ["version", "Journey version", "Whole paths"],
+  ["begun_day", "Entry day", "Whole paths"],
+  ["begun_week", "Entry week", "Whole paths"],
+  ["begun_month", "Entry month", "Whole paths"],
+  ["begun_quarter", "Entry quarter", "Whole paths"],
+  ["begun_year", "Entry year", "Whole paths"],
 ];
 
 /** The variable whose values rows or columns are. */
@@ -35,12 +35,15 @@ export const isTime = (axis: string | undefined) =>
 
 export const figures: readonly (readonly [PathFigure, string])[] = [
   ["customers", "Customers"],
-  ["times", "Times"],
-  ["ends", "Paths that end there"],
-  ["goal", "Reach the goal"],
-  ["wait", "Median time until the next"],
-  ["duration", "Median time of the whole path"],
+  ["times", "Event count"],
+  ["ends", "Drop-offs"],
+  ["goal", "Conversion rate"],
+  ["wait", "Median time to next activity"],
+  ["duration", "Median duration"],
 ];
+
+export const figureTitle = (figure: PathFigure, unit: string) =>
+  figure === "customers" ? unit : (figures.find(([key]) => key === figure)?.[1] ?? "");
 
 export const valueOf = (cell: PivotCell | null | undefined, figure: PathFigure): number | null => {
   if (!cell) return null;
@@ -59,11 +62,11 @@ const days = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"
 /** A row or column in words; activities have their titles. */
 export function labelOf(axis: string, { key, others }: PivotKey, title: (name: string) => string): string {
   if (key === null) return `${others ?? ""} others`;
-  if (variableOf(axis) !== undefined) return key === "" ? "unknown" : key;
+  if (variableOf(axis) !== undefined) return key === "" ? "Not set" : key;
   if (axis.endsWith("weekday")) return days[Number(key) - 1] ?? key;
   if (axis.endsWith("hour")) return `${key}:00`;
   if (axis === "version") return `version ${key}`;
-  return isTime(axis) ? key : key === "__END__" ? "nothing" : title(key);
+  return isTime(axis) ? key : key === "__END__" ? "End of path" : title(key);
 }
 
 type Axis = readonly [axis: string | undefined, key: PivotKey | undefined];
@@ -95,9 +98,9 @@ export function conditionOf(...both: readonly Axis[]): Condition | undefined {
 
 /** What people ask first. */
 export const questions: readonly (readonly [words: string, asks: Pick<PathsPlace, "rows" | "columns" | "figure">])[] = [
-  ["How many do what, by month", { rows: "activity", columns: "month", figure: "customers" }],
-  ["How long each step takes, by month", { rows: "activity", columns: "month", figure: "wait" }],
-  ["Who reaches the goal, by week of the begin", { rows: "begun_week", columns: undefined, figure: "goal" }],
-  ["Where paths end, by month", { rows: "activity", columns: "month", figure: "ends" }],
-  ["The busiest hours", { rows: "hour", columns: "weekday", figure: "times" }],
+  ["Activity by month", { rows: "activity", columns: "month", figure: "customers" }],
+  ["Step duration by month", { rows: "activity", columns: "month", figure: "wait" }],
+  ["Conversion by entry week", { rows: "begun_week", columns: undefined, figure: "goal" }],
+  ["Drop-off by month", { rows: "activity", columns: "month", figure: "ends" }],
+  ["Busiest hours", { rows: "hour", columns: "weekday", figure: "times" }],
 ];

@@ -2,11 +2,12 @@
 import type { CSSProperties, ReactNode } from "react";
 import { type Column, Panel, Table } from "../../parts";
 import { Lines } from "../../parts/chart/lines";
-import { number } from "../../words/numbers";
+import { number, rate } from "../../words/numbers";
 import { zoneName } from "../../words/times";
+import { conversionSteps, Journeys, useRead } from "../../wire";
 import { type Pivot, type PivotCell, type PivotKey, usePathReports } from "../../wire/paths";
 import { Behind } from "./behind";
-import { axes, conditionOf, figures, isTime, labelOf, valueOf, wordsOf } from "./figures";
+import { axes, conditionOf, figureTitle, isTime, labelOf, valueOf, wordsOf } from "./figures";
 import type { Names } from "./names";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
@@ -31,8 +32,18 @@ export function figuresOf({ rows = "activity", columns = "month", figure = "cust
 
 export function useFigures(place: ViewProps["place"]) {
   const { rows, columns } = figuresOf(place);
-  const goals = place.goal === undefined ? [] : [place.goal];
-  return usePathReports(place, ["pivot"], { pivot: { rows, columns, time_zone: zoneName() }, goals }, { keep: 2 });
+  const { workspace, stages: journey, goal } = place;
+  // Without a chosen goal, a journey converts the same executions here as on Home and Journeys.
+  const own = journey !== undefined && goal === undefined;
+  const report = useRead(Journeys.method.report, { workspace, journey }, { when: own, every: 30_000 });
+  const goals = goal !== undefined ? [goal] : own && report.data ? conversionSteps(report.data) : [];
+  const ready = !own || report.data !== undefined || report.trouble !== undefined;
+  return usePathReports(
+    place,
+    ["pivot"],
+    { pivot: { rows, columns, time_zone: zoneName() }, goals },
+    { keep: 2, when: ready },
+  );
 }
 
 interface FiguresProps {
@@ -57,20 +68,21 @@ export function Figures({ pivot, place, names, heading }: FiguresProps) {
     const value = valueOf(found, figure);
     if (!found || value === null) return "";
     const of = conditionOf([by, row], [across, column]);
+    const text = figure === "goal" ? rate(found.converted ?? 0, found.cases) : words(value);
     const shade = column && row && highest > 0 ? value / highest : 0;
     return (
       <span className={style.cell} style={{ "--share": shade } as CSSProperties}>
         {of ? (
           <Behind place={place} of={of}>
-            {words(value)}
+            {text}
           </Behind>
         ) : (
-          words(value)
+          text
         )}
       </span>
     );
   };
-  const title = figures.find(([key]) => key === figure)?.[1] ?? "";
+  const title = figureTitle(figure, names.unit);
   // a single time is no line
   if (as === "drawing" && (isTime(across) ? pivot.columns : pivot.rows).length > 1) {
     // time is below the axis, whichever way the table has it
@@ -96,7 +108,7 @@ export function Figures({ pivot, place, names, heading }: FiguresProps) {
         />
         {left > 0 && (
           <p className={style.under}>
-            The first {most}; the table has {number(left)} more.
+            Showing the first {most}. The table has {number(left)} more.
           </p>
         )}
       </Panel>
@@ -139,7 +151,7 @@ export function Figures({ pivot, place, names, heading }: FiguresProps) {
           columns={columns}
           rows={[...rows, sum]}
           keyOf={({ key, label }) => `${key.key} ${label}`}
-          file="figures"
+          file="report"
         />
       </div>
     </Panel>

@@ -2,7 +2,7 @@
 import { pathFigures } from "../../address";
 import { Button, Choice, Shown } from "../../parts";
 import { usePathDefinitions } from "../../wire/paths";
-import { axes, figures, questions } from "./figures";
+import { axes, figures, figureTitle, questions } from "./figures";
 import { Figures, figuresOf, useFigures } from "./figurestable";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
@@ -73,15 +73,15 @@ export function FiguresView(props: ViewProps) {
       <div className={style.bar}>
         <span className={style.controls}>
           <label>
-            Figure{" "}
+            Metric{" "}
             <select
-              aria-label="Figure"
+              aria-label="Metric"
               value={figure}
               onChange={({ target: { value } }) => change({ figure: pathFigures.find((one) => one === value) })}
             >
-              {figures.map(([key, words]) => (
+              {figures.map(([key]) => (
                 <option key={key} value={key}>
-                  {words}
+                  {figureTitle(key, names.unit)}
                 </option>
               ))}
             </select>
@@ -100,7 +100,7 @@ export function FiguresView(props: ViewProps) {
               value={goal ?? ""}
               onChange={({ target }) => change({ goal: target.value || undefined })}
             >
-              <option value="">{place.stages || place.of ? "Its own goal" : "Choose a goal…"}</option>
+              <option value="">{place.stages || place.of ? "Default goal" : "Choose a goal…"}</option>
               {ranked.activities.map((name) => (
                 <option key={name} value={name}>
                   Goal: {names.title(name)}

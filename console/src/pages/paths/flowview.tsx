@@ -79,7 +79,7 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
           ? names.title(node.name)
           : node.name === OVER
             ? back
-              ? "not begun"
+              ? "not started"
               : "ended"
             : `${node.of?.length ?? 0} others`;
         const props = {
@@ -118,17 +118,17 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
 
 function FlowTable({ links, names, behind }: { links: readonly Link[]; names: Names; behind: (link: Link) => Placed }) {
   const name = (one: string) =>
-    one === END ? "path ends" : one === START ? "path begins" : <Step name={one} names={names} />;
+    one === END ? "path ends" : one === START ? "path starts" : <Step name={one} names={names} />;
   const columns: Column<Link>[] = [
     { key: "step", title: "Step", number: true, render: ([step]) => number(step) },
     { key: "from", title: "From", main: true, render: ([, from]) => name(from) },
     { key: "to", title: "To", render: ([, , to]) => name(to) },
     {
       key: "customers",
-      title: "Customers",
+      title: names.unit,
       number: true,
       render: (link) => (
-        <Way to={behind(link)} title="Who they are">
+        <Way to={behind(link)} title="View customers">
           {number(link[3])}
         </Way>
       ),
@@ -183,7 +183,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
       <div className={style.bar}>
         <div className={style.controls}>
           <select
-            aria-label="Where paths are followed"
+            aria-label="Starting point"
             value={to !== undefined ? `to ${to}` : from !== undefined ? `from ${from}` : "begin"}
             onChange={(event) => follow(event.target.value)}
           >
@@ -193,7 +193,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
           </select>
           {from === undefined && to === undefined && (
             <Check
-              label="Repetitions one by one"
+              label="Show repeats separately"
               checked={repeats}
               onChange={(event) => change({ repeats: event.target.checked || undefined })}
             />
@@ -203,7 +203,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
           label="Show as"
           value={as}
           options={[
-            ["drawing", "Drawing"],
+            ["drawing", "Diagram"],
             ["table", "Table"],
           ]}
           choose={(next) => change({ as: next })}
@@ -239,8 +239,8 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
         </Panel>
       </div>
       <p className={style.note}>
-        Every column has the same customers. Choose an activity to follow paths {to === undefined ? "after" : "before"}{" "}
-        it.
+        Each column adds up to the same total. Select an activity to follow paths{" "}
+        {to === undefined ? "after" : "before"} it.
       </p>
     </>
   );

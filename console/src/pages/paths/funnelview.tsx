@@ -2,7 +2,7 @@
 import type { CSSProperties } from "react";
 import { type FunnelMode, Link, type Placed } from "../../address";
 import { Choice, IconButton, Panel, Quiet, Shown } from "../../parts";
-import { many, number } from "../../words/numbers";
+import { number } from "../../words/numbers";
 import { span } from "../../words/times";
 import { type FunnelStep, usePathReports } from "../../wire/paths";
 import { customersBehind } from "./behind";
@@ -14,15 +14,15 @@ import { Step } from "./steps";
 import type { ViewProps } from "./view";
 
 const modes: readonly (readonly [FunnelMode, string])[] = [
-  ["window", "Within a time"],
-  ["loose", "At any time"],
-  ["strict", "One directly after the other"],
+  ["window", "Within a window"],
+  ["loose", "Any time"],
+  ["strict", "Consecutive"],
 ];
 
 const explained: Record<FunnelMode, string> = {
-  window: "All steps in this order and within this time, whatever happens between them.",
-  loose: "All steps in this order, however long it takes and whatever happens between them.",
-  strict: "Each step is the very next event after the one before it.",
+  window: "Steps happen in this order within the window. Other events may come between them.",
+  loose: "Steps happen in this order, with no time limit. Other events may come between them.",
+  strict: "Each step directly follows the previous one.",
 };
 
 interface RowProps {
@@ -42,7 +42,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
   const title = names.title(name);
   const { reached, dropped, from_prev: before, from_first: begun } = row;
   const times = [
-    before?.median !== undefined && `half of them within ${span(before.median)}`,
+    before?.median !== undefined && `median ${span(before.median)}`,
     at > 2 && begun?.median !== undefined && `${span(begun.median)} after the first step`,
   ].filter(Boolean);
   return (
@@ -51,7 +51,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
         <span className={own.order}>{at}</span>
         <Step name={name} names={names} />
         <span>
-          <Link to={behind({ reached: at })} title="Who they are">
+          <Link to={behind({ reached: at })} title="View customers">
             <b>{number(reached)}</b>
           </Link>{" "}
           {portion(reached, first)}
@@ -70,11 +70,11 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
       {dropped !== null && !last && (
         <p className={own.lost}>
           {dropped === 0 ? (
-            "All go on."
+            "No drop-off."
           ) : (
             <>
-              <Link to={behind({ stopped: at })} title="Who they are">
-                {many(dropped, "customer does", "customers do")} not go on
+              <Link to={behind({ stopped: at })} title="View customers">
+                {names.count(dropped)} dropped off
               </Link>
               , {portion(dropped, reached)}.
             </>
@@ -98,14 +98,14 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
       <div className={style.bar}>
         <div className={style.controls}>
           <Choice
-            label="How the steps follow one another"
+            label="Funnel mode"
             value={mode}
             options={modes}
             choose={(next) => change({ mode: next === "window" ? undefined : next })}
           />
           {mode === "window" && (
             <select
-              aria-label="Time for all steps"
+              aria-label="Conversion window"
               value={within}
               onChange={(event) => change({ within: event.target.value === usual ? undefined : event.target.value })}
             >
@@ -120,7 +120,7 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
       </div>
       <p className={style.note}>
         {explained[mode]}
-        {place.step === undefined && " These steps are a suggestion, from a frequent path."}
+        {place.step === undefined && " These steps are suggested from a frequent path."}
       </p>
       <Panel>
         <Shown read={read}>

@@ -4,7 +4,7 @@ import { go } from "../../address";
 import { Decision, Shown, TextField } from "../../parts";
 import { myName } from "../../words/me";
 import { many, number } from "../../words/numbers";
-import { Failed } from "../../words/trouble";
+import { Failed, refusal } from "../../words/trouble";
 import { change, Journeys, useRead } from "../../wire";
 import { usePathDraft } from "../../wire/paths";
 import { portion } from "./names";
@@ -35,42 +35,34 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
       actor: myName(),
     });
     if (!saved) {
-      throw new Failed({
-        title: "There is a draft of this name already",
-        advice: "Choose another name, or delete that draft.",
-        fields: [],
-        cause: "",
-        unknown: false,
-        passing: false,
-        missing: false,
-      });
+      throw new Failed(refusal("A draft with this ID already exists", "Choose another ID, or delete that draft."));
     }
     go({ page: "builder", workspace, name });
   };
   return (
     <Decision
-      title="Make a journey of these paths"
-      verb="Open the draft"
+      title="Create a journey from these paths"
+      verb="Open draft"
       ready={read.data !== undefined}
-      needs={name === "" ? ["a name"] : taken ? ["a name that no journey has"] : right ? [] : ["a valid name"]}
+      needs={name === "" ? ["an ID"] : taken ? ["an unused ID"] : right ? [] : ["a valid ID"]}
       close={close}
       act={act}
-      done="The draft is saved"
+      done="Draft saved"
     >
       <Shown read={read} lines={3}>
         {({ paths: followed, customers, allCustomers, proof }) => (
           <>
             <p>
-              It follows {many(followed, "path")}, which {many(Number(customers), "customer")} took,{" "}
-              {portion(Number(customers), Number(allCustomers))} of all.
+              The journey covers {many(followed, "path")} taken by {many(Number(customers), "customer")} (
+              {portion(Number(customers), Number(allCustomers))}).
             </p>
             {proof && (
               <p>
                 <b>
                   {number(proof.same)} of {number(proof.customers)}
                 </b>{" "}
-                go the same way when their signals are sent through it
-                {proof.stopped > 0n && `; ${number(proof.stopped)} waited longer than most, and are stopped`}.
+                take the same route when their signals are replayed
+                {proof.stopped > 0n && `; ${number(proof.stopped)} time out because they waited longer than most`}.
               </p>
             )}
           </>
@@ -78,14 +70,14 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
       </Shown>
       <TextField
         data-first
-        label="Name of the journey"
-        hint="Lower-case letters, digits and _"
+        label="Journey ID"
+        hint="Lowercase letters, digits, underscores"
         code
         value={name}
         maxLength={32}
         onChange={({ target }) => setName(target.value)}
       />
-      <p className={style.note}>Nobody enters it before you publish it.</p>
+      <p className={style.note}>No one enters the journey until you publish it.</p>
     </Decision>
   );
 }

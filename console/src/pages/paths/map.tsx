@@ -60,16 +60,16 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
     <>
       <div className={style.bar}>
         <Choice
-          label="Figures"
+          label="Metric"
           value={measure}
-          options={measures}
+          options={measures.map(([key, label]) => [key, key === "customers" ? names.unit : label] as const)}
           choose={(next) => change({ measure: next === "times" ? undefined : next })}
         />
         <Choice
           label="Show as"
           value={as}
           options={[
-            ["drawing", "Drawing"],
+            ["drawing", "Diagram"],
             ["table", "Table"],
           ]}
           choose={(next) => change({ as: next })}
@@ -97,8 +97,8 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
                 onFit={setFit}
               />
               <p className={style.legend} aria-hidden="true">
-                <span>In cards: {measure === "times" ? "times" : "customers"}</span>
-                <span>● begin here</span>
+                <span>Cards show {measure === "times" ? "events" : names.unit.toLowerCase()}</span>
+                <span>● start here</span>
                 <span>■ end here</span>
               </p>
             </div>

@@ -5,11 +5,11 @@ import type { Follows } from "../../wire/paths";
 import { short } from "./names";
 
 export const measures: readonly (readonly [PathMeasure, string])[] = [
-  ["times", "Times"],
+  ["times", "Event count"],
   ["customers", "Customers"],
   ["median", "Median wait"],
-  ["p95", "95 % wait at most"],
-  ["sum", "All waiting"],
+  ["p95", "95th percentile"],
+  ["sum", "Total wait"],
 ];
 
 export function valueOf(arrow: Follows, measure: PathMeasure): number {

@@ -1,5 +1,5 @@
 // Activities as they are called and coloured on all views.
-import { decimal, percent } from "../../words/numbers";
+import { decimal, many, percent } from "../../words/numbers";
 import type { Variant } from "../../wire/paths";
 
 /** The server's names for what comes before the first event and after the last. */
@@ -12,13 +12,17 @@ export interface Names {
   title: (name: string) => string;
   /** A colour, as in styles; the same one everywhere. */
   colour: (name: string) => string;
+  /** What a path stands for: "Customers", or "Entries" for a journey, which one customer can enter several times. */
+  unit: string;
+  /** "5 customers", "6 entries". */
+  count: (paths: number) => string;
 }
 
 /** Neighbours in a path differ much. */
 const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
 
-/** `activities`: in the order in which colours are given. */
-export function namesOf(activities: readonly string[]): Names {
+/** `activities`: in the order in which colours are given. `stages`: their titles, if they are the stages of a journey. */
+export function namesOf(activities: readonly string[], stages?: ReadonlyMap<string, string>): Names {
   const [first = "", ...others] = activities;
   const parts = first.split(".").slice(0, -1);
   while (parts.length > 0 && !others.every((name) => name.startsWith(`${parts.join(".")}.`))) parts.pop();
@@ -26,7 +30,9 @@ export function namesOf(activities: readonly string[]): Names {
   const at = new Map(activities.map((name, index) => [name, index]));
   return {
     prefix,
-    title: (name) => (name.startsWith(prefix) ? name.slice(prefix.length) : name),
+    title: (name) => stages?.get(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
+    unit: stages ? "Entries" : "Customers",
+    count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, "customer")),
     colour: (name) => {
       const index = at.get(name) ?? 0;
       const hue = hues[index % hues.length];

@@ -4,6 +4,7 @@ import { Journeys } from "../../wire/generated/sojourn/v1/journeys_pb";
 import { go, Link, type PathsPlace, type PathView, type Placed } from "../../address";
 import { Button, buttonClass, Choice, Empty, Page, Panel, Shown } from "../../parts";
 import { many } from "../../words/numbers";
+import { journeyTitle } from "../../words/states";
 import { date, micros, span } from "../../words/times";
 import { useRead } from "../../wire/read";
 import { type Answered, usePathDefinitions, usePathReports } from "../../wire/paths";
@@ -16,8 +17,9 @@ import { FiguresView } from "./figuresview";
 import { FlowView } from "./flowview";
 import { FunnelView } from "./funnelview";
 import { MapView } from "./map";
-import { namesOf } from "./names";
+
 import style from "./paths.module.css";
+import { useNames } from "./use-names";
 import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
 import { WaitsView } from "./waits";
@@ -27,13 +29,13 @@ const base = ["summary", "activities", "start_activities", "end_activities", "df
 const views: readonly (readonly [PathView, string])[] = [
   ["map", "Map"],
   ["paths", "Paths"],
-  ["flow", "Flow"],
+  ["flow", "Sankey"],
   ["funnel", "Funnel"],
-  ["waits", "Waits and ends"],
+  ["waits", "Bottlenecks and drop-off"],
   ["customers", "Customers"],
   ["compare", "Compare"],
   ["conformance", "Conformance"],
-  ["figures", "Figures"],
+  ["figures", "Reports"],
 ];
 
 /** Paths that are listed if somebody wants to see rare ones. */
@@ -42,14 +44,37 @@ const rare = 5_000;
 /** Shares of fewer customers say little. */
 const few = 30;
 
-function Summary({ summary, throughput }: Answered<(typeof base)[number]>["reports"]) {
+/** Up to this many entries, the page also counts the distinct customers behind them. */
+const mostCounted = 5_000;
+
+function Entries({ place, entries }: { place: ViewProps["place"]; entries: number }) {
+  const listed = usePathReports(
+    place,
+    ["cases"],
+    { cases_top: entries },
+    { when: entries <= mostCounted, every: false },
+  ).data?.reports.cases;
+  const customers = new Set(listed?.cases.map((one) => `${one.identifier}=${one.case}`)).size;
+  return (
+    <>
+      {many(entries, "entry", "entries")}
+      {listed?.total === entries && `, ${many(customers, "customer")}`}
+    </>
+  );
+}
+
+function Summary({
+  place,
+  summary,
+  throughput,
+}: Answered<(typeof base)[number]>["reports"] & Pick<ViewProps, "place">) {
   const days = [summary.first_event, summary.last_event].map((at) => (at ? date(micros(Date.parse(at))) : ""));
   const median = throughput.median;
   return (
     <>
-      {many(summary.cases, "customer")} · {many(summary.events, "event")} ·{" "}
-      {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
-      {median !== undefined && ` · half take at most ${span(median)}`}
+      {place.stages === undefined ? many(summary.cases, "customer") : <Entries place={place} entries={summary.cases} />}{" "}
+      · {many(summary.events, "event")} · {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
+      {median !== undefined && ` · median duration ${span(median)}`}
     </>
   );
 }
@@ -59,12 +84,11 @@ function Missing({ missingShards, dropped, reports }: Answered<"summary">) {
   const notes = [
     missingShards > 0 && (
       <>
-        Without {many(missingShards, "shard")} that nobody decides for now:{" "}
-        <Link to={{ page: "cluster" }}>Cluster</Link> says more.
+        Incomplete: {many(missingShards, "shard")} unavailable. See <Link to={{ page: "cluster" }}>Cluster</Link>.
       </>
     ),
-    dropped > 0n && `Without ${many(dropped, "older event")}: only the newest 4,096 of a customer are kept.`,
-    reports.summary.cases < few && `Fewer than ${few} customers: shares mean little.`,
+    dropped > 0n && `Excludes ${many(dropped, "older event")}: only the latest 4,096 per customer are kept.`,
+    reports.summary.cases < few && `Small sample: fewer than ${few} customers.`,
   ].filter((note) => note !== false);
   return notes.map((note, at) => (
     // they have no names
@@ -79,14 +103,14 @@ const Nothing = ({ missingShards }: { missingShards: number }) => (
   <Panel>
     {missingShards > 0 ? (
       <Empty
-        title="No paths can be read now"
+        title="Paths are unavailable"
         action={
           <Link to={{ page: "cluster" }} className={buttonClass({ look: "primary" })}>
             Open Cluster
           </Link>
         }
       >
-        Nobody decides for {many(missingShards, "shard")}, and there are no paths in the others.
+        {many(missingShards, "shard is", "shards are")} unavailable, and the others have no paths.
       </Empty>
     ) : (
       <Empty
@@ -98,8 +122,8 @@ const Nothing = ({ missingShards }: { missingShards: number }) => (
         }
         command="sojourn signal import events.csv --map map.toml"
       >
-        Here are the ways that customers take from signal to signal, from the first one that concerns a journey or a
-        path definition. A file of past events shows them at once.
+        Path Finder shows the routes customers take from signal to signal. Send signals that a journey or path
+        definition uses, or import past events.
       </Empty>
     )}
   </Panel>
@@ -121,7 +145,7 @@ function Source({ place }: { place: Extract<Placed, { page: "paths" }> }) {
   return (
     <>
       <select
-        aria-label="What paths are made of"
+        aria-label="Data source"
         value={stages ? `stages ${stages}` : of ? `of ${of}` : model ? `model ${model}` : ""}
         onChange={({ target: { value } }) => {
           const [key, name] = value.split(" ");
@@ -136,24 +160,24 @@ function Source({ place }: { place: Extract<Placed, { page: "paths" }> }) {
             </option>
           ))}
         </optgroup>
-        <optgroup label="Signals of journeys">
-          {known(journeys, model).map(({ name }) => (
+        <optgroup label="Journey signals">
+          {known(journeys, model).map(({ name, title }) => (
             <option key={name} value={`model ${name}`}>
-              Signals of {name}
+              Signals of {journeyTitle({ name, title })}
             </option>
           ))}
         </optgroup>
-        <optgroup label="Stages of journeys">
-          {known(journeys, stages).map(({ name }) => (
+        <optgroup label="Journey stages">
+          {known(journeys, stages).map(({ name, title }) => (
             <option key={name} value={`stages ${name}`}>
-              Stages of {name}
+              Stages of {journeyTitle({ name, title })}
             </option>
           ))}
         </optgroup>
       </select>
       {versions.length > 1 && (
         <select
-          aria-label="Version of the journey"
+          aria-label="Journey version"
           value={version ?? ""}
           onChange={({ target: { value } }) =>
             show({ stages, details, version: value === "" ? undefined : Number(value) })
@@ -164,19 +188,19 @@ function Source({ place }: { place: Extract<Placed, { page: "paths" }> }) {
             .toSorted((a, b) => b.version - a.version)
             .map(({ version: one }) => (
               <option key={one} value={one}>
-                Begun in version {one}
+                Entered in version {one}
               </option>
             ))}
         </select>
       )}
       {stages !== "" && (
-        <label title="Failed actions, moves by hand, missed deadlines, goals">
+        <label title="Failed actions, manual moves, missed deadlines, goals">
           <input
             type="checkbox"
             checked={details === true}
             onChange={({ target }) => show({ stages, version, details: target.checked || undefined })}
           />{" "}
-          <small>with what happened there</small>
+          <small>Include stage events</small>
         </label>
       )}
     </>
@@ -200,14 +224,14 @@ export default function PathsPage({ place }: { place: Extract<Placed, { page: "p
   const read = usePathReports(place, base, place.all ? { variants_top: rare } : {}, { keep: 2 });
   const log: Log | undefined = read.data?.reports;
   const ranked = useMemo(() => log && rank(log), [log]);
-  const names = useMemo(() => namesOf(ranked?.activities ?? []), [ranked]);
+  const names = useNames(place, ranked?.activities ?? []);
   const change = (next: Partial<PathsPlace>, replace = true) => go({ ...place, ...next }, replace);
   const View = shows[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
   const narrowed = [place.only, place.hide, place.since, place.until].some((part) => part !== undefined);
   return (
-    <Page title={title} named={title} beside={read.data && !empty && <Summary {...read.data.reports} />}>
+    <Page title={title} named={title} beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}>
       <div className={style.bar}>
         {log && !empty && (
           <Choice
@@ -230,7 +254,7 @@ export default function PathsPage({ place }: { place: Extract<Placed, { page: "p
           empty && narrowed ? (
             <Panel>
               <Empty
-                title="No such customers"
+                title="No matching customers"
                 action={
                   <Button
                     look="primary"
@@ -242,7 +266,7 @@ export default function PathsPage({ place }: { place: Extract<Placed, { page: "p
                   </Button>
                 }
               >
-                Nobody’s path fulfils all of these conditions.
+                No path matches all of these filters.
               </Empty>
             </Panel>
           ) : empty || !ranked ? (

@@ -54,7 +54,7 @@ export function Sliders({ ranked: { activities, log }, shown, change }: SlidersP
   const listed = log.variants.top.reduce((sum, variant) => sum + variant.count, 0);
   const chosen = Math.min(most, Math.max(count, least));
   return (
-    <Panel title="Shown">
+    <Panel title="Detail">
       <div className={style.sliders}>
         <Slider
           label="Activities"
@@ -64,20 +64,19 @@ export function Sliders({ ranked: { activities, log }, shown, change }: SlidersP
           set={(value) => change({ points: value, arrows: undefined })}
         />
         <Slider
-          label="Arrows between them"
+          label="Arrows"
           value={chosen}
           least={Math.min(least, most)}
           most={most}
           set={(value) => change({ points, arrows: value })}
         />
         <p>
-          <b>{percent(hidden + arrows > 0 ? covered : all, all)}</b> of the customers can be followed here from
-          beginning to end
+          <b>{percent(hidden + arrows > 0 ? covered : all, all)}</b> of paths are shown in full
           {listed < all && hidden + arrows > 0 && ", at least"}.
         </p>
         {hidden + arrows > 0 && (
           <p>
-            Left out, as the least frequent:{" "}
+            Hidden (least frequent):{" "}
             {[hidden > 0 && many(hidden, "activity", "activities"), arrows > 0 && many(arrows, "arrow")]
               .filter(Boolean)
               .join(" and ")}

@@ -41,7 +41,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
   const signals = [place.of, place.stages, place.model].every((part) => part === undefined);
   const tick: Column<Row> = {
     key: "tick",
-    title: "Chosen",
+    title: "Select",
     silent: true,
     render: ({ path, rank }) => {
       const key = shortName(path);
@@ -86,7 +86,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     },
     {
       key: "customers",
-      title: "Customers",
+      title: names.unit,
       number: true,
       render: ({ count, path }) => (
         <Share of={count / highest}>
@@ -96,12 +96,12 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
           <small>{portion(count, all)}</small>
         </Share>
       ),
-      saved: [["Customers", ({ count }) => count]],
+      saved: [[names.unit, ({ count }) => count]],
     },
-    { key: "sofar", title: "Covered so far", number: true, render: ({ sofar }) => portion(sofar, all) },
+    { key: "sofar", title: "Cumulative share", number: true, render: ({ sofar }) => portion(sofar, all) },
     {
       key: "median",
-      title: "Half take at most",
+      title: "Median duration",
       number: true,
       render: ({ median }) => span(median),
       saved: [["Median in seconds", ({ median }) => median]],
@@ -111,14 +111,14 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     <>
       {at === undefined ? (
         <p className={style.note}>
-          {many(total, "different path")}. {many(most, "path covers", "paths cover")} 80 % of the customers
-          {singletons > 0 && `; ${number(singletons)} ${singletons === 1 ? "was" : "were"} taken by one customer only`}.
+          {many(total, "distinct path")}. {many(most, "path covers", "paths cover")} 80 % of {names.unit.toLowerCase()}
+          {singletons > 0 && `; ${number(singletons)} ${singletons === 1 ? "was" : "were"} taken only once`}.
         </p>
       ) : (
         <p className={style.note}>
           {many(rows.length, "path goes", "paths go")} through{" "}
           {next === undefined ? <Step name={at} names={names} /> : <Pair from={at} to={next} names={names} />}, with{" "}
-          {many(rows.at(-1)?.sofar ?? 0, "customer")}.{" "}
+          {names.count(rows.at(-1)?.sofar ?? 0)}.{" "}
           <Button small look="quiet" onClick={() => change({ at: undefined, next: undefined })}>
             Show all paths
           </Button>
@@ -128,8 +128,8 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
         <div className={style.buttons}>
           <Button onClick={() => setMaking(true)}>
             {ticked.size === 0
-              ? "Make a journey of the most frequent…"
-              : `Make a journey of ${many(ticked.size, "path")}…`}
+              ? "Create a journey from the top paths…"
+              : `Create a journey from ${many(ticked.size, "path")}…`}
           </Button>
         </div>
       )}
@@ -146,10 +146,10 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       </Panel>
       {listed < all && (
         <p className={style.note}>
-          {many(total - top.length, "more path")} with {many(all - listed, "customer")}, {portion(all - listed, all)}.{" "}
+          {many(total - top.length, "more path")} with {names.count(all - listed)}, {portion(all - listed, all)}.{" "}
           {!place.all && (
             <Button small look="quiet" onClick={() => change({ all: true })}>
-              List them
+              Show them
             </Button>
           )}
         </p>

@@ -42,7 +42,7 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
     },
     {
       key: "ends",
-      title: "Customers who end here",
+      title: "Ended here",
       number: true,
       render: ({ name, ends }) => (
         <Share of={ends / most}>
@@ -52,27 +52,27 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
           <small>{portion(ends, all)}</small>
         </Share>
       ),
-      saved: [["Customers who end here", ({ ends }) => ends]],
+      saved: [["Ended here", ({ ends }) => ends]],
     },
     {
       key: "rate",
-      title: "Of those who come here",
+      title: "Drop-off rate",
       number: true,
       render: ({ ends, cases }) => portion(ends, cases),
-      saved: [["Customers who come here", ({ cases }) => cases]],
+      saved: [["Reached", ({ cases }) => cases]],
     },
   ];
   if (goal !== undefined) {
     columns.push({
       key: "lost",
-      title: "Of them without the goal",
+      title: "Not converted",
       number: true,
       render: ({ name, lost }) => (
         <Behind place={place} of={{ ends: name, lacks: goal }}>
           {number(lost)}
         </Behind>
       ),
-      saved: [["Of them without the goal", ({ lost }) => lost]],
+      saved: [["Not converted", ({ lost }) => lost]],
     });
   }
   return (
@@ -126,10 +126,10 @@ function Waits({
     },
     {
       key: "times",
-      title: "Times",
+      title: "Event count",
       number: true,
       render: ([, , times]) => number(times),
-      saved: [["Times", ([, , times]) => times]],
+      saved: [["Event count", ([, , times]) => times]],
     },
     {
       key: "wait",
@@ -156,14 +156,14 @@ export function WaitsView(props: ViewProps) {
         <>
           <div className={style.two}>
             <Waits
-              title="Most waiting in all"
-              figure="All waiting"
+              title="Longest total wait"
+              figure="Total wait"
               rows={bottlenecks.by_total_wait.slice(0, 10)}
               place={place}
               names={names}
             />
             <Waits
-              title="Longest usual wait"
+              title="Longest median wait"
               figure="Median wait"
               rows={bottlenecks.by_median_wait.slice(0, 10)}
               place={place}

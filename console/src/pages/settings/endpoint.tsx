@@ -5,14 +5,14 @@ import { change, type Endpoint, Journeys, refreshAll } from "../../wire";
 import style from "./settings.module.css";
 
 const limits = [
-  ["timeoutMs", "Time for an answer, ms", "15,000"],
+  ["timeoutMs", "Timeout (ms)", "15,000"],
   ["attempts", "Attempts", "3 days"],
-  ["backoffFirstMs", "Pause after the first, ms", "1,000"],
-  ["backoffMaxMs", "Longest pause, ms", "3,600,000"],
-  ["concurrency", "Calls at once", "16"],
-  ["rate", "Calls a second", "no limit"],
-  ["breakerFailures", "Failures until it rests", "10"],
-  ["breakerPauseMs", "Rest, ms", "30,000"],
+  ["backoffFirstMs", "First retry delay (ms)", "1,000"],
+  ["backoffMaxMs", "Maximum retry delay (ms)", "3,600,000"],
+  ["concurrency", "Concurrent requests", "16"],
+  ["rate", "Requests per second", "no limit"],
+  ["breakerFailures", "Failures before pausing", "10"],
+  ["breakerPauseMs", "Pause duration (ms)", "30,000"],
 ] as const;
 
 const bind = (value: string, set: (value: string) => void): ComponentProps<"input"> => ({
@@ -50,30 +50,35 @@ export function PutEndpoint({ workspace, endpoint, rests, close }: PutProps) {
   };
   return (
     <Decision
-      title={endpoint ? `Change ${endpoint.name}` : "New endpoint"}
-      verb={endpoint ? "Save endpoint" : "Make endpoint"}
+      title={endpoint ? `Edit ${endpoint.name}` : "New endpoint"}
+      verb={endpoint ? "Save endpoint" : "Create endpoint"}
       ready={name.trim() !== "" && /^https?:\/\/./.test(url.trim())}
       needs={who.needs}
       close={close}
       act={act}
-      done={`Endpoint ${name.trim()} is saved`}
+      done={`Endpoint ${name.trim()} saved`}
     >
-      {rests && <p>Saving it, changed or not, sends at once what waits for it.</p>}
+      {rests && <p>Saving, even without changes, immediately sends any waiting webhooks.</p>}
       {who.fields}
       {!endpoint && (
-        <TextField label="Name" hint="As journeys name it: webhook: { to: NAME }" data-first {...bind(name, setName)} />
+        <TextField
+          label="Name"
+          hint="Journeys refer to the endpoint by this name."
+          data-first
+          {...bind(name, setName)}
+        />
       )}
-      <TextField label="Address" placeholder="https://" inputMode="url" {...bind(url, setUrl)} />
+      <TextField label="URL" placeholder="https://" inputMode="url" {...bind(url, setUrl)} />
       <div className={style.pair}>
         <TextField label="Secret: environment variable" {...bind(secretEnv, setSecretEnv)} />
         <TextField
-          label="or file"
-          hint="While a secret changes: the new and the old one, a line each"
+          label="Secret: file"
+          hint="To rotate a secret, put the new and old ones on separate lines."
           {...bind(secretFile, setSecretFile)}
         />
       </div>
       <details>
-        <summary>Attempts and limits</summary>
+        <summary>Retries and limits</summary>
         <div className={style.pair}>
           {limits.map(([key, label, usual]) => (
             <TextField
@@ -103,9 +108,9 @@ export function DeleteEndpoint({ workspace, name, close }: { workspace: string; 
       needs={who.needs}
       close={close}
       act={act}
-      done={`Endpoint ${name} is deleted`}
+      done={`Endpoint ${name} deleted`}
     >
-      <p>Webhooks to it fail from then on. It is refused while a journey names it.</p>
+      <p>Webhooks to this endpoint will fail. You can’t delete an endpoint that a journey uses.</p>
       {who.fields}
     </Decision>
   );

@@ -16,20 +16,20 @@ function StateTag({ state }: { state: EndpointState | undefined }) {
     const used = state !== undefined && state.done > 0n;
     return (
       <Tag tone={used ? "good" : "quiet"} icon={used ? "check" : "dot"}>
-        {used ? "answers" : "not used yet"}
+        {used ? "healthy" : "not used yet"}
       </Tag>
     );
   }
   const closed = state.breaker === Breaker.CLOSED;
   const details = [
     ...(state.failingSince === undefined ? [] : [`since ${moment(state.failingSince)}`]),
-    ...(state.disabled ? ["nothing is sent until it is saved again"] : []),
-    ...(state.openUntil === undefined ? [] : [`next try ${moment(state.openUntil)}`]),
+    ...(state.disabled ? ["save it again to resume deliveries"] : []),
+    ...(state.openUntil === undefined ? [] : [`next attempt ${moment(state.openUntil)}`]),
   ];
   return (
     <span>
       <Tag tone={closed ? "warn" : "bad"} icon="warning">
-        {state.disabled ? "disabled" : closed ? "fails now and then" : "does not answer"}
+        {state.disabled ? "disabled" : closed ? "intermittent failures" : "not responding"}
       </Tag>{" "}
       <Quiet>{[state.error, ...details].filter((part) => part !== "").join(" · ")}</Quiet>
     </span>
@@ -44,12 +44,12 @@ export function Endpoints({ place }: { place: Extract<Placed, { page: "settings"
   const stateOf = (name: string) => read.data?.states.find((state) => state.name === name);
   const columns: Column<Endpoint>[] = [
     { key: "name", title: "Name", main: true, render: ({ name }) => name },
-    { key: "url", title: "Address", render: ({ url }) => <OutsideLink url={url} /> },
-    { key: "state", title: "State", render: ({ name }) => <StateTag state={stateOf(name)} /> },
+    { key: "url", title: "URL", render: ({ url }) => <OutsideLink url={url} /> },
+    { key: "state", title: "Status", render: ({ name }) => <StateTag state={stateOf(name)} /> },
     { key: "waiting", title: "Waiting", number: true, render: ({ name }) => number(stateOf(name)?.waiting ?? 0n) },
     {
       key: "deeds",
-      title: "Change",
+      title: "Actions",
       silent: true,
       render: (endpoint) => (
         <span className={style.buttons}>
@@ -61,7 +61,7 @@ export function Endpoints({ place }: { place: Extract<Placed, { page: "settings"
             Failed actions
           </Button>
           <Button small onClick={() => setForm({ endpoint })}>
-            Change…
+            Edit…
           </Button>
           <Button small onClick={() => setDeleting(endpoint.name)}>
             Delete…
@@ -84,9 +84,7 @@ export function Endpoints({ place }: { place: Extract<Placed, { page: "settings"
         <Shown read={read}>
           {({ endpoints }) =>
             endpoints.length === 0 ? (
-              <Empty title="No endpoint yet" command="sojourn endpoint put scoring --url https://scoring.example/score">
-                Webhooks of journeys go to endpoints, by name.
-              </Empty>
+              <Empty title="No endpoints yet">An endpoint is a named URL that journeys send webhooks to.</Empty>
             ) : (
               <Table
                 caption="Endpoints"

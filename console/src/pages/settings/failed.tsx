@@ -16,8 +16,9 @@ import {
   useWho,
 } from "../../parts";
 import { many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+
 import { change, type Execution, Executions, type FailedInfo, listExecutions, refreshAll, useAnswer } from "../../wire";
+import { type Titles, useTitles } from "../../wire/titles";
 import style from "./settings.module.css";
 
 interface Row {
@@ -39,7 +40,7 @@ function SettleAll({ workspace, rows, skip, close }: SettleProps) {
   const who = useWho({ optional: !skip });
   const items = rows.map((item) => ({ item, key: keyOf(item), label: customerOf(item) }));
   const { act, results } = useBatch(items, ({ execution, action }, id) => {
-    const reason = who.reason || "tried again from the console";
+    const reason = who.reason || "retried from the console";
     const command = { execution: { workspace, id: execution.id }, id, actor: who.actor(), reason };
     const request = { command, action: action.number };
     return skip ? change(Executions.method.skipAction, request) : change(Executions.method.retryAction, request);
@@ -53,12 +54,12 @@ function SettleAll({ workspace, rows, skip, close }: SettleProps) {
       needs={who.needs}
       close={close}
       act={() => act().finally(refreshAll)}
-      done={`${what} ${skip ? "skipped" : "tried again"}`}
+      done={`${what} ${skip ? "skipped" : "retried"}`}
     >
       <p>
         {skip
-          ? "They are not wanted any more; their incidents end."
-          : "Each is sent again with its own key, so the receiver recognises what it has done already."}
+          ? "The actions are dropped and their incidents closed."
+          : "Each action is resent with its original idempotency key, so the receiver can detect duplicates."}
       </p>
       {who.fields}
       {results}
@@ -66,23 +67,24 @@ function SettleAll({ workspace, rows, skip, close }: SettleProps) {
   );
 }
 
-const columns: Column<Row>[] = [
+const columnsOf = (titles: Titles): Column<Row>[] => [
   {
     key: "customer",
     title: "Customer",
     main: true,
     render: (row) => <Link to={{ page: "execution", id: row.execution.id }}>{customerOf(row)}</Link>,
   },
-  { key: "journey", title: "Journey", render: ({ execution }) => titleOf(execution.journey) },
+  { key: "journey", title: "Journey", render: ({ execution }) => titles.journey(execution.journey) },
   { key: "error", title: "Error", render: ({ action }) => action.error },
   { key: "attempts", title: "Attempts", number: true, render: ({ action }) => number(action.attempts) },
-  { key: "at", title: "Last", render: ({ action }) => <Time at={action.at} /> },
+  { key: "at", title: "Last attempt", render: ({ action }) => <Time at={action.at} /> },
 ];
 
 export function FailedActions({ workspace, endpoint }: { workspace: string; endpoint: string }) {
   const read = useAnswer(["incidents", workspace], (signal) =>
     listExecutions(workspace, { incident: ["yes"] }, 1_000, undefined, signal),
   );
+  const titles = useTitles(workspace);
   const [settling, setSettling] = useState<{ skip: boolean; rows: Row[] }>();
   const { executions = [], more = false } = read.data ?? {};
   const rows = executions.flatMap((execution) =>
@@ -93,12 +95,12 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
     rows.length > batchLimit ? `the first ${batchLimit}` : rows.length === 1 ? "it" : `all ${number(rows.length)}`;
   return (
     <Panel
-      title={`Failed actions of ${endpoint}`}
+      title={`Failed actions on ${endpoint}`}
       flush
       beside={
         rows.length > 0 && (
           <span className={style.buttons}>
-            {more && <Quiet>of the first 1,000 incidents</Quiet>}
+            {more && <Quiet>from the first 1,000 incidents</Quiet>}
             <Button small onClick={() => setSettling({ skip: false, rows: some })}>
               Retry {what}…
             </Button>
@@ -112,9 +114,9 @@ export function FailedActions({ workspace, endpoint }: { workspace: string; endp
       <Shown read={read}>
         {() =>
           rows.length === 0 ? (
-            <Empty title="No action has failed for good">Those that are still being tried are not listed.</Empty>
+            <Empty title="No failed actions">Actions that are still being retried aren’t listed.</Empty>
           ) : (
-            <Table caption="Failed actions" columns={columns} rows={rows} keyOf={keyOf} />
+            <Table caption="Failed actions" columns={columnsOf(titles)} rows={rows} keyOf={keyOf} />
           )
         }
       </Shown>

@@ -5,7 +5,7 @@ import style from "./settings.module.css";
 
 const works: readonly (readonly [what: string, licence: string, source: string])[] = [
   ["Sojourn", "Apache-2.0", ""],
-  ["elkjs, the layout of drawings", "EPL-2.0", "https://github.com/kieler/elkjs"],
+  ["elkjs, diagram layout", "EPL-2.0", "https://github.com/kieler/elkjs"],
   ["React", "MIT", "https://github.com/facebook/react"],
   ["React Flow", "MIT", "https://github.com/xyflow/xyflow"],
   ["CodeMirror", "MIT", "https://github.com/codemirror/dev"],

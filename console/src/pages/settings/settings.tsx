@@ -8,16 +8,16 @@ import { Endpoints } from "./endpoints";
 import { Licences } from "./licences";
 import style from "./settings.module.css";
 
-const partWords: Record<SettingsPart, string> = { me: "Me", endpoints: "Endpoints", licences: "Licences" };
+const partWords: Record<SettingsPart, string> = { me: "Profile", endpoints: "Endpoints", licences: "Licences" };
 
 const themes: readonly (readonly [Theme, string])[] = [
-  ["system", "As the system"],
+  ["system", "System"],
   ["light", "Light"],
   ["dark", "Dark"],
 ];
 const densities: readonly (readonly [Density, string])[] = [
   ["normal", "Normal"],
-  ["dense", "Dense"],
+  ["dense", "Compact"],
 ];
 
 function Me() {
@@ -25,11 +25,11 @@ function Me() {
   const [look, setLook] = useState(theme);
   const [rows, setRows] = useState(density);
   return (
-    <Panel title="Me">
+    <Panel title="Profile">
       <div className={style.form}>
         <TextField
           label="Name"
-          hint="Everybody sees it beside what you do. It is kept in this browser."
+          hint="Shown next to your changes. Stored in this browser."
           value={name}
           onChange={(event) => {
             setName(event.target.value);
@@ -37,9 +37,9 @@ function Me() {
           }}
         />
         <div>
-          <h3>Colours</h3>
+          <h3>Theme</h3>
           <Choice
-            label="Colours"
+            label="Theme"
             value={look}
             options={themes}
             choose={(next) => {
@@ -49,9 +49,9 @@ function Me() {
           />
         </div>
         <div>
-          <h3>Rows</h3>
+          <h3>Density</h3>
           <Choice
-            label="Rows"
+            label="Density"
             value={rows}
             options={densities}
             choose={(next) => {
@@ -60,7 +60,7 @@ function Me() {
             }}
           />
         </div>
-        <Quiet>Times are in the time zone of the browser, {zoneName()}.</Quiet>
+        <Quiet>Times are shown in your browser’s time zone, {zoneName()}.</Quiet>
       </div>
     </Panel>
   );

@@ -3,12 +3,13 @@ import { type FormEvent, useRef, useState } from "react";
 import { Link } from "../../address";
 import { Button, Icon, Panel, TextArea, TextField, TroubleBox } from "../../parts";
 import { newId } from "../../words/ids";
-import { titleOf } from "../../words/states";
-import { Failed, type Trouble } from "../../words/trouble";
+
+import { Failed, fieldErrors, type Trouble } from "../../words/trouble";
 import { change, type Fate, type Receipt, refreshAll, Signals } from "../../wire";
+import { useTitles } from "../../wire/titles";
 import style from "./signals.module.css";
 
-function fateWords(fate: Fate | undefined): string {
+function fateWords(fate: Fate | undefined, titleOf: (stage: string) => string): string {
   const what = fate?.fate;
   switch (what?.case) {
     case "moved":
@@ -16,39 +17,46 @@ function fateWords(fate: Fate | undefined): string {
     case "started":
       return `started in ${titleOf(what.value.stage)}`;
     case "recorded":
-      return "noted; nothing moved";
+      return "recorded; no stage change";
     case "exited":
       return `ended${what.value.outcome ? ` as ${what.value.outcome.replaceAll("_", " ")}` : ""}`;
     case "unmatched":
-      return "nothing moved";
+      return "no stage change";
     case "ended":
-      return "had ended already";
+      return "already ended";
     case "refused":
       return `refused: ${what.value.reason}`;
     case "held":
-      return "waits until it is resumed";
+      return "queued until resumed";
     default:
-      return "something that this page does not know";
+      return "unknown result";
   }
 }
 
-function ReceiptView({ receipt }: { receipt: Receipt }) {
+function ReceiptView({ workspace, receipt }: { workspace: string; receipt: Receipt }) {
+  const titles = useTitles(
+    workspace,
+    receipt.parts.map(({ journey }) => journey),
+  );
   const { customer } = receipt;
   return (
     <div className={style.receipt} role="status">
       <p>
-        <Icon name="check" /> {receipt.duplicate ? "It had arrived before: nothing was done again." : "It arrived."}
+        <Icon name="check" /> {receipt.duplicate ? "Duplicate signal: already processed." : "Signal received."}
       </p>
-      {receipt.noMatch && <p>It concerned nobody: no journey begins with it, and nobody waits for it.</p>}
+      {receipt.noMatch && <p>No journey starts with this signal or is waiting for it.</p>}
+      {receipt.notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
       <ul>
         {receipt.parts.map(({ execution, journey, fate }) => (
           <li key={`${journey} ${execution}`}>
             {execution === "" ? (
-              titleOf(journey)
+              titles.journey(journey)
             ) : (
-              <Link to={{ page: "execution", id: execution }}>{titleOf(journey)}</Link>
+              <Link to={{ page: "execution", id: execution }}>{titles.journey(journey)}</Link>
             )}
-            : {fateWords(fate)}
+            : {fateWords(fate, (stage) => titles.stage(journey, stage))}
           </li>
         ))}
       </ul>
@@ -66,9 +74,9 @@ function jsonProblem(text: string): string | undefined {
     const value: unknown = JSON.parse(text === "" ? "{}" : text);
     return typeof value === "object" && value !== null && !Array.isArray(value)
       ? undefined
-      : "A JSON object is expected: { … }";
+      : "Enter a JSON object: { … }";
   } catch (error) {
-    return error instanceof Error ? error.message : "This is not JSON";
+    return error instanceof Error ? error.message : "This is not valid JSON.";
   }
 }
 
@@ -76,11 +84,18 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
   const [type, setType] = useState(first);
   const [customer, setCustomer] = useState("");
   const [data, setData] = useState("{}");
+  const [attributes, setAttributes] = useState("");
   const [receipt, setReceipt] = useState<Receipt>();
   const [trouble, setTrouble] = useState<Trouble>();
   const [busy, setBusy] = useState(false);
   const id = useRef<string>(undefined);
-  const wrong = jsonProblem(data);
+  const invalid = { data: jsonProblem(data), attributes: jsonProblem(attributes) };
+  const { errors, rest } = fieldErrors(trouble, {
+    type: "signal.type",
+    customer: "signal.identifiers",
+    data: "signal.data",
+    attributes: "signal.attributes",
+  });
   const cut = customer.indexOf("=");
   const changed = () => {
     // Another content is another signal.
@@ -104,6 +119,7 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
         type: type.trim(),
         identifiers: [identifier],
         data: new TextEncoder().encode(data || "{}"),
+        attributes: new TextEncoder().encode(attributes),
       };
       const answer = await change(Signals.method.send, { workspace, signal });
       setReceipt(answer.receipt);
@@ -125,6 +141,7 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
           list="signal-types"
           required
           value={type}
+          error={errors.type}
           onChange={(event) => setType(event.target.value)}
         />
         <datalist id="signal-types">
@@ -134,10 +151,11 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
         </datalist>
         <TextField
           label="Customer"
-          hint="An address, or name=value"
+          hint="An email address, or name=value"
           placeholder="ada@example.com"
           required
           value={customer}
+          error={errors.customer}
           onChange={(event) => setCustomer(event.target.value)}
         />
         <TextArea
@@ -146,18 +164,28 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
           rows={3}
           value={data}
           onChange={(event) => setData(event.target.value)}
-          hint={wrong}
-          aria-invalid={wrong !== undefined}
+          error={invalid.data ?? errors.data}
+        />
+        <TextArea
+          label="Customer attributes (optional)"
+          code
+          rows={2}
+          placeholder={'{ "name": "Ada" }'}
+          value={attributes}
+          onChange={(event) => setAttributes(event.target.value)}
+          error={invalid.attributes ?? errors.attributes}
         />
         <Button
           type="submit"
           look="primary"
-          disabled={busy || wrong !== undefined || type.trim() === "" || customer.trim() === ""}
+          disabled={
+            busy || (invalid.data ?? invalid.attributes) !== undefined || type.trim() === "" || customer.trim() === ""
+          }
         >
-          {trouble?.unknown ? "Ask again" : "Send signal"}
+          {trouble?.unknown ? "Try again" : "Send signal"}
         </Button>
-        {trouble && <TroubleBox trouble={trouble} />}
-        {receipt && <ReceiptView receipt={receipt} />}
+        {rest && <TroubleBox trouble={rest} />}
+        {receipt && <ReceiptView workspace={workspace} receipt={receipt} />}
       </form>
     </Panel>
   );

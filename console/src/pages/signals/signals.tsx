@@ -1,4 +1,4 @@
-// Signals that moved nothing: by type first, since it is mostly one mistake many times.
+// Unmatched signals, grouped by type because one mistake usually repeats many times.
 import { useMemo } from "react";
 import { go, Link, type Placed } from "../../address";
 import {
@@ -16,10 +16,11 @@ import {
   Time,
 } from "../../parts";
 import { number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+
 import {
   byType,
   call,
+  isAttributeEdit,
   Journeys,
   meant,
   Signals,
@@ -29,6 +30,7 @@ import {
   useRead,
 } from "../../wire";
 import { useJourneys } from "../../wire/journey";
+import { useTitles } from "../../wire/titles";
 import { Send } from "./send";
 import style from "./signals.module.css";
 
@@ -52,7 +54,9 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
         signals.push(...next.signals);
         pageToken = next.nextPageToken;
       }
-      const nobody = first.noMatch.filter((sample) => type === undefined || sample.signal?.type === type);
+      const nobody = first.noMatch.filter(
+        (sample) => !isAttributeEdit(sample) && (type === undefined || sample.signal?.type === type),
+      );
       return { signals: signals.toSorted((a, b) => (a.at < b.at ? 1 : -1)), nobody, more: pageToken !== "" };
     },
     { every: 15_000 },
@@ -63,6 +67,10 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
     [journeys],
   );
   const textOf = useJourneys(workspace, versions);
+  const titles = useTitles(
+    workspace,
+    versions.map(({ name }) => name),
+  );
   const named = [
     ...new Set(
       versions.flatMap((version) => {
@@ -80,23 +88,23 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       main: true,
       render: (row) => <Link to={{ page: "signals", type: row.type }}>{row.type}</Link>,
     },
-    { key: "source", title: "From", render: ({ source }) => source },
+    { key: "source", title: "Source", render: ({ source }) => source },
     { key: "count", title: "Signals", number: true, render: ({ count }) => number(count) },
-    { key: "last", title: "Last", render: ({ last }) => <Time at={last} /> },
+    { key: "last", title: "Last received", render: ({ last }) => <Time at={last} /> },
     {
       key: "where",
-      title: "What became of them",
+      title: "Outcome",
       render: (row) => {
         const other = meant(row.type, named);
         if (row.nobody) {
           return (
             <span>
               <Tag tone="warn" icon="warning">
-                concerned nobody
+                matched no journey
               </Tag>{" "}
               {other !== undefined && (
                 <>
-                  Is <b>{other}</b> meant?
+                  Did you mean <b>{other}</b>?
                 </>
               )}
             </span>
@@ -106,8 +114,10 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
           <span className={style.places}>
             {row.places.slice(0, 3).map((one) => (
               <span key={`${one.journey} ${one.stage}`}>
-                moved nothing in{" "}
-                <Link to={{ page: "journey", name: one.journey, at: one.stage }}>{titleOf(one.stage)}</Link>{" "}
+                no transition in{" "}
+                <Link to={{ page: "journey", name: one.journey, at: one.stage }}>
+                  {titles.stage(one.journey, one.stage)}
+                </Link>{" "}
                 <Quiet>{number(one.count)}</Quiet>
               </span>
             ))}
@@ -126,22 +136,31 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       render: ({ customer, execution }) => <Link to={{ page: "execution", id: execution }}>{customer?.value}</Link>,
     },
     { key: "type", title: "Type", render: (row) => row.type },
-    { key: "source", title: "From", render: ({ source }) => source },
-    { key: "stage", title: "Was in", render: (row) => `${titleOf(row.journey)}, ${titleOf(row.stage)}` },
+    { key: "source", title: "Source", render: ({ source }) => source },
+    {
+      key: "stage",
+      title: "Stage",
+      render: (row) => `${titles.journey(row.journey)}, ${titles.stage(row.journey, row.stage)}`,
+    },
     { key: "at", title: "When", render: ({ at }) => <Time at={at} /> },
   ];
 
   const filtered = journey !== undefined || stage !== undefined || type !== undefined;
   return (
     <Page
-      title="Signals that moved nothing"
+      title="Unmatched signals"
       named="Signals"
-      beside={filtered && [type, journey, stage].filter((one) => one !== undefined).join(" · ")}
+      beside={
+        filtered &&
+        [type, journey && titles.journey(journey), stage && titles.stage(journey ?? "", stage)]
+          .filter((one) => one !== undefined)
+          .join(" · ")
+      }
       actions={
         <>
           {filtered && <Button onClick={() => go({ page: "signals" })}>Show all</Button>}
           <Link to={{ page: "hooks" }} className={buttonClass()}>
-            Hooks
+            Incoming webhooks{" "}
           </Link>
         </>
       }
@@ -153,26 +172,26 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
               const rows = byType(signals, nobody);
               return rows.length === 0 ? (
                 <Panel>
-                  <Empty title={filtered ? "No such signal" : "Every signal moved somebody"}>
+                  <Empty title={filtered ? "No unmatched signals for this filter" : "No unmatched signals"}>
                     {filtered
-                      ? "Signals are kept here for 30 days."
-                      : "Signals that changed nothing are listed here for 30 days, so that a misspelled type or a missing way is found."}
+                      ? "Unmatched signals are kept for 30 days."
+                      : "Signals that changed nothing are listed here for 30 days, to help you spot a misspelled type or a missing transition."}
                   </Empty>
                 </Panel>
               ) : (
                 <>
-                  <Panel title="By type" beside={more && <Quiet>the newest {number(signals.length)}</Quiet>} flush>
+                  <Panel title="By type" beside={more && <Quiet>latest {number(signals.length)}</Quiet>} flush>
                     <Table
-                      caption="Types of signals that moved nothing"
+                      caption="Unmatched signal types"
                       columns={types}
                       rows={rows}
                       keyOf={(row) => `${row.type} ${row.source} ${row.nobody}`}
                     />
                   </Panel>
                   {signals.length > 0 && (
-                    <Panel title="One by one" flush>
+                    <Panel title="Individual signals" flush>
                       <Table
-                        caption="Signals that moved nothing"
+                        caption="Unmatched signals"
                         columns={single}
                         rows={signals}
                         keyOf={(row) => `${row.execution} ${row.signalId} ${row.position?.index}`}

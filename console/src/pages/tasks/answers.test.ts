@@ -29,3 +29,8 @@ test("a text is a text, unless it is JSON", () => {
   expect(resultOf("")).toEqual({ json: "", words: "" });
   expect(resultOf('{"points": ')).toHaveProperty("wrong");
 });
+
+test("a typed outcome matches an offered one in any case", () => {
+  expect(resultOf(" Won ", ["won", "lost"])).toMatchObject({ json: '"won"' });
+  expect(answersOf(`when: action.call.result in ["won", 'call back']`, "call")).toEqual(["won", "call back"]);
+});

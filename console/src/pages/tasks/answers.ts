@@ -11,23 +11,28 @@ export function answersOf(journey: string, awaited: string): string[] {
   if (awaited === "" || !new RegExp(result).test(journey)) return [];
   const text = `"([^"\\n{}]{1,40})"|'([^'\\n{}]{1,40})'`;
   const found = [...journey.matchAll(new RegExp(`${result}\\s*[=!]=\\s*(?:${text})`, "g"))];
-  const answers = [...new Set(found.map(([, double, single]) => double ?? single ?? ""))];
+  const listed = [...journey.matchAll(new RegExp(`${result}\\s+in\\s+\\[([^\\]]*)\\]`, "g"))].flatMap(
+    ([, items = ""]) => [...items.matchAll(new RegExp(text, "g"))],
+  );
+  const answers = [...new Set([...found, ...listed].map(([, double, single]) => double ?? single ?? ""))];
   return answers.every((answer) => usual.includes(answer)) ? usual : answers;
 }
 
 export type Result = { json: string; words: string } | { wrong: string };
 
-/** A text is a text, unless it is JSON. */
-export function resultOf(typed: string): Result {
+/** Parses a typed outcome as JSON or text. Text that differs from one of `answers` only in case becomes that answer. */
+export function resultOf(typed: string, answers: readonly string[] = []): Result {
   const text = typed.trim();
   if (text === "") return { json: "", words: "" };
+  const answer = answers.find((one) => one === text) ?? answers.find((one) => one.toLowerCase() === text.toLowerCase());
+  if (answer !== undefined) return { json: JSON.stringify(answer), words: `the text ${JSON.stringify(answer)}` };
   try {
     const value: unknown = JSON.parse(text);
     const words = typeof value === "string" ? `the text ${text}` : typeof value === "object" ? "JSON" : text;
     return { json: text, words };
   } catch {
     return /^[[{]/.test(text)
-      ? { wrong: "This begins like JSON, and is none" }
+      ? { wrong: "This is not valid JSON." }
       : { json: JSON.stringify(text), words: `the text ${JSON.stringify(text)}` };
   }
 }

@@ -1,14 +1,19 @@
 // Takes a task that somebody else has, and settles one: with what came of it, or why it cannot be done.
 import { useRef, useState } from "react";
 import { Link, OutsideLink } from "../../address";
-import { Choice, Decision, Quiet, Tag, TextArea, TextField, Time, useBatch, useWho } from "../../parts";
+import { journeyFrom } from "../../document/model";
+import { Check, Choice, Decision, Quiet, Tag, TextArea, TextField, Time, useBatch, useWho } from "../../parts";
 import { newId } from "../../words/ids";
 import { titleOf } from "../../words/states";
 import { now } from "../../words/times";
 import { Failed } from "../../words/trouble";
-import { Executions, Journeys, readJson, refreshAll, showPlain, useRead } from "../../wire";
+import { Executions, Journeys, readJson, refreshAll, showPlain, Status, useRead } from "../../wire";
+import { stageTitle } from "../../wire/journey";
 import { claimTask, completeTask, owedOf, type Task } from "../../wire/tasks";
+import { type Titles, useTitles } from "../../wire/titles";
 import { answersOf, resultOf } from "./answers";
+import { nextStage } from "./next-stage";
+import { StaleTag, staleReason } from "./stale";
 import style from "./tasks.module.css";
 
 interface Props {
@@ -41,13 +46,13 @@ export function Take({ workspace, task, close }: Props) {
   return (
     <Decision
       title={titleOfTask(task)}
-      verb={task.claimedBy === "" ? "Take task" : `Take it from ${task.claimedBy}`}
+      verb={task.claimedBy === "" ? "Assign to me" : "Reassign to me"}
       needs={who.needs}
       close={close}
       act={act}
-      done={`You have the task: ${titleOfTask(task)}`}
+      done={`Assigned to you: ${titleOfTask(task)}`}
     >
-      {task.claimedBy !== "" && <p>{task.claimedBy} has this task, and may be at work on it.</p>}
+      {task.claimedBy !== "" && <p>This task is assigned to {task.claimedBy}, who may be working on it.</p>}
       {who.fields}
     </Decision>
   );
@@ -56,7 +61,7 @@ export function Take({ workspace, task, close }: Props) {
 /** What is in the list anyway. */
 const known = ["title", "due", "opened", "to", "await"];
 
-function About({ task }: { task: Task }) {
+function About({ task, titles }: { task: Task; titles: Titles }) {
   const data = readJson(task.data);
   const more = typeof data === "object" && data !== null ? Object.entries(data) : [];
   return (
@@ -64,7 +69,7 @@ function About({ task }: { task: Task }) {
       <dt>Customer</dt>
       <dd>
         <Link to={{ page: "execution", id: task.execution }}>{task.customer?.value}</Link>{" "}
-        <Quiet>in {titleOf(task.journey)}</Quiet>
+        <Quiet>in {titles.journey(task.journey)}</Quiet>
       </dd>
       {task.due !== undefined && (
         <>
@@ -90,24 +95,27 @@ function About({ task }: { task: Task }) {
 
 const hows = [
   ["done", "Done"],
-  ["failed", "Cannot be done"],
+  ["failed", "Can’t be done"],
 ] as const;
 
 export function Complete({ workspace, task, close }: Props) {
   const who = useWho({ why: false });
   const [how, setHow] = useState<"done" | "failed">("done");
   const [text, setText] = useState("");
+  const [custom, setCustom] = useState(false);
+  const titles = useTitles(workspace);
   const [because, setBecause] = useState("");
   const execution = useRead(Executions.method.get, { execution: { workspace, id: task.execution } }).data?.execution;
   const owed = execution && owedOf(task, execution);
   const awaited = owed?.action?.awaited;
   const journey = useRead(
     Journeys.method.get,
-    { workspace, journey: task.journey, version: execution?.version },
+    { workspace, journey: task.journey, version: execution?.version, values: true },
     { every: false, when: awaited !== undefined },
   ).data;
   const has = owed?.claimedBy ?? task.claimedBy;
-  const result = resultOf(text);
+  const answers = answersOf(journey?.text ?? "", awaited ?? "");
+  const result = resultOf(text, answers);
   const wrong = "wrong" in result;
   const { act } = useBatch([{ item: task, key: task.id, label: task.title }], (_, requestId) =>
     completeTask(
@@ -116,36 +124,45 @@ export function Complete({ workspace, task, close }: Props) {
       { workspace, requestId, actor: who.actor() },
     ),
   );
-  const answers = answersOf(journey?.text ?? "", awaited ?? "");
   const missing = how === "failed" ? because.trim() === "" : answers.length > 0 && text.trim() === "";
+  const answered = how === "failed" || (!missing && !wrong);
+  const next =
+    answered && journey && awaited !== undefined && execution?.status === Status.ACTIVE
+      ? nextStage(journey.values, execution.stage, awaited, {
+          status: how,
+          result: how === "done" && !wrong && result.json !== "" ? JSON.parse(result.json) : undefined,
+        })
+      : undefined;
+  const title = (stage: string) => stageTitle(journeyFrom(journey?.values ?? ""), stage);
   return (
     <Decision
       title={titleOfTask(task)}
       verb={how === "done" ? "Complete task" : "Close as not done"}
       danger={how === "failed"}
       ready={how === "failed" || !wrong}
-      needs={[...who.needs, ...(missing ? [how === "failed" ? "a reason" : "a result"] : [])]}
+      needs={[...who.needs, ...(missing ? [how === "failed" ? "a reason" : "an outcome"] : [])]}
       close={close}
       act={() => act().finally(refreshAll)}
       done={`${titleOfTask(task)}: ${how === "done" ? "completed" : "closed as not done"}`}
     >
       {execution && !owed && (
         <Tag tone="warn" icon="warning">
-          Somebody else has settled this task
+          Someone else has already closed this task
         </Tag>
       )}
       {has !== "" && has !== who.name && (
         <Tag tone="warn" icon="hand">
-          {has} has this task
+          Assigned to {has}
         </Tag>
       )}
-      <About task={task} />
+      {execution && <StaleTag reason={staleReason(task, execution)} />}
+      <About task={task} titles={titles} />
       <div>
-        <Choice label="What became of it" value={how} options={hows} choose={setHow} />
+        <Choice label="Status" value={how} options={hows} choose={setHow} />
       </div>
       {how === "failed" ? (
         <TextArea
-          label="Because"
+          label="Reason"
           rows={2}
           required
           maxLength={1000}
@@ -155,30 +172,66 @@ export function Complete({ workspace, task, close }: Props) {
       ) : (
         <div className={style.result}>
           {answers.length > 0 && (
-            <Choice
-              label="Usual results"
+            <fieldset className={style.outcomes}>
+              <legend>Outcome</legend>
+              {answers.map((answer) => (
+                <Check
+                  key={answer}
+                  type="radio"
+                  name="outcome"
+                  label={answer}
+                  checked={!custom && text === JSON.stringify(answer)}
+                  onChange={() => {
+                    setCustom(false);
+                    setText(JSON.stringify(answer));
+                  }}
+                />
+              ))}
+              <Check
+                type="radio"
+                name="outcome"
+                label="Other"
+                checked={custom}
+                onChange={() => {
+                  setCustom(true);
+                  setText("");
+                }}
+              />
+            </fieldset>
+          )}
+          {custom && (
+            <TextField
+              label="Value"
               value={text}
-              options={answers.map((answer) => [answer, answer] as const)}
-              choose={setText}
+              error={wrong ? result.wrong : undefined}
+              hint={!wrong && result.words !== "" ? `The journey receives ${result.words}.` : "Text or JSON"}
+              onChange={({ target }) => setText(target.value)}
             />
           )}
-          <TextField
-            label="Result"
-            data-first
-            value={text}
-            aria-invalid={wrong}
-            hint={
-              wrong
-                ? result.wrong
-                : result.words !== ""
-                  ? `The journey gets ${result.words}.`
-                  : answers.length === 0
-                    ? "The journey does not look at it: it may stay empty."
-                    : "A text, or JSON"
-            }
-            onChange={({ target }) => setText(target.value)}
-          />
+          {answers.length === 0 && awaited !== undefined && (
+            <TextField
+              label="Outcome (optional)"
+              value={text}
+              error={wrong ? result.wrong : undefined}
+              onChange={({ target }) => setText(target.value)}
+            />
+          )}
         </div>
+      )}
+      {next && execution && (
+        <p role="status">
+          {next.kind === "moves" ? (
+            <>
+              The customer moves to <b>{title(next.to)}</b>.
+            </>
+          ) : next.kind === "stays" ? (
+            <>
+              The customer stays in <b>{title(execution.stage)}</b>.
+            </>
+          ) : (
+            "The next stage also depends on other conditions."
+          )}
+        </p>
       )}
       {who.fields}
     </Decision>

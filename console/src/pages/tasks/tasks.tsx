@@ -26,6 +26,7 @@ import { Failed, type Trouble } from "../../words/trouble";
 import { refreshAll, useRead } from "../../wire";
 import { claimTask, type Task, Tasks } from "../../wire/tasks";
 import { Complete, isOverdue, Take, titleOfTask } from "./settle";
+import { StaleTag, useStaleness } from "./stale";
 import style from "./tasks.module.css";
 
 /** How many are listed: those that are due first. */
@@ -48,7 +49,7 @@ function useClaim(workspace: string) {
     const { task, to, id } = next;
     try {
       await claimTask(task, to, { workspace, requestId: id, actor: myName() });
-      announce(to === "" ? `Given back: ${titleOfTask(task)}` : `You have the task: ${titleOfTask(task)}`);
+      announce(to === "" ? `Unassigned: ${titleOfTask(task)}` : `Assigned to you: ${titleOfTask(task)}`);
       setClaim(undefined);
     } catch (error) {
       if (!(error instanceof Failed)) throw error;
@@ -75,20 +76,12 @@ function Nothing({ place }: { place: TasksPlace }) {
   if (place.queue !== undefined || place.mine) {
     return (
       <Empty
-        title={place.mine ? "You have no open task" : "No open task in this queue"}
+        title={place.mine ? "You have no open tasks" : "No open tasks in this queue"}
         action={<Button onClick={() => go({ page: "tasks" })}>Show all open tasks</Button>}
       />
     );
   }
-  return (
-    <Empty
-      title="No open tasks"
-      command={'- task: { to: underwriting, title: "Look at {{ customer.id }}", due: 2d, await: look }'}
-    >
-      Journeys make them with an action such as this one. What somebody answers here is then{" "}
-      <code>action.look.result</code>.
-    </Empty>
-  );
+  return <Empty title="No open tasks">Tasks appear here when a journey runs a Create task action.</Empty>;
 }
 
 export default function TasksPage({ place }: { place: TasksPlace }) {
@@ -105,11 +98,21 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
   const [taking, setTaking] = useState<Task>();
   const [settling, setSettling] = useState<Task>();
   const tasks = read.data?.tasks ?? [];
+  const staleness = useStaleness(workspace, tasks);
   const missing = read.data?.missingShards.length ?? 0;
   const overdue = tasks.filter(isOverdue).length;
 
   const columns: Column<Task>[] = [
-    { key: "title", title: "Task", main: true, render: titleOfTask },
+    {
+      key: "title",
+      title: "Task",
+      main: true,
+      render: (task) => (
+        <span className={style.due}>
+          {titleOfTask(task)} <StaleTag reason={staleness(task)} />
+        </span>
+      ),
+    },
     {
       key: "customer",
       title: "Customer",
@@ -133,22 +136,23 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
     },
     {
       key: "has",
-      title: "Who has it",
-      render: ({ claimedBy }) => (claimedBy === "" ? <Quiet>nobody</Quiet> : claimedBy === me ? <b>you</b> : claimedBy),
+      title: "Assignee",
+      render: ({ claimedBy }) =>
+        claimedBy === "" ? <Quiet>Unassigned</Quiet> : claimedBy === me ? <b>You</b> : claimedBy,
     },
     {
       key: "deeds",
-      title: "What to do with it",
+      title: "Actions",
       silent: true,
       render: (task) => (
         <span className={style.buttons}>
           {task.claimedBy === me && me !== "" ? (
             <Button small onClick={() => start(task, "")}>
-              Give back
+              Unassign
             </Button>
           ) : (
             <Button small onClick={() => (me === "" || task.claimedBy !== "" ? setTaking(task) : start(task, me))}>
-              {me === "" || task.claimedBy !== "" ? "Take…" : "Take"}
+              {me === "" || task.claimedBy !== "" ? "Assign to me…" : "Assign to me"}
             </Button>
           )}
           <Button small onClick={() => setSettling(task)}>
@@ -165,7 +169,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
       named="Tasks"
       beside={
         tasks.length > 0 &&
-        `${read.data?.more ? `the first ${tasks.length}` : many(tasks.length, "open task")}${overdue > 0 ? `, ${overdue} overdue` : ""}`
+        `${read.data?.more ? `first ${tasks.length}` : many(tasks.length, "open task")}${overdue > 0 ? `, ${overdue} overdue` : ""}`
       }
       actions={
         <>
@@ -184,11 +188,11 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
           )}
           {(me !== "" || mine) && (
             <Choice
-              label="Whose tasks"
+              label="Show"
               value={mine ? "mine" : "all"}
               options={[
-                ["all", "Everybody's"],
-                ["mine", "Mine"],
+                ["all", "All tasks"],
+                ["mine", "My tasks"],
               ]}
               choose={(next) => go({ ...place, mine: next === "mine" || undefined })}
             />
@@ -201,7 +205,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
         {missing > 0 && (
           <p className={style.note}>
             <Tag tone="warn" icon="warning">
-              without {many(missing, "shard")}: nobody decides for {missing === 1 ? "it" : "them"} now
+              Incomplete: {many(missing, "shard")} unavailable
             </Tag>
           </p>
         )}

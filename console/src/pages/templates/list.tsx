@@ -1,4 +1,4 @@
-// What e-mails of journeys say.
+// The email templates of a workspace.
 import { useState } from "react";
 import { go, Link, type Placed } from "../../address";
 import { AsCommand, Button, type Column, Dialog, Empty, Page, Panel, Shown, Table, TextField, Time } from "../../parts";
@@ -39,17 +39,16 @@ function New({ known, close }: { known: readonly Template[]; close: () => void }
           placeholder="welcome"
           maxLength={32}
           value={typed}
-          hint={
-            exists
-              ? "There is one of this name: it opens."
-              : name !== "" && !good
-                ? "A small letter, then small letters, digits and _"
-                : "As journeys name it: email: { template: NAME }"
+          hint={exists ? "A template with this name already exists." : "Lowercase letters, digits, underscores"}
+          error={
+            name !== "" && !good
+              ? "Start with a lowercase letter, and use only lowercase letters, digits and underscores."
+              : undefined
           }
           onChange={({ target }) => setTyped(target.value)}
         />
         <Button type="submit" look="primary" disabled={!good}>
-          {exists ? "Open template" : "Write template"}
+          {exists ? "Open template" : "Create template"}
         </Button>
       </form>
     </Dialog>
@@ -63,8 +62,8 @@ export default function TemplatesPage({ place }: { place: Extract<Placed, { page
   const templates = read.data?.templates ?? [];
   return (
     <Page
-      title="E-mail templates"
-      named="E-mail templates"
+      title="Email templates"
+      named="Email templates"
       beside={templates.length > 0 && many(templates.length, "template")}
       actions={<Button onClick={() => setOpen(true)}>New template…</Button>}
     >
@@ -72,11 +71,18 @@ export default function TemplatesPage({ place }: { place: Extract<Placed, { page
         <Shown read={read}>
           {() =>
             templates.length === 0 ? (
-              <Empty title="No template yet" command={'- email: { to: "{{ customer.email }}", template: welcome }'}>
-                A template is what an e-mail says. Journeys send one with an action such as this one.
+              <Empty
+                title="No templates yet"
+                action={
+                  <Button look="primary" onClick={() => setOpen(true)}>
+                    Create a template
+                  </Button>
+                }
+              >
+                A template is the subject and text of an email. Journeys send it with a Send email action.
               </Empty>
             ) : (
-              <Table caption="E-mail templates" columns={columns} rows={templates} keyOf={({ name }) => name} />
+              <Table caption="Email templates" columns={columns} rows={templates} keyOf={({ name }) => name} />
             )
           }
         </Shown>

@@ -1,0 +1,149 @@
+// A customer's attributes. An edit is sent as a signal, so it shows in the timeline and can trigger transitions.
+import { useState } from "react";
+import type { Identifier } from "../../address";
+import { Button, Decision, Panel, Quiet, SelectField, Spoken, TextField, Time, useBatch } from "../../parts";
+import { Failed, refusal } from "../../words/trouble";
+import {
+  attributeEdit,
+  change,
+  type FactInfo,
+  refreshAll,
+  Signals,
+  type TimelineEntry,
+  type Value,
+  valueText,
+} from "../../wire";
+import { sourceOf } from "../../wire/timeline";
+import style from "./executions.module.css";
+
+const types = { text: "Text", number: "Number", boolean: "True or false", json: "JSON" } as const;
+type ValueType = keyof typeof types;
+
+function typeOf(value: Value | undefined): ValueType {
+  const kind = value?.kind.case;
+  if (kind === "int64" || kind === "double") return "number";
+  if (kind === "list" || kind === "map") return "json";
+  return kind === "bool" ? "boolean" : "text";
+}
+
+/** The typed value as JSON text, which keeps large integers exact; `undefined` if it is not of the type. */
+function toJson(type: ValueType, text: string): string | undefined {
+  if (type === "text") return JSON.stringify(text);
+  if (type === "boolean") return String(text === "true");
+  try {
+    const value: unknown = JSON.parse(text);
+    return type === "json" || typeof value === "number" ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+interface Owner {
+  workspace: string;
+  customer: Identifier;
+}
+
+interface Editing {
+  /** Absent for a new attribute. */
+  name?: string;
+  value?: Value;
+}
+
+function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editing & { close: () => void }) {
+  const [name, setName] = useState(initial.name ?? "");
+  const [type, setType] = useState(typeOf(initial.value));
+  const [text, setText] = useState(initial.value && initial.value.kind.case !== "null" ? valueText(initial.value) : "");
+  const json = toJson(type, text);
+  const attributes = `{${JSON.stringify(name.trim())}:${json}}`;
+  const { act } = useBatch([{ item: attributes, key: attributes, label: name }], async (item, id) => {
+    const signal = { ...attributeEdit, id, identifiers: [customer], attributes: new TextEncoder().encode(item) };
+    const { receipt } = await change(Signals.method.send, { workspace, signal });
+    if (receipt && receipt.notes.length > 0)
+      throw new Failed(refusal("The attribute was not saved", receipt.notes.join(" ")));
+  });
+  return (
+    <Decision
+      title={initial.name === undefined ? "Add attribute" : `Edit ${initial.name}`}
+      verb="Save attribute"
+      ready={json !== undefined}
+      needs={name.trim() === "" ? ["a name"] : []}
+      close={close}
+      act={() => act().finally(refreshAll)}
+      done={`${name.trim()} saved`}
+    >
+      {initial.name === undefined && (
+        <TextField label="Name" data-first value={name} onChange={({ target }) => setName(target.value)} />
+      )}
+      <SelectField label="Type" value={type} onChange={({ target }) => setType(target.value as ValueType)}>
+        {Object.entries(types).map(([key, label]) => (
+          <option key={key} value={key}>
+            {label}
+          </option>
+        ))}
+      </SelectField>
+      {type === "boolean" ? (
+        <SelectField label="Value" value={json} onChange={({ target }) => setText(target.value)}>
+          <option value="true">True</option>
+          <option value="false">False</option>
+        </SelectField>
+      ) : (
+        <TextField
+          label="Value"
+          data-first
+          value={text}
+          error={
+            json === undefined && text !== ""
+              ? type === "number"
+                ? "Enter a number, such as 12.5."
+                : "This is not valid JSON."
+              : undefined
+          }
+          onChange={({ target }) => setText(target.value)}
+        />
+      )}
+      <Quiet>Journeys see the new value immediately. A later signal with this attribute overwrites it.</Quiet>
+    </Decision>
+  );
+}
+
+interface Props extends Owner {
+  attributes: Record<string, FactInfo>;
+  entries: readonly TimelineEntry[];
+}
+
+export function Attributes({ attributes, entries, ...owner }: Props) {
+  const [editing, setEditing] = useState<Editing>();
+  const rows = Object.entries(attributes).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return (
+    <Panel
+      title="Attributes"
+      beside={
+        <Button small look="quiet" onClick={() => setEditing({})}>
+          Add<Spoken> attribute</Spoken>…
+        </Button>
+      }
+    >
+      {rows.length === 0 && <Quiet>None yet</Quiet>}
+      <ul className={style.known}>
+        {rows.map(([name, { value, occurred }]) => {
+          const source = sourceOf(entries, name, occurred);
+          return (
+            <li key={name} className={style.editable}>
+              <div>
+                {name} <b>{valueText(value)}</b>
+                <small>
+                  {source !== undefined && `${source} · `}
+                  <Time at={occurred} />
+                </small>
+              </div>
+              <Button small look="quiet" aria-label={`Edit ${name}`} onClick={() => setEditing({ name, value })}>
+                Edit
+              </Button>
+            </li>
+          );
+        })}
+      </ul>
+      {editing && <EditAttribute {...owner} {...editing} close={() => setEditing(undefined)} />}
+    </Panel>
+  );
+}
