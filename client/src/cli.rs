@@ -39,6 +39,7 @@ mod report;
 mod show;
 mod signal;
 mod simulate;
+mod suppression;
 pub mod table;
 mod task;
 mod template;
@@ -156,6 +157,9 @@ pub enum Command {
     /// Contact: how often customers are written to, and when not
     #[command(subcommand)]
     Contact(contact::ContactCommand),
+    /// Manage the addresses that must not be contacted
+    #[command(subcommand)]
+    Suppression(suppression::SuppressionCommand),
     /// Views of the console that people saved under a name
     #[command(subcommand)]
     View(view::ViewCommand),
@@ -224,6 +228,7 @@ async fn dispatch(
         Command::Task(command) => task::run(command, global, output).await,
         Command::Worker(args) => worker::run(args, global, output).await,
         Command::Contact(command) => contact::run(command, global, output).await,
+        Command::Suppression(command) => suppression::run(command, global, output).await,
         Command::Template(command) => template::run(command, global, output).await,
         Command::View(command) => view::run(command, global, output).await,
         Command::Simulate(args) => simulate::run(&args, global, output),

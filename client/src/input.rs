@@ -4,6 +4,7 @@
 //!
 //! A row that cannot be read is a row with an error, not the end of the file; the reader goes on with the next.
 
+mod addresses;
 mod cloudevents;
 mod course;
 mod csv;
@@ -25,6 +26,7 @@ mod quotes;
 mod spool;
 mod values;
 
+pub use addresses::AddressList;
 pub use cloudevents::is_text_media_type;
 pub(crate) use course::Course;
 pub use hook::hook_signal;

@@ -41,6 +41,7 @@ mod prove;
 mod receipt;
 mod sender;
 mod signal;
+mod suppressions;
 mod tasks;
 mod templates;
 mod titles;

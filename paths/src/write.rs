@@ -29,6 +29,7 @@ mod plain;
 mod together;
 mod xes;
 
+pub use csv::text_cell;
 pub use outline::Outline;
 
 use crate::read::Event;

@@ -1,8 +1,8 @@
-//! `customer`: who they are.
+//! `customer`: finding customers, and their attributes and consent.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
-use super::{GlobalOpts, Output, json, show};
+use super::{ActorArgs, GlobalOpts, Output, json, show, suppression};
 use crate::executions::Read;
 use crate::signal::Identifier;
 use sojourn_proto::v1;
@@ -10,18 +10,22 @@ use sojourn_proto::v1;
 /// `sojourn customer …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum CustomerCommand {
-    /// Find customers by how one of their identifiers begins
+    /// Find customers by the start of an identifier
     Find(FindArgs),
-    /// Show what is known of one customer
+    /// Show a customer's identifiers, attributes and executions
     Show(ShowArgs),
+    /// Record a customer's opt-out, and suppress their email addresses
+    Unsubscribe(ConsentArgs),
+    /// Record a customer's explicit consent to be contacted again
+    Subscribe(ConsentArgs),
 }
 
 /// `sojourn customer find`.
 #[derive(Debug, clap::Args)]
 pub struct FindArgs {
-    /// How a value begins, or NAME=VALUE: "ada@", "email=ada@"
+    /// The start of a value or of NAME=VALUE: "ada@", "email=ada@"
     prefix: String,
-    /// At most so many, up to 100
+    /// The most customers to show, up to 100
     #[arg(long, default_value_t = 20, value_name = "N")]
     limit: u32,
 }
@@ -32,6 +36,16 @@ pub struct ShowArgs {
     /// The customer's first identifier
     #[arg(value_name = "NAME=VALUE")]
     customer: Identifier,
+}
+
+/// `sojourn customer subscribe` and `unsubscribe`.
+#[derive(Debug, clap::Args)]
+pub struct ConsentArgs {
+    /// The customer's first identifier
+    #[arg(value_name = "NAME=VALUE")]
+    customer: Identifier,
+    #[command(flatten)]
+    actor: ActorArgs,
 }
 
 pub(super) async fn run(
@@ -54,8 +68,39 @@ pub(super) async fn run(
                 output.data(text(&customer));
             }
         }
+        CustomerCommand::Unsubscribe(args) => set_consent(&client, &args, false, output).await?,
+        CustomerCommand::Subscribe(args) => set_consent(&client, &args, true, output).await?,
     }
     Ok(Exit::Done)
+}
+
+async fn set_consent(
+    client: &crate::Client,
+    args: &ConsentArgs,
+    subscribed: bool,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let entries = client
+        .set_consent(&args.customer, subscribed, args.actor.name())
+        .await?;
+    if output.json() {
+        let entries: Vec<_> = entries.iter().map(suppression::to_json).collect();
+        output.value(&serde_json::json!({ "subscribed": subscribed, "suppressions": entries }));
+        return Ok(());
+    }
+    output.talk(if subscribed {
+        "subscribed"
+    } else {
+        "unsubscribed"
+    });
+    for entry in &entries {
+        output.talk(format_args!(
+            "{} is on the suppression list ({})",
+            entry.address,
+            suppression::reason(entry)
+        ));
+    }
+    Ok(())
 }
 
 fn identifiers(identifiers: &[v1::Identifier]) -> String {

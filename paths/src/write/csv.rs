@@ -74,12 +74,28 @@ fn write_row<'a>(
     out.write_all(b"\n")
 }
 
+/// A CSV cell that a spreadsheet shows as this very text. It also keeps the `+` of a phone number.
+pub fn text_cell(text: &str) -> Cow<'_, str> {
+    match text.starts_with('+') {
+        true => Cow::Owned(formula(text)),
+        false => cell(Kind::Text, text),
+    }
+}
+
+fn doubled(text: &str) -> String {
+    text.replace('"', "\"\"")
+}
+
+/// A cell with a formula whose result is the text.
+fn formula(text: &str) -> String {
+    let formula = format!("=\"{}\"", doubled(text));
+    format!("\"{}\"", doubled(&formula))
+}
+
 /// The text of a value as a cell.
 fn cell(kind: Kind, text: &str) -> Cow<'_, str> {
-    let doubled = |text: &str| text.replace('"', "\"\"");
     if kind == Kind::Text && is_run(text) {
-        let formula = format!("=\"{}\"", doubled(text));
-        return Cow::Owned(format!("\"{}\"", doubled(&formula)));
+        return Cow::Owned(formula(text));
     }
     if text.contains(['"', ',', ';', '\t', '\r', '\n']) {
         return Cow::Owned(format!("\"{}\"", doubled(text)));

@@ -1,0 +1,88 @@
+//! The suppression list and customers' consent.
+
+use crate::client::Client;
+use crate::error::Error;
+use crate::signal::Identifier;
+use sojourn_proto::v1::{self, suppressions_client::SuppressionsClient};
+
+impl Client {
+    /// Adds up to 1,000 entries to the suppression list. Invalid addresses are reported in the response.
+    ///
+    /// # Errors
+    /// The list is full, or the cluster has not reached feature level 8.
+    pub async fn add_suppressions(
+        &self,
+        suppressions: Vec<v1::Suppression>,
+        actor: &str,
+    ) -> Result<v1::AddSuppressionsResponse, Error> {
+        let request = v1::AddSuppressionsRequest {
+            workspace: self.workspace.to_string(),
+            suppressions,
+            actor: actor.to_owned(),
+        };
+        let answer = self.call_patiently(request, async |channel, request| {
+            SuppressionsClient::new(channel).add(request).await
+        });
+        answer.await
+    }
+
+    /// Removes an address's entry for one reason, or all of its entries. Returns how many were removed.
+    ///
+    /// # Errors
+    /// [`crate::Code::Invalid`] if the address is not valid.
+    pub async fn remove_suppression(
+        &self,
+        address: &str,
+        reason: Option<v1::SuppressionReason>,
+        actor: &str,
+    ) -> Result<u32, Error> {
+        let request = v1::RemoveSuppressionRequest {
+            workspace: self.workspace.to_string(),
+            address: address.to_owned(),
+            reason: reason.unwrap_or_default().into(),
+            actor: actor.to_owned(),
+            not_after: None,
+        };
+        let answer = self.call_patiently(request, async |channel, request| {
+            SuppressionsClient::new(channel).remove(request).await
+        });
+        Ok(answer.await?.removed)
+    }
+
+    /// Returns one page of the suppression list. The client sets the request's workspace.
+    ///
+    /// # Errors
+    /// No server responds.
+    pub async fn suppressions(
+        &self,
+        mut request: v1::ListSuppressionsRequest,
+    ) -> Result<v1::ListSuppressionsResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        let answer = self.call(request, async |channel, request| {
+            SuppressionsClient::new(channel).list(request).await
+        });
+        answer.await
+    }
+
+    /// Unsubscribes a customer, or records their explicit consent. Returns the entries that now block their email addresses.
+    ///
+    /// # Errors
+    /// No server responds. Repeating the call is safe.
+    pub async fn set_consent(
+        &self,
+        customer: &Identifier,
+        subscribed: bool,
+        actor: &str,
+    ) -> Result<Vec<v1::Suppression>, Error> {
+        let request = v1::SetConsentRequest {
+            workspace: self.workspace.to_string(),
+            customer: Some(customer.wire()),
+            subscribed,
+            actor: actor.to_owned(),
+        };
+        let answer = self.call_patiently(request, async |channel, request| {
+            SuppressionsClient::new(channel).set_consent(request).await
+        });
+        Ok(answer.await?.suppressions)
+    }
+}
