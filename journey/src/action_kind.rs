@@ -73,11 +73,20 @@ impl ActionKind {
     pub fn keys(self) -> Option<&'static [&'static str]> {
         match self {
             ActionKind::Email => Some(&[
-                "to", "subject", "text", "html", "template", "with", "reply_to", "required",
+                "to",
+                "subject",
+                "text",
+                "html",
+                "template",
+                "with",
+                "reply_to",
+                "required",
+                "internal",
+                "only_in_stage",
                 "await",
             ]),
             ActionKind::Signal => Some(&["to", "type", "data", "attributes", "await"]),
-            ActionKind::Webhook => Some(&["to", "body", "await"]),
+            ActionKind::Webhook => Some(&["to", "body", "required", "only_in_stage", "await"]),
             ActionKind::Log
             | ActionKind::Task
             | ActionKind::Update
@@ -85,6 +94,20 @@ impl ActionKind {
             | ActionKind::Convert
             | ActionKind::Tag
             | ActionKind::Call => None,
+        }
+    }
+
+    /// Whether it can be a message to the customer. A webhook or call is one if the contact policy names its channel.
+    pub fn can_be_message(self) -> bool {
+        match self {
+            ActionKind::Email | ActionKind::Webhook | ActionKind::Call => true,
+            ActionKind::Log
+            | ActionKind::Task
+            | ActionKind::Update
+            | ActionKind::Create
+            | ActionKind::Convert
+            | ActionKind::Tag
+            | ActionKind::Signal => false,
         }
     }
 

@@ -2,6 +2,7 @@
 //! handed in as [`Known`].
 
 mod action;
+mod message;
 mod rules;
 mod stage;
 mod texts;

@@ -291,6 +291,8 @@ pub struct Action {
     pub body: Body,
     /// The name under which its result becomes a fact, where it is awaited.
     pub awaited: Option<String>,
+    /// When it may be sent, if it is a message.
+    pub options: crate::contact::message::MessageOptions,
 }
 
 /// The body of an action: JSON with templates for texts.

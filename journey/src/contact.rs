@@ -1,27 +1,55 @@
-//! How often customers are written to, over all journeys, and at which hours not. Pure: it is given what was sent, and the time.
+//! The rules for contacting customers: a workspace's caps and quiet hours here, [`consent`] and [`message`] beside them.
 
+pub mod consent;
+pub mod message;
+
+use crate::customer::{Customer, CustomerChange};
+use crate::signal::Signal;
 use crate::time::{Span, Time};
 use crate::wait;
 use jiff::Timestamp;
 use jiff::civil;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer, de::Error as _};
+use std::collections::BTreeSet;
 
-/// Caps and quiet hours of a workspace.
+/// The channel name of email. Every other channel is named after its endpoint or call.
+pub const EMAIL: &str = "email";
+/// The attribute that names a customer's time zone.
+pub const TIME_ZONE: &str = "time_zone";
+
+/// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the sender expects.
+pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> Vec<String> {
+    let ignored =
+        |customer| consent::apply(customer, signal, occurred, &mut CustomerChange::default());
+    let mut remarks = customer.map(ignored).unwrap_or_default();
+    let zone = signal.attributes.get(TIME_ZONE).map(|zone| zone.to_text());
+    if let Some(zone) = zone.filter(|zone| !zone.is_empty() && wait::zone(zone).is_err()) {
+        remarks.push(format!(
+            "`{TIME_ZONE}` is {:?}, which is not a known time zone such as Europe/Paris: quiet hours will use the policy's zone",
+            crate::problem::short(&zone)
+        ));
+    }
+    remarks
+}
+
+/// A workspace's caps and quiet hours.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ContactPolicy {
-    /// How often.
+    /// Endpoints and calls that contact customers, besides those that a cap or quiet hours name.
+    pub channels: Option<Vec<String>>,
+    /// How often customers may be contacted.
     pub caps: Vec<Cap>,
-    /// When not.
+    /// When they may not.
     pub quiet: Vec<Quiet>,
 }
 
-/// At most so many within a time.
+/// The most messages within a period.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cap {
-    /// What counts, together: `email`, and names of endpoints.
+    /// The channels that are counted together.
     #[serde(deserialize_with = "names")]
     pub of: Vec<String>,
     /// How many.
@@ -35,7 +63,7 @@ pub struct Cap {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Quiet {
-    /// What waits: `email`, and names of endpoints.
+    /// The channels that wait.
     #[serde(deserialize_with = "names")]
     pub of: Vec<String>,
     /// From this time of the day,
@@ -123,7 +151,9 @@ impl ContactPolicy {
         let of = policy.caps.iter().map(|cap| &cap.of);
         let mut of = of.chain(policy.quiet.iter().map(|quiet| &quiet.of));
         if of.any(Vec::is_empty) {
-            return Err("`of` names nothing: expected email, or endpoints".to_owned());
+            return Err(
+                "`of` is empty: expected email, or the names of endpoints or calls".to_owned(),
+            );
         }
         if policy.quiet.iter().any(|quiet| quiet.from == quiet.to) {
             return Err(
@@ -133,20 +163,45 @@ impl ContactPolicy {
         Ok(policy)
     }
 
-    /// Whether it says anything of a kind of contact.
-    pub fn concerns(&self, what: &str) -> bool {
-        let of = self.caps.iter().map(|cap| &cap.of);
-        let mut of = of.chain(self.quiet.iter().map(|quiet| &quiet.of));
-        of.any(|of| of.iter().any(|one| one == what))
+    fn names(&self) -> impl Iterator<Item = &String> {
+        (self.channels.iter().flatten())
+            .chain(self.caps.iter().flat_map(|cap| &cap.of))
+            .chain(self.quiet.iter().flat_map(|quiet| &quiet.of))
     }
 
-    /// The longest time in which contacts count.
-    pub fn looks_back(&self) -> Span {
-        self.caps
+    /// Whether the policy names a channel.
+    pub fn concerns(&self, channel: &str) -> bool {
+        self.names().any(|name| name == channel)
+    }
+
+    /// A warning for each name that is neither email nor one of the `known` endpoints and calls, and so limits nothing.
+    pub fn unknown_names(&self, known: &BTreeSet<&str>) -> Vec<String> {
+        let unknown = self
+            .names()
+            .filter(|name| *name != EMAIL && !known.contains(name.as_str()));
+        let warning = |name: &String| {
+            let near = crate::problem::nearest(name, known.iter().copied().chain([EMAIL]));
+            format!(
+                "`{}` is not `email`, an endpoint or a call of a published journey, so it limits nothing yet{}",
+                crate::problem::short(name),
+                near.map(|near| format!("; did you mean `{near}`?"))
+                    .unwrap_or_default()
+            )
+        };
+        unknown
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(warning)
+            .collect()
+    }
+
+    /// The longest period of the caps on a channel; `None` if it has no cap.
+    pub fn looks_back(&self, channel: &str) -> Option<Span> {
+        let caps = self
+            .caps
             .iter()
-            .map(|cap| cap.within)
-            .max()
-            .unwrap_or(Span(0))
+            .filter(|cap| cap.of.iter().any(|name| name == channel));
+        caps.map(|cap| cap.within).max()
     }
 
     /// Whether a customer may get another one now. `sent`: what they got, and when. `own`: the zone that they live in.

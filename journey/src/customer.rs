@@ -1,6 +1,7 @@
 //! The customer record: who the customer is and which runs of which journeys it has or had.
 //! Knows nothing of recent signal ids and of decision chains: those are the owner's.
 
+use crate::contact::consent;
 use crate::early::EarlyFact;
 use crate::event::{Event, EventKind};
 use crate::execution::Status;
@@ -129,13 +130,18 @@ impl Customer {
             }
         }
         let occurred = signal.time.map_or(at, |t| t.min(at));
-        let mut count = self.attributes.len();
-        let mut bytes: usize = self
-            .attributes
-            .iter()
-            .map(|(name, a)| name.len() + a.value.size())
-            .sum();
+        consent::apply(self, signal, occurred, &mut change);
+        let limited = || {
+            self.attributes
+                .iter()
+                .filter(|(name, _)| !consent::is_reserved(name))
+        };
+        let mut count = limited().count();
+        let mut bytes: usize = limited().map(|(name, a)| name.len() + a.value.size()).sum();
         for (name, value) in &signal.attributes {
+            if consent::is_reserved(name) {
+                continue;
+            }
             let known = self.attributes.get(name);
             let older = known.is_some_and(|k| k.occurred > occurred);
             let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);

@@ -228,6 +228,10 @@ impl Signal {
                 ),
             ));
         }
+        #[cfg(feature = "rules")]
+        if let Err(why) = crate::contact::consent::validate(self) {
+            wrong.push(("attributes", why));
+        }
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }
     }
 }

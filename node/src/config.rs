@@ -5,9 +5,10 @@ mod reading;
 use figment::Figment;
 use figment::providers::{Env, Format, Serialized, Toml};
 use serde::{Deserialize, Serialize};
-use sojourn_engine::actions::email::{Relay, RelayConfig};
+use sojourn_engine::actions::email::{Relay, RelayConfig, is_host_name};
 use sojourn_journey::time::Span;
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 /// Everything that can be set. An unknown key is an error.
@@ -180,6 +181,12 @@ pub struct Email {
     pub password_file: Option<PathBuf>,
     /// Messages a second of this node. Default: as many as there are. Since 0.1.
     pub rate: Option<f64>,
+    /// The host name that this node greets the relay with. Default: the machine's host name. Since 0.2.
+    pub hello: Option<String>,
+    /// The most connections that this node opens to the relay. Default: 8. Since 0.2.
+    pub connections: Option<NonZeroU32>,
+    /// The longest wait for a reply from the relay. Default: 600. Since 0.2.
+    pub timeout_seconds: Option<NonZeroU32>,
     /// Whether it is learnt who opens e-mails and follows their links; needs `listen.public_url`. Default: false. Since 0.1.
     pub tracking: bool,
 }
@@ -201,11 +208,20 @@ impl Email {
             password_env: self.password_env.clone().unwrap_or_default(),
             password_file: file.map_or_else(String::new, |path| path.display().to_string()),
             rate: self.rate.unwrap_or_default(),
+            hello: self.hello.clone().or_else(host_name).unwrap_or_default(),
+            connections: self.connections.map_or(0, NonZeroU32::get),
+            timeout_seconds: self.timeout_seconds.map_or(0, NonZeroU32::get),
             public_url: public_url.map(|url| url.trim_end_matches('/').to_owned()),
             tracking: self.tracking,
         })
         .map(Some)
     }
+}
+
+/// The machine's name, unless relays would refuse it.
+fn host_name() -> Option<String> {
+    let name = rustix::system::uname().nodename().to_str().ok()?.to_owned();
+    (is_host_name(&name) && !name.starts_with("localhost")).then_some(name)
 }
 
 impl Default for Config {

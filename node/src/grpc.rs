@@ -16,7 +16,7 @@ use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
 /// What this port serves of ours. gRPC health answers for each of them by name, and for the empty name.
-const SERVICES: [&str; 13] = [
+const SERVICES: [&str; 14] = [
     "sojourn.v1.Signals",
     "sojourn.v1.Executions",
     "sojourn.v1.Customers",
@@ -24,6 +24,7 @@ const SERVICES: [&str; 13] = [
     "sojourn.v1.Paths",
     "sojourn.v1.Views",
     "sojourn.v1.Templates",
+    "sojourn.v1.Suppressions",
     "sojourn.v1.Hooks",
     "sojourn.v1.Tasks",
     "sojourn.v1.Workers",

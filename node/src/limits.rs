@@ -69,3 +69,9 @@ pub const TRIED_BYTES: usize = 2 << 20;
 pub const BACKUPS: usize = 4;
 /// Bytes of the id and the place of a backup.
 pub const BACKUP_NAME_BYTES: usize = 8 << 10;
+/// Entries in the suppression lists of all workspaces. Every node keeps them in memory.
+pub const SUPPRESSIONS: usize = 500_000;
+/// Entries that one request adds to a suppression list.
+pub const SUPPRESSIONS_AT_ONCE: usize = 1_000;
+/// Bytes of a suppression file that is uploaded to the server.
+pub const SUPPRESSION_FILE_BYTES: usize = 8 << 20;

@@ -2,6 +2,7 @@
 
 use crate::api::context::ApiContext;
 use crate::api::late_routes::LateRoutes;
+use crate::api::suppressions::ClusterAuthority;
 use crate::bootstrap::{self, NodeInfo};
 use crate::config::Config;
 use crate::folder::{Folder, Found};
@@ -241,7 +242,9 @@ impl Node {
         let disk = Disk::of(folder.dir.clone(), config.limits.disk_free_min);
         let disk_full = Arc::new(AtomicBool::new(disk.is_short()));
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
+        let authority = Arc::new(ClusterAuthority::default());
         let actions = Arc::new(ActionContext {
+            authority: authority.clone(),
             endpoints: endpoints.clone(),
             relay: config
                 .email
@@ -313,6 +316,7 @@ impl Node {
             closing: closing.clone(),
             metrics: Arc::new(metrics),
         });
+        authority.connect(&api);
         let nodes = NodesServer::new(PeerApi {
             membership: membership.clone(),
         });

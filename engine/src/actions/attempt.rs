@@ -4,13 +4,16 @@ use super::backoff::Backoff;
 use super::contact::Contacts;
 use super::endpoint_limiter::{EndpointLimiter, Ticket};
 use super::endpoints::Endpoints;
+use super::gate::{self, Authority};
 use super::signal::SignalSender;
 use super::{email, log, record, signal, webhook};
 use crate::actors::{CustomerKey, ExecutionKey};
+use crate::catalog::View;
 use crate::clock;
 use crate::shard::owner::ShardContext;
 use futures::future::BoxFuture;
 use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::contact::message::Standing;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::Action;
@@ -77,10 +80,26 @@ impl Attempt {
     }
 }
 
-/// What lies context of the node: where actions go.
+/// Carries out actions outside the node.
 pub trait ActionRunner: Send + Sync {
     /// The queue of an endpoint, if it exists now.
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>>;
+
+    /// The queue of the email relay, if there is one.
+    fn relay_limiter(&self) -> Option<Arc<EndpointLimiter>> {
+        None
+    }
+
+    /// Whether an action of this customer and execution should be attempted at all.
+    fn screen(
+        &self,
+        _view: &View,
+        _workspace: &str,
+        _who: (&Customer, &Execution),
+        _action: &Action,
+    ) -> Standing {
+        Standing::Wanted
+    }
 
     /// The turns in which the shards of this node fire timers; `None`: all at once.
     fn turns(&self) -> Option<Arc<Semaphore>> {
@@ -104,6 +123,8 @@ pub struct ActionContext {
     pub endpoints: Arc<Endpoints>,
     /// What takes e-mail, where the configuration names it.
     pub relay: Option<email::Relay>,
+    /// Answers for the cluster in the check before sending.
+    pub authority: Arc<dyn Authority>,
     /// What takes signals.
     pub signals: Arc<dyn SignalSender>,
     /// See [`super::scheduler::turns`].
@@ -117,6 +138,20 @@ pub struct ActionContext {
 impl ActionRunner for ActionContext {
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>> {
         self.endpoints.limiter(workspace, name)
+    }
+
+    fn relay_limiter(&self) -> Option<Arc<EndpointLimiter>> {
+        self.relay.as_ref().map(email::Relay::limiter)
+    }
+
+    fn screen(
+        &self,
+        view: &View,
+        workspace: &str,
+        who: (&Customer, &Execution),
+        action: &Action,
+    ) -> Standing {
+        gate::screen(self, view, workspace, who, action).1
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {
@@ -138,13 +173,9 @@ impl ActionRunner for ActionContext {
 
 /// Makes an attempt, by the kind of its action.
 async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
-    let is_contact = attempt.action.kind == ActionKind::Email || attempt.action.kind.has_endpoint();
-    if is_contact && let Err(not_now) = context.contacts.may(context, attempt).await {
-        return not_now;
-    }
     let result = act(context, attempt, ticket).await;
-    if is_contact && !matches!(result, AttemptResult::Done { .. }) {
-        context.contacts.not_sent(attempt);
+    if !matches!(result, AttemptResult::Done { .. }) {
+        gate::release(context, attempt);
     }
     result
 }
@@ -153,7 +184,7 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     match attempt.action.kind {
         ActionKind::Webhook => {
             let body = attempt.action.body.clone();
-            webhook::run(&context.endpoints, attempt, ticket, body).await
+            webhook::run(context, attempt, ticket, body).await
         }
         ActionKind::Update | ActionKind::Create | ActionKind::Convert | ActionKind::Tag => {
             record::run(context, attempt, ticket).await

@@ -187,6 +187,13 @@ impl Bucket {
         May::At(now + Duration::from_secs_f64(seconds))
     }
 
+    /// Returns a token that was taken but not used.
+    pub fn refund(&mut self) {
+        if let Some((tokens, _)) = &mut self.level {
+            *tokens += 1.0;
+        }
+    }
+
     /// One passes.
     pub fn take(&mut self, rate: f64, now: Instant) {
         self.level = Some(((self.tokens(rate, now) - 1.0).max(0.0), now));

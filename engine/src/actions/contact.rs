@@ -1,55 +1,60 @@
-//! Caps and quiet hours: whether a customer may be written to now. What they got is in their history; what is being sent is
-//! remembered here, so that several at once count each other.
+//! Caps and quiet hours. Messages that were sent are counted from the customer's history. Messages in flight are reserved
+//! here, so that simultaneous ones count each other.
 
 use super::attempt::{ActionContext, Attempt};
+use crate::actors::CustomerKey;
 use crate::catalog::TextKind;
 use crate::shard::decision::Decision;
 use crate::shard::owner::ShardContext;
 use crate::shard::read::{self, ReadError};
 use parking_lot::Mutex;
 use sojourn_journey::action_kind::ActionKind;
-use sojourn_journey::contact::{ContactPolicy, Verdict};
+use sojourn_journey::contact::message;
+use sojourn_journey::contact::{ContactPolicy, EMAIL, TIME_ZONE, Verdict};
 use sojourn_journey::decide::AttemptResult;
-use sojourn_journey::event::{ActionOutcome, EventKind};
+use sojourn_journey::event::{Action, ActionOutcome, EventKind};
+use sojourn_journey::plan::Catalog;
 use sojourn_journey::time::{Span, Time};
-use sojourn_journey::value::Value;
 use sojourn_journey::wait;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The name under which the policy of a workspace is kept.
+/// The name under which a workspace's policy is stored.
 pub const POLICY: &str = "contact";
-/// The attribute of a customer that names their time zone.
-const TIME_ZONE: &str = "time_zone";
-/// After so long it is in the history.
-const RECENT: Span = Span::from_seconds(120);
+/// How long a reservation is kept. By then even a slow relay has replied, and the result is in the history.
+const RESERVED_FOR: Span = Span::from_seconds(15 * 60);
+/// How often expired reservations are removed.
+const PRUNE_EVERY: Span = Span::from_seconds(60);
 
-/// The journey, its instance and run, and the number of the action.
-type Which = (String, Option<String>, u32, u64);
+/// The journey, instance, run and action number.
+type MessageId = (String, Option<String>, u32, u64);
+/// The channel and time of each message.
+type Sent = HashMap<MessageId, (String, Time)>;
 
-struct Sending {
-    which: Which,
-    what: String,
-    at: Time,
+#[derive(Default)]
+struct Reservations {
+    by_customer: HashMap<CustomerKey, Sent>,
+    pruned: Time,
 }
 
-/// What is being sent, or was just now, by the hash of the customer.
+/// This node's view of who is being contacted.
 #[derive(Default)]
 pub struct Contacts {
-    sending: Mutex<HashMap<u64, Vec<Sending>>>,
-    /// The policy that was read last, by its revision.
-    policy: Mutex<HashMap<String, (u64, Arc<ContactPolicy>)>>,
+    reservations: Mutex<Reservations>,
+    /// Each workspace's parsed policy, with its revision.
+    policies: Mutex<HashMap<String, (u64, Arc<ContactPolicy>)>>,
 }
 
-/// What a policy calls this action.
-fn name(attempt: &Attempt) -> &str {
-    match attempt.action.kind {
-        ActionKind::Email => "email",
-        _ => &attempt.action.to,
+/// The name that a policy has for an action's channel.
+fn channel(action: &Action) -> Option<&str> {
+    match action.kind {
+        ActionKind::Email => Some(EMAIL),
+        kind if kind.has_endpoint() || kind.can_be_message() => Some(&action.to),
+        _ => None,
     }
 }
 
-fn which(attempt: &Attempt) -> Which {
+fn message_id(attempt: &Attempt) -> MessageId {
     let key = &attempt.key;
     (
         key.journey.clone(),
@@ -63,123 +68,158 @@ impl Contacts {
     fn policy(&self, context: &ActionContext, workspace: &str) -> Option<Arc<ContactPolicy>> {
         let texts = context.endpoints.texts(TextKind::ContactPolicy);
         let text = texts.get(workspace, POLICY)?;
-        let mut known = self.policy.lock();
+        let mut known = self.policies.lock();
         if let Some((revision, policy)) = known.get(workspace)
             && *revision == text.revision
         {
             return Some(policy.clone());
         }
-        // it was checked when it was put
+        // The text was validated when it was saved.
         let policy = Arc::new(ContactPolicy::read(&text.text).ok()?);
         known.insert(workspace.to_owned(), (text.revision, policy.clone()));
         Some(policy)
     }
 
-    /// Whether it may be sent now; otherwise what becomes of the attempt.
-    pub(super) async fn may(
+    /// Whether the workspace's policy names an endpoint or call as a way to contact customers.
+    pub(super) fn is_channel(&self, context: &ActionContext, workspace: &str, name: &str) -> bool {
+        self.policy(context, workspace)
+            .is_some_and(|policy| policy.concerns(name))
+    }
+
+    /// The earlier messages that can count towards a cap on this one.
+    pub(super) async fn history(
         &self,
         context: &ActionContext,
         attempt: &Attempt,
-    ) -> Result<(), AttemptResult> {
-        let what = name(attempt);
-        let Some(policy) = self.policy(context, &attempt.customer.workspace) else {
-            return Ok(());
+    ) -> Result<Sent, String> {
+        let policy = self.policy(context, &attempt.customer.workspace);
+        let window = policy
+            .zip(channel(&attempt.action))
+            .and_then(|(policy, name)| policy.looks_back(name));
+        let (Some(window), Some(shard)) = (window, attempt.shard.clone()) else {
+            return Ok(Sent::new());
         };
-        if !policy.concerns(what) || is_required(attempt) {
-            return Ok(());
+        let since = Time(shard.env.clock.now().0.saturating_sub(window.0));
+        let who = attempt.customer.clone();
+        let executor = shard.env.executor.clone();
+        match executor
+            .blocking(move || sent_since(&shard, &who, since))
+            .await
+        {
+            Ok(sent) => {
+                sent.map_err(|error| format!("the customer's history cannot be read: {error}"))
+            }
+            Err(_) => Err("the node is stopping".to_owned()),
         }
-        let Some(shard) = attempt.shard.clone() else {
+    }
+
+    /// Applies caps and quiet hours, and reserves the message if it may be sent now.
+    pub(super) fn reserve(
+        &self,
+        context: &ActionContext,
+        attempt: &Attempt,
+        mut sent: Sent,
+    ) -> Result<(), AttemptResult> {
+        let policy = self.policy(context, &attempt.customer.workspace);
+        let (Some(policy), Some(name), Some(shard)) =
+            (policy, channel(&attempt.action), &attempt.shard)
+        else {
             return Ok(());
         };
         let now = shard.env.clock.now();
-        let since = Time(now.0.saturating_sub(policy.looks_back().0));
-        let (hash, workspace) = (attempt.customer.hash, attempt.customer.workspace.clone());
-        let key = attempt.customer.key.clone();
-        let executor = shard.env.executor.clone();
-        let read = executor.blocking(move || sent(&shard, hash, &workspace, &key, since));
-        let mut sent = match read.await {
-            Ok(Ok(sent)) => sent,
-            Ok(Err(error)) => return Err(later(&error.to_string(), now)),
-            Err(_) => return Err(later("the node is stopping", now)),
-        };
-        let zone = attempt.snapshot().and_then(|known| {
-            let zone = known.customer.attributes.get(TIME_ZONE)?;
-            wait::zone(&zone.value.to_text()).ok()
-        });
-        let ours = which(attempt);
-        let mut sending = self.sending.lock();
-        sending.retain(|_, all| {
-            all.retain(|one| now.since(one.at) < RECENT);
-            !all.is_empty()
-        });
-        let of = sending.entry(hash).or_default();
-        for one in of.iter().filter(|one| one.which != ours) {
-            sent.insert(one.which.clone(), (one.what.clone(), one.at));
+        let known = attempt.snapshot();
+        let zone = known
+            .as_ref()
+            .and_then(|known| known.customer.attributes.get(TIME_ZONE));
+        let zone = zone
+            .map(|zone| zone.value.to_text())
+            .filter(|name| !name.is_empty());
+        let zone = zone.map(|name| wait::zone(&name));
+        let ours = message_id(attempt);
+
+        let mut reservations = self.reservations.lock();
+        if now.since(reservations.pruned) > PRUNE_EVERY {
+            reservations.pruned = now;
+            reservations.by_customer.retain(|_, reserved| {
+                reserved.retain(|_, (_, at)| now.since(*at) < RESERVED_FOR);
+                !reserved.is_empty()
+            });
         }
+        sent.extend(
+            reservations
+                .by_customer
+                .get(&attempt.customer)
+                .cloned()
+                .unwrap_or_default(),
+        );
+        sent.remove(&ours);
         let sent: Vec<(String, Time)> = sent.into_values().collect();
-        match policy.judge(what, &sent, now, zone.as_ref()) {
+        match policy.judge(
+            name,
+            &sent,
+            now,
+            zone.as_ref().and_then(|zone| zone.as_ref().ok()),
+        ) {
+            Verdict::Send if policy.looks_back(name).is_none() => Ok(()),
             Verdict::Send => {
-                of.retain(|one| one.which != ours);
-                of.push(Sending {
-                    which: ours,
-                    what: what.to_owned(),
-                    at: now,
-                });
+                let reserved = reservations
+                    .by_customer
+                    .entry(attempt.customer.clone())
+                    .or_default();
+                reserved.insert(ours, (name.to_owned(), now));
                 Ok(())
             }
             Verdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
             Verdict::Wait { until, why } => Err(AttemptResult::Deferred {
-                error: why,
+                error: match zone {
+                    Some(Err(_)) => format!(
+                        "{why}; the policy's zone applies because `{TIME_ZONE}` is not a known time zone"
+                    ),
+                    _ => why,
+                },
                 next: until,
             }),
         }
     }
 
-    /// It was not sent: it counts no more.
-    pub(super) fn not_sent(&self, attempt: &Attempt) {
-        let ours = which(attempt);
-        if let Some(of) = self.sending.lock().get_mut(&attempt.customer.hash) {
-            of.retain(|one| one.which != ours);
+    /// Cancels the reservation of a message that was not sent.
+    pub(super) fn release(&self, attempt: &Attempt) {
+        if let Some(reserved) = self
+            .reservations
+            .lock()
+            .by_customer
+            .get_mut(&attempt.customer)
+        {
+            reserved.remove(&message_id(attempt));
         }
     }
 }
 
-fn later(why: &str, now: Time) -> AttemptResult {
-    AttemptResult::Deferred {
-        error: format!("what the customer got cannot be read: {why}"),
-        next: now.plus(Span::from_seconds(5)),
-    }
-}
-
-/// What the customer asked for, or has to know.
-fn is_required(attempt: &Attempt) -> bool {
-    let body = Value::from_json(&attempt.action.body);
-    matches!(body, Ok(Value::Map(body)) if body.get("required") == Some(&Value::Bool(true)))
-        && attempt.action.kind == ActionKind::Email
-}
-
-/// What a customer got since then, by their history.
-fn sent(
+/// The messages that a customer was sent since a time, according to their history.
+fn sent_since(
     shard: &Arc<ShardContext>,
-    hash: u64,
-    workspace: &str,
-    key: &sojourn_journey::signal::Identifier,
+    who: &CustomerKey,
     since: Time,
-) -> Result<HashMap<Which, (String, Time)>, ReadError> {
-    let first = {
-        let state = shard.state.lock();
-        let known = state.customer(hash, workspace, key)?;
-        known.map_or(0, |customer| customer.first_index)
+) -> Result<Sent, ReadError> {
+    let known = shard
+        .state
+        .lock()
+        .customer(who.hash, &who.workspace, &who.key)?;
+    let Some(known) = known else {
+        return Ok(Sent::new());
     };
-    let mut names: HashMap<Which, String> = HashMap::new();
-    let mut sent = HashMap::new();
-    read::records_while(&**shard, hash, first, |record| {
+    let view = shard.view();
+    let space = view.workspace(&who.workspace);
+    let mut journeys = HashMap::new();
+    let mut channels: HashMap<MessageId, String> = HashMap::new();
+    let mut sent = Sent::new();
+    read::records_while(&**shard, who.hash, known.first_index, |record| {
         let decision = Decision::decode(&record.bytes)?;
-        if decision.customer != *key || decision.workspace != workspace {
+        if decision.customer != who.key || decision.workspace != *who.workspace {
             return Ok(true);
         }
         for part in &decision.parts {
-            let which = |number| {
+            let id = |number| {
                 (
                     part.journey.clone(),
                     part.instance.clone(),
@@ -189,19 +229,35 @@ fn sent(
             };
             for event in &part.events {
                 match &event.what {
-                    EventKind::Action(action) if action.kind == ActionKind::Email => {
-                        names.insert(which(event.number), "email".to_owned());
+                    EventKind::Started { version, .. } => {
+                        journeys.extend(
+                            space
+                                .and_then(|s| s.version(&part.journey, *version))
+                                .map(|c| (id(0), c)),
+                        );
                     }
-                    EventKind::Action(action) if action.kind.has_endpoint() => {
-                        names.insert(which(event.number), action.to.clone());
+                    EventKind::Action(action) => {
+                        let defined = journeys
+                            .get(&id(0))
+                            .and_then(|c| message::action_at(c, &action.place));
+                        if !defined
+                            .is_some_and(|defined| message::is_internal(defined, &known.customer))
+                        {
+                            channels.extend(
+                                channel(action).map(|name| (id(event.number), name.to_owned())),
+                            );
+                        }
                     }
                     EventKind::Settled {
                         action,
                         outcome: ActionOutcome::Done { .. },
                         ..
-                    } if decision.at >= since => {
-                        if let Some(name) = names.remove(&which(*action)) {
-                            sent.insert(which(*action), (name, decision.at));
+                    } => {
+                        if let Some(name) = channels
+                            .remove(&id(*action))
+                            .filter(|_| decision.at >= since)
+                        {
+                            sent.insert(id(*action), (name, decision.at));
                         }
                     }
                     _ => {}

@@ -275,7 +275,8 @@ impl Drop for Turn {
             EndpointHealth::Declined
             | EndpointHealth::Failing { .. }
             | EndpointHealth::Gone { .. } => inner.failed += 1,
-            EndpointHealth::Unsent => {}
+            // Skipped messages must not slow down the ones that are sent.
+            EndpointHealth::Unsent => inner.bucket.refund(),
         }
         let endpoint = &self.endpoint;
         let limit = or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);

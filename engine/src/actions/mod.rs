@@ -4,7 +4,7 @@
 //! The path of an action: [`scheduler`] (what is due, by [`due_queue`]) → [`attempt_queue`] (at most so many under way for an
 //! endpoint and shard) → [`endpoint_limiter`] (for the whole node: concurrency, rate, [`breaker`]) → [`attempt`], which does
 //! it by its kind: [`webhook`] (signed by [`signature`], again after [`backoff`]), [`record`], [`email`], [`signal`], [`log`].
-//! [`contact`] says whether the customer may get another one now. Calls and tasks are done by others: they are on the [`work_board`].
+//! Messages to customers pass the [`gate`] when their turn comes. Calls and tasks are done by others: they are on the [`work_board`].
 
 pub mod attempt;
 pub mod attempt_queue;
@@ -15,6 +15,7 @@ mod due_queue;
 pub mod email;
 pub mod endpoint_limiter;
 pub mod endpoints;
+pub mod gate;
 mod log;
 pub mod outgoing;
 mod record;

@@ -19,7 +19,7 @@ pub(super) async fn run(
             reason: "not connected: `to` names no endpoint".into(),
         };
     }
-    webhook::run(&context.endpoints, attempt, ticket, body(attempt)).await
+    webhook::run(context, attempt, ticket, body(attempt)).await
 }
 
 /// What the action says, with which action it is and whose.

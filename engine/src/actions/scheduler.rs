@@ -18,6 +18,7 @@ use crate::bugs;
 use crate::shard::customer::{CustomerState, Slot};
 use crate::shard::owner::ShardContext;
 use crate::shard::state::AppliedDecision;
+use sojourn_journey::contact::message::Standing;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::execution::{Execution, Owed, Status};
 use sojourn_journey::owed;
@@ -42,6 +43,8 @@ const LATER: Span = Span::from_seconds(5);
 /// How long something is left alone that may be done in a moment, or is perhaps done already, unless its execution changes
 /// before: then it is looked at again at once.
 const SOON: Span = Span(500_000);
+/// How often a paused message is looked at, in case its journey is dropped or deleted during the hold.
+const WHILE_PAUSED: Span = Span::from_seconds(60);
 /// The longest sleep: the wall clock may be set meanwhile.
 const SLEEP_MAX: Duration = Duration::from_secs(5);
 
@@ -104,6 +107,9 @@ struct Scheduler {
     attempting: HashSet<(CustomerKey, ExecutionKey, u64)>,
     /// Actions whose pause before the next attempt counts no more.
     hurried: HashSet<(CustomerKey, ExecutionKey, u64)>,
+    /// Customers with a message that waits for a later attempt. Each of their decisions may withdraw it, and the timeline
+    /// should say so at once. A new owner starts without this, and withdraws such a message when it is due.
+    postponed: HashSet<u64>,
     attempts: JoinSet<(Attempt, AttemptResult)>,
     queues: AttemptQueues,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
@@ -141,6 +147,7 @@ pub async fn run(
         left_alone: HashMap::new(),
         attempting: HashSet::new(),
         hurried: HashSet::new(),
+        postponed: HashSet::new(),
         attempts: JoinSet::new(),
         queues: AttemptQueues::default(),
         replies,
@@ -247,13 +254,20 @@ impl Scheduler {
     /// A journey lets its executions move again.
     fn reopen(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();
+        let mut paused = Vec::new();
         self.each(workspace, false, |who, execution| {
+            if execution.journey == journey && !execution.owed.is_empty() {
+                paused.push(who().hash);
+            }
             if execution.journey == journey && execution.status == Status::Active {
                 releases.push_back((who(), key_of(execution)));
             }
         });
         self.releases.append(&mut releases);
         self.left_alone.clear();
+        for hash in paused {
+            self.look(hash);
+        }
     }
 
     /// An endpoint was put: nobody waits for the end of a pause that its old state made long.
@@ -283,7 +297,7 @@ impl Scheduler {
             state.buckets.get(&hash).and_then(|slot| slot.next_due())
         };
         // work that was settled or is owed no more leaves the board
-        let due = match self.context.work.has(hash) {
+        let due = match self.context.work.has(hash) || self.postponed.contains(&hash) {
             true => Some(self.context.env.clock.now()),
             false => due,
         };
@@ -365,6 +379,7 @@ impl Scheduler {
         };
         let mut next: Option<Time> = None;
         let mut work = Vec::new();
+        self.postponed.remove(&hash);
         for customer in bucket.iter() {
             for execution in &customer.executions {
                 let due = self.examine_execution(hash, customer, execution, now, &mut work);
@@ -406,12 +421,29 @@ impl Scheduler {
             if self.attempting.contains(&action) {
                 continue;
             }
-            match owed.next {
-                Some(at) if at > now && !self.hurried.contains(&action) => later(at),
-                _ if owed.action.kind.is_work() => {
-                    work.push(WorkItem::new(ours.0.clone(), ours.1.clone(), owed));
+            let item = || WorkItem::new(ours.0.clone(), ours.1.clone(), owed);
+            let is_work = owed.action.kind.is_work();
+            let view = self.context.view();
+            let who = (&*customer.customer, execution);
+            let standing = self
+                .runner
+                .screen(&view, &customer.workspace, who, &owed.action);
+            let postponed = owed
+                .next
+                .filter(|at| *at > now && !self.hurried.contains(&action));
+            match (standing, postponed) {
+                (Standing::Wanted, Some(at)) => {
+                    if owed.action.kind.can_be_message() {
+                        self.postponed.insert(hash);
+                    }
+                    later(at);
                 }
-                _ => self.attempt(&ours.0, &ours.1, owed),
+                (Standing::Wanted, None) if is_work => work.push(item()),
+                (Standing::Wanted, None) => self.attempt(&ours.0, &ours.1, owed),
+                // A worker is sending it already, so its result tells the truth.
+                _ if is_work && self.context.work.is_leased(&item()) => work.push(item()),
+                (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
+                (Standing::Withdrawn(reason), _) => self.withdraw(&ours, owed, reason),
             }
         }
         if self.busy.contains(&ours) {

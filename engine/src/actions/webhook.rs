@@ -1,10 +1,11 @@
 //! Webhooks: a signed POST to an endpoint (Standard Webhooks 1.0), and what the answer says of both.
 
-use super::attempt::{Attempt, defer, retry};
+use super::attempt::{ActionContext, Attempt, defer, retry};
 use super::backoff::{Backoff, LASTS};
 use super::breaker::EndpointHealth;
 use super::endpoint_limiter::Ticket;
-use super::endpoints::{Endpoints, Sender};
+use super::endpoints::Sender;
+use super::gate;
 use super::signature::sign;
 use crate::clock;
 use sojourn_journey::decide::AttemptResult;
@@ -34,11 +35,12 @@ fn unsent(error: impl Into<String>) -> Failed {
 
 /// Sends it. `ticket`: its place in the queue of its endpoint; none where there is no such endpoint.
 pub(super) async fn run(
-    endpoints: &Endpoints,
+    context: &ActionContext,
     attempt: &Attempt,
     ticket: Option<Ticket>,
     body: Vec<u8>,
 ) -> AttemptResult {
+    let endpoints = &context.endpoints;
     let name = &attempt.action.to;
     let workspace = &attempt.customer.workspace;
     let turn = match ticket {
@@ -52,6 +54,9 @@ pub(super) async fn run(
         let soon = Backoff::new(8, 1_000, 600_000);
         return retry(attempt, error, &soon, Duration::ZERO);
     };
+    if let Err(not_sent) = gate::admit(context, attempt).await {
+        return not_sent;
+    }
     turn.attempts(xxhash_rust::xxh3::xxh3_64(
         attempt.idempotency_key().as_bytes(),
     ));

@@ -237,6 +237,15 @@ impl WorkBoard {
         true
     }
 
+    /// Whether a worker has taken this call and its time is not up.
+    pub(super) fn is_leased(&self, item: &WorkItem) -> bool {
+        let inner = self.inner.lock();
+        let mut numbers = inner.of.get(&item.customer.hash).into_iter().flatten();
+        let number = numbers.find(|number| inner.items.get(number) == Some(item));
+        let free = inner.free.get(&Inner::queue(item));
+        number.is_some_and(|number| free.is_none_or(|free| !free.contains(number)))
+    }
+
     /// The open tasks of a workspace.
     pub fn tasks(&self, workspace: &str) -> Vec<WorkItem> {
         let inner = self.inner.lock();

@@ -192,7 +192,23 @@ impl Catalog {
         self.machine.state().texts(kind).clone()
     }
 
-    /// The same for saved views.
+    /// Prepares a change that views don't contain, proposes it and waits until it is applied here. `prepare` returns `None`
+    /// if there is nothing to change.
+    ///
+    /// # Errors
+    /// As for [`ChangeError`].
+    pub async fn change_unviewed(
+        &self,
+        actor: &str,
+        deadline: Duration,
+        prepare: impl FnOnce(&CatalogState) -> Result<Option<stored::catalog_change::Change>, String>,
+    ) -> Result<(), ChangeError> {
+        self.agree(actor, Instant::now() + deadline, prepare)
+            .await
+            .map(drop)
+    }
+
+    /// Like [`Catalog::change_texts`], for saved views.
     ///
     /// # Errors
     /// As for [`ChangeError`].

@@ -3,6 +3,7 @@
 use super::{Builder, MAX_LISTED};
 use crate::action_kind::ActionKind;
 use crate::compiled::{Action, Body};
+use crate::contact::message::MessageOptions;
 use crate::definition::{self, EndpointBody, Location, Prose};
 use crate::document::{Kind, Node};
 use crate::problem::nearest;
@@ -73,6 +74,7 @@ impl Builder<'_> {
                     to: None,
                     body,
                     awaited: None,
+                    options: MessageOptions::default(),
                 });
             }
         };
@@ -80,8 +82,9 @@ impl Builder<'_> {
             Some((node, at)) => self.awaited(kind, node, at)?,
             None => None,
         };
+        let options = self.message_options(kind, &place, &entries);
         if kind == ActionKind::Webhook {
-            return self.webhook(place, action, &entries, awaited);
+            return self.webhook(place, action, &entries, awaited, options);
         }
         let to = match entries.get("to") {
             Some((node, at)) => Some(self.text(node, at, "`to`")?),
@@ -137,6 +140,7 @@ impl Builder<'_> {
             to,
             body: Body::Map(rest),
             awaited,
+            options,
         })
     }
 
@@ -147,6 +151,7 @@ impl Builder<'_> {
         action: &definition::Action,
         entries: &BTreeMap<&str, (&Node, Location)>,
         awaited: Option<String>,
+        options: MessageOptions,
     ) -> Option<Action> {
         let keys = action.kind.keys().unwrap_or_default();
         for (name, (_, at)) in entries.iter().filter(|(name, _)| !keys.contains(name)) {
@@ -188,6 +193,7 @@ impl Builder<'_> {
             to: Some(to),
             body: body?,
             awaited,
+            options,
         })
     }
 

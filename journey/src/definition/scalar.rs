@@ -396,10 +396,9 @@ impl JsonSchema for Action {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let kinds: serde_json::Map<String, serde_json::Value> = ActionKind::ALL
-            .map(ActionKind::word)
-            .iter()
+            .into_iter()
             .map(|kind| {
-                let schema = serde_json::json!({
+                let mut schema = serde_json::json!({
                     "type": "object",
                     "properties": {
                         "to": { "type": "string", "description": "For whom or what." },
@@ -409,7 +408,15 @@ impl JsonSchema for Action {
                         }
                     }
                 });
-                ((*kind).to_owned(), schema)
+                let options = [
+                    ("required", kind.can_be_message(), "Send it despite opt-outs, caps, quiet hours and exits."),
+                    ("only_in_stage", kind.can_be_message(), "Withdraw it if the customer leaves the stage before it is sent. Default: true inside `repeat`."),
+                    ("internal", kind == ActionKind::Email, "It goes to staff, not to the customer. Default: true if `to` is a fixed address."),
+                ];
+                for (key, _, description) in options.into_iter().filter(|(_, applies, _)| *applies) {
+                    schema["properties"][key] = serde_json::json!({ "type": "boolean", "description": description });
+                }
+                (kind.word().to_owned(), schema)
             })
             .collect();
         json_schema!({

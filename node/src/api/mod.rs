@@ -33,6 +33,7 @@ mod replay;
 mod report;
 mod setup;
 pub mod signals;
+pub mod suppressions;
 mod tasks;
 mod templates;
 pub mod timeline;
@@ -95,6 +96,12 @@ pub fn services(api: &Arc<ApiContext>) -> Routes {
         .add_service(tasks.max_decoding_message_size(limits::MESSAGE_BYTES))
         .add_service(workers.max_decoding_message_size(limits::MESSAGE_BYTES))
         .add_service(cluster.max_decoding_message_size(limits::MESSAGE_BYTES))
+        .add_service(
+            v1::suppressions_server::SuppressionsServer::new(suppressions::SuppressionsService {
+                api: api.clone(),
+            })
+            .max_decoding_message_size(limits::MESSAGE_BYTES),
+        )
         .add_service(v1::setup_server::SetupServer::new(setup::SetupService {
             api: api.clone(),
         }))

@@ -9,6 +9,7 @@ use crate::service::serve;
 use sojourn_cluster::NodeId;
 use sojourn_engine::actions::attempt::{Attempt, retry_after};
 use sojourn_engine::actions::backoff::Backoff;
+use sojourn_engine::actions::gate;
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::actors::{Input, Reply};
 use sojourn_engine::clock;
@@ -80,20 +81,42 @@ impl CallId {
     }
 }
 
-/// A call as its worker gets it, if it is owed still.
-fn shown(shard: &Shard, item: WorkItem, until: Time) -> Option<v1::Call> {
-    let owed = owed(shard, &item)?;
-    let execution = item.execution().to_string();
-    let attempt = Attempt {
-        customer: item.customer,
-        key: item.key,
+/// The current attempt at a call, if the call is still pending.
+fn attempt_at(shard: &Shard, item: &WorkItem) -> Option<Attempt> {
+    let owed = owed(shard, item)?;
+    Some(Attempt {
+        customer: item.customer.clone(),
+        key: item.key.clone(),
         number: item.number,
         id: owed.key,
         attempt: item.attempt,
         in_row: item.in_row,
         action: owed.action,
-        shard: None,
-    };
+        shard: Some(shard.context.clone()),
+    })
+}
+
+/// A call as its worker gets it. This is the moment of sending, so a call that contacts the customer is checked here.
+async fn hand_out(
+    api: &Arc<ApiContext>,
+    shard: Arc<Shard>,
+    item: WorkItem,
+    until: Time,
+) -> Option<v1::Call> {
+    let attempt = attempt_at(&shard, &item)?;
+    if let Err(result) = gate::admit(&api.actions, &attempt).await {
+        let input = Input::ActionResult {
+            execution: item.key,
+            action: item.number,
+            attempt: item.attempt,
+            result,
+        };
+        // If the result is lost, the call is offered and checked again when its lease ends.
+        let call = CallContext::of(&Request::new(())).ok()?;
+        api.ask_here(item.customer, input, &call).await;
+        return None;
+    }
+    let execution = item.execution().to_string();
     Some(v1::Call {
         id: format!("{execution}.{}.{}", attempt.number, attempt.attempt),
         name: attempt.action.to.clone(),
@@ -113,22 +136,27 @@ impl WorkersService {
         all.into_iter().filter(|shard| *shard.open().borrow())
     }
 
-    fn take_here(&self, request: &v1::TakeCallsRequest, space: &str, most: usize) -> Vec<v1::Call> {
+    async fn take_here(
+        &self,
+        request: &v1::TakeCallsRequest,
+        space: &str,
+        most: usize,
+    ) -> Vec<v1::Call> {
         let until = clock::wall().plus(lease(request.lease_ms));
-        let mut calls = Vec::new();
+        let mut taken = Vec::new();
         for shard in self.owned() {
-            if calls.len() >= most {
-                break;
-            }
-            let work = &shard.context.work;
-            let taken = work.take(space, &request.names, most - calls.len(), until);
-            calls.extend(
-                taken
+            let items = shard
+                .context
+                .work
+                .take(space, &request.names, most - taken.len(), until);
+            taken.extend(
+                items
                     .into_iter()
-                    .filter_map(|item| shown(&shard, item, until)),
+                    .map(|item| hand_out(&self.api, shard.clone(), item, until)),
             );
         }
-        calls
+        let calls = futures::future::join_all(taken).await;
+        calls.into_iter().flatten().collect()
     }
 
     fn has_here(&self, request: &v1::TakeCallsRequest, space: &str) -> bool {
@@ -155,7 +183,7 @@ impl WorkersService {
         space: &str,
     ) -> Vec<v1::Call> {
         let most = (request.most as usize).clamp(1, MOST);
-        let mut calls = self.take_here(request, space, most);
+        let mut calls = self.take_here(request, space, most).await;
         if call.forwarded {
             return calls;
         }
@@ -329,6 +357,9 @@ impl WorkersService {
                 result: result(&json, "result.done")?,
             },
             Some(Came::Failed(failure)) => {
+                if let Some(attempt) = attempt_at(&shard, &item) {
+                    gate::release(&self.api.actions, &attempt);
+                }
                 let error = format!("{worker}: {}", failure.error);
                 let backoff = Backoff::of(&v1::Endpoint::default());
                 let pause = match failure.retry_after_ms {

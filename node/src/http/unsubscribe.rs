@@ -3,15 +3,19 @@
 use super::answer::Answered;
 use super::mail::{page, read};
 use crate::api::context::ApiContext;
+use crate::api::suppressions::opt_out_address;
+use crate::forward::context::CallContext;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use sojourn_engine::actions::email::links::{LinkKind, MailLink};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::sync::Arc;
+use tonic::Request;
 
 const INCOMPLETE: &str = "This link is incomplete";
 
@@ -42,12 +46,33 @@ pub async fn confirm(State(api): State<Arc<ApiContext>>, Path(token): Path<Strin
     )
 }
 
+/// Both records are attempted even if one fails, because either is enough to stop this customer's mail.
 async fn opt_out(api: &Arc<ApiContext>, link: &MailLink) -> bool {
+    let (customer, address) =
+        tokio::join!(opt_out_customer(api, link), opt_out_recipient(api, link));
+    customer && address
+}
+
+/// One address can belong to many customers, for example where the customer key is an order.
+async fn opt_out_recipient(api: &ApiContext, link: &MailLink) -> bool {
+    let address = link.about.get("to").map(Value::to_text).unwrap_or_default();
+    let Ok(call) = CallContext::of(&Request::new(())) else {
+        return false;
+    };
+    let listed = opt_out_address(api, &call, &link.workspace, &address, "unsubscribe link").await;
+    listed
+        .inspect_err(
+            |status| tracing::warn!(%status, "an opt-out was not added to the suppression list"),
+        )
+        .is_ok()
+}
+
+async fn opt_out_customer(api: &Arc<ApiContext>, link: &MailLink) -> bool {
     let signal = v1::Signal {
         // Every request counts (RFC 8058): the reader may have subscribed again since the last one.
         id: format!("{}.unsubscribed.{}", link.key, clock::wall().0),
         source: "sojourn".to_owned(),
-        r#type: "email.unsubscribed".to_owned(),
+        r#type: UNSUBSCRIBED_SIGNAL.to_owned(),
         identifiers: vec![identifier_to(&link.customer)],
         data: Value::Map(link.about.clone()).to_json().into(),
         attributes: r#"{"unsubscribed":true}"#.into(),

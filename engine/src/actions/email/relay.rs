@@ -1,79 +1,90 @@
-//! The relay that takes all e-mail of this node, over SMTP.
+//! The SMTP relay that takes all of this node's email: its settings, its queue, its idle connections and its health.
 
 use super::compose::mailbox;
-use crate::actions::attempt::Attempt;
+use super::reply::Fault;
+use super::smtp::{Connection, Security, SendError, Target};
 use crate::actions::backoff::Backoff;
-use crate::actions::endpoint_limiter::{EndpointLimiter, Turn};
+use crate::actions::breaker::EndpointHealth;
+use crate::actions::endpoint_limiter::{EndpointLimiter, Turn, or};
 use crate::actions::endpoints::secret;
+use crate::clock;
+use lettre::Message;
 use lettre::message::Mailbox;
-use lettre::transport::smtp::PoolConfig;
 use lettre::transport::smtp::authentication::Credentials;
-use lettre::transport::smtp::client::{Tls, TlsParameters};
-use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
+use lettre::transport::smtp::client::TlsParameters;
+use lettre::transport::smtp::extension::ClientId;
 use parking_lot::Mutex;
 use reqwest::Url;
+use sojourn_cluster::transport::dial::chain;
+use sojourn_journey::time::{Span, Time};
 use sojourn_proto::v1;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// How long one e-mail may take.
-const WITHIN: Duration = Duration::from_secs(30);
-/// After how long a relay that failed is tried again: it is near, and all e-mail waits for it.
-const BREAKER_PAUSE_MS: u32 = 5_000;
-/// Connections to the relay at once.
+/// The default wait for the reply to a complete message (RFC 5321, 4.5.3.2.6).
+const TIMEOUT_SECONDS: u32 = 600;
+/// The default number of simultaneous connections.
 const CONNECTIONS: u32 = 8;
+/// The pause before a failing relay is tried again. It is short because all email waits for it.
+const BREAKER_PAUSE_MS: u32 = 5_000;
+/// An idle connection is not reused after this long: a firewall may have dropped it silently.
+const IDLE: Span = Span::from_seconds(60);
+/// A failure is no longer reported after this long, which exceeds the longest pause between two attempts.
+const FAILURE_REPORTED: Span = Span::from_seconds(2 * 3_600);
 
 /// `[email]` of the configuration.
 #[derive(Clone, Debug, Default)]
 pub struct RelayConfig {
     /// `smtp://host:port` or `smtps://host:port`.
     pub relay: String,
-    /// Whom messages come from.
+    /// The sender of all messages.
     pub from: String,
-    /// The name to log in with; empty: none.
+    /// The name to log in with; empty for none.
     pub user: String,
     /// The environment variable that holds the password.
     pub password_env: String,
-    /// Or the file.
+    /// The file that holds the password.
     pub password_file: String,
-    /// Messages a second; 0: as many as there are.
+    /// Messages per second; 0 for no limit.
     pub rate: f64,
-    /// Where links in e-mails lead, without a slash at its end; `None`: nowhere.
+    /// The host name to greet the relay with; empty for the sender's domain.
+    pub hello: String,
+    /// The most simultaneous connections; 0 for the default.
+    pub connections: u32,
+    /// The longest wait for a reply; 0 for the default.
+    pub timeout_seconds: u32,
+    /// The base of links that lead back to Sojourn, without a trailing slash.
     pub public_url: Option<String>,
-    /// Whether it is learnt who opens e-mails and follows their links.
+    /// Whether opens and clicks are tracked.
     pub tracking: bool,
 }
-
-type Transport = AsyncSmtpTransport<Tokio1Executor>;
 
 /// The relay, as this node reaches it.
 pub struct Relay {
     config: RelayConfig,
-    url: Url,
+    target: Target,
     from: Mailbox,
-    /// With the password that it was made with.
-    transport: Mutex<Option<(Option<String>, Transport)>>,
+    tls: OnceLock<TlsParameters>,
+    /// Connections that are ready for a message, with the time they were last used.
+    idle: Mutex<Vec<(Connection, Time)>>,
     limiter: Arc<EndpointLimiter>,
-    /// Its limits, as those of an endpoint.
+    /// The relay's limits, in the form that the limiter takes.
     limits: v1::Endpoint,
+    health: Mutex<Health>,
 }
 
-/// Why a message was not taken.
-pub(super) enum SendError {
-    /// The relay cannot, or does not let us: this message may go later.
-    Relay {
-        /// What went wrong.
-        error: String,
-        /// It answered.
-        lives: bool,
-    },
-    /// Nobody is there who could get it.
-    Recipient(String),
+#[derive(Default)]
+struct Health {
+    sent: u64,
+    bounced: u64,
+    errors: u64,
+    /// The first and latest time of the relay's failures since it last accepted a message, and the latest error.
+    failing: Option<(Time, Time, String)>,
 }
 
 impl Relay {
-    /// The relay of a configuration.
+    /// Validates a configuration. Nothing is connected yet.
     ///
     /// # Errors
     /// The key that is wrong, and what was expected.
@@ -81,172 +92,263 @@ impl Relay {
         let wrong = |why: &str| {
             format!("email.relay {why}: expected smtp://HOST:PORT or smtps://HOST:PORT")
         };
-        let url = Url::parse(&config.relay).map_err(|_| wrong("is no address"))?;
+        let url = Url::parse(&config.relay).map_err(|_| wrong("is not a URL"))?;
         if !["smtp", "smtps"].contains(&url.scheme()) || url.host_str().is_none_or(str::is_empty) {
-            return Err(wrong("is none of a mail relay"));
+            return Err(wrong("is not the URL of a mail relay"));
         }
         if url.password().is_some() || !url.username().is_empty() {
-            return Err("email.relay holds a log-in: give email.user, and email.password_file or email.password_env".into());
+            return Err("email.relay contains a login: use email.user with email.password_file or email.password_env".into());
         }
-        if let Some((key, value)) = url.query_pairs().next()
-            && !(key == "tls" && ["required", "none"].contains(&&*value))
-        {
-            return Err(wrong("has an option that is not known"));
-        }
+        let option = url.query_pairs().next();
+        let option = option.as_ref().map(|(key, value)| (&**key, &**value));
+        // IPv6 addresses have brackets only in URLs.
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        let (port, security) = match (url.scheme(), option) {
+            (_, Some(option)) if !matches!(option, ("tls", "required" | "none")) => {
+                return Err(wrong("has an unknown option"));
+            }
+            ("smtps", _) => (465, Security::Implicit),
+            (_, Some((_, "required"))) => (587, Security::Required),
+            (_, Some(_)) => (25, Security::Never),
+            // A password never crosses the network unencrypted by default.
+            _ if !config.user.is_empty() && !is_here(host) => (587, Security::Required),
+            _ => (25, Security::Opportunistic),
+        };
         let from = mailbox("email.from", &config.from)?;
         if !config.user.is_empty()
             && config.password_env.is_empty() == config.password_file.is_empty()
         {
             return Err(
-                "email.user is given: expected one of email.password_file and email.password_env"
-                    .into(),
+                "email.user needs exactly one of email.password_file and email.password_env".into(),
             );
         }
         if !config.rate.is_finite() || config.rate < 0.0 {
             return Err(
-                "email.rate is negative: expected messages a second, 0 for no limit".into(),
+                "email.rate is negative: expected messages per second, or 0 for no limit".into(),
             );
         }
+        let hello = match config.hello.as_str() {
+            "" => from.email.domain(),
+            name if is_host_name(name) => name,
+            name => {
+                return Err(format!(
+                    "email.hello is {name:?}: expected a host name such as mail.example.org"
+                ));
+            }
+        };
+        let target = Target {
+            host: host.to_owned(),
+            port: url.port().unwrap_or(port),
+            security,
+            hello: ClientId::Domain(hello.to_owned()),
+            timeout: Duration::from_secs(or(config.timeout_seconds, TIMEOUT_SECONDS).into()),
+        };
         let limits = v1::Endpoint {
-            name: "e-mail relay".into(),
+            name: "email relay".into(),
             url: url.to_string(),
             secret_env: config.password_env.clone(),
             secret_file: config.password_file.clone(),
-            concurrency: CONNECTIONS,
+            concurrency: or(config.connections, CONNECTIONS),
             rate: config.rate,
             breaker_pause_ms: BREAKER_PAUSE_MS,
             ..v1::Endpoint::default()
         };
         Ok(Relay {
             config,
-            url,
+            target,
             from,
-            transport: Mutex::default(),
+            tls: OnceLock::new(),
+            idle: Mutex::default(),
             limiter: Arc::default(),
             limits,
+            health: Mutex::default(),
         })
     }
 
-    /// Whom messages come from.
+    /// The sender of all messages.
     pub(super) fn from(&self) -> &Mailbox {
         &self.from
     }
 
-    /// Where links lead back to.
+    /// The base of links that lead back to Sojourn.
     pub(super) fn public_url(&self) -> Option<&str> {
         self.config.public_url.as_deref()
     }
 
-    /// Whether opening and links are followed.
+    /// Whether opens and clicks are tracked.
     pub(super) fn tracks(&self) -> bool {
         self.config.tracking
     }
 
-    /// How often a message is tried.
+    /// The schedule of a message's attempts.
     pub(super) fn backoff(&self) -> Backoff {
         Backoff::of(&self.limits)
     }
 
-    /// Waits until another message may be sent.
-    pub(super) async fn turn(&self, attempt: &Attempt) -> Turn {
-        let ticket = self.limiter.enqueue();
+    /// The queue that messages wait in.
+    pub fn limiter(&self) -> Arc<EndpointLimiter> {
+        self.limiter.clone()
+    }
+
+    /// The relay's state, for the cluster's status and the metrics.
+    pub fn state(&self) -> v1::RelayState {
+        let now = clock::wall();
+        let queue = self.limiter.state(&self.limits, now);
+        let health = self.health.lock();
+        let failing = health
+            .failing
+            .as_ref()
+            .filter(|(_, latest, _)| now.since(*latest) < FAILURE_REPORTED);
+        v1::RelayState {
+            url: self.limits.url.clone(),
+            sending: queue.running,
+            waiting: queue.waiting,
+            sent: health.sent,
+            bounced: health.bounced,
+            errors: health.errors,
+            failing_since: failing.map(|(first, _, _)| first.0),
+            error: failing
+                .map(|(_, _, error)| error.clone())
+                .unwrap_or_default(),
+        }
+    }
+
+    /// Waits until the rate, the number of connections and the circuit breaker allow another message. `key` is the same for
+    /// every attempt at one message.
+    pub(super) async fn turn(&self, key: &str) -> Turn {
         let limits = || Some(self.limits.clone());
-        let turn = ticket.turn(limits, std::future::pending::<()>).await;
-        // the relay is there as long as the node is
+        let turn = self
+            .limiter
+            .enqueue()
+            .turn(limits, std::future::pending::<()>)
+            .await;
         let mut turn = turn.unwrap_or_else(|| unreachable!("the relay's limits are always there"));
-        turn.attempts(xxhash_rust::xxh3::xxh3_64(
-            attempt.idempotency_key().as_bytes(),
-        ));
+        turn.attempts(xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
         turn
     }
 
-    /// Hands a message over. Gives what the relay reported.
-    pub(super) async fn send(&self, message: Message) -> Result<String, SendError> {
-        let away = |error: String| SendError::Relay {
-            error,
-            lives: false,
-        };
-        let transport = self.transport().map_err(away)?;
-        let sent = tokio::time::timeout(WITHIN, transport.send(message)).await;
-        let error = match sent {
-            Ok(Ok(response)) => {
-                let reply: Vec<&str> = response.message().collect();
-                return Ok(format!("{} {}", response.code(), reply.join(" ")));
+    /// An idle connection that still works, or a new one. The password is read for each new one, so it can be rotated.
+    pub(super) async fn connection(&self) -> Result<Connection, SendError> {
+        loop {
+            let Some((idle, since)) = self.idle.lock().pop() else {
+                break;
+            };
+            if clock::wall().since(since) < IDLE
+                && let Some(connection) = idle.revive().await
+            {
+                return Ok(connection);
             }
-            Ok(Err(error)) => error,
-            Err(_) => {
-                let seconds = WITHIN.as_secs();
-                return Err(away(format!(
-                    "{} gave no answer within {seconds} s",
-                    self.url
-                )));
-            }
-        };
-        let text = format!(
-            "{}: {}",
-            self.url,
-            sojourn_cluster::transport::dial::chain(&error)
-        );
-        let code = error.status().map(|code| code.to_string());
-        Err(match code.as_deref() {
-            // of the address or of what was sent to it; others are about us: log-in, TLS, sequence
-            Some("550" | "551" | "552" | "553" | "554" | "556") => SendError::Recipient(text),
-            Some(code) => SendError::Relay {
-                error: text,
-                // RFC 5321: closing the channel
-                lives: code != "421",
-            },
-            None => away(text),
-        })
-    }
-
-    /// A connection pool. The password is read again each time, so that it can be changed.
-    fn transport(&self) -> Result<Transport, String> {
+        }
         let password = match self.config.user.is_empty() {
             true => None,
-            false => {
-                secret(&self.limits)?.map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
-            }
+            false => secret(&self.limits).map_err(SendError::down)?,
         };
-        let mut kept = self.transport.lock();
-        if let Some((with, transport)) = &*kept
-            && *with == password
-        {
-            return Ok(transport.clone());
-        }
-        let transport = self.connect(password.clone())?;
-        *kept = Some((password, transport.clone()));
-        Ok(transport)
+        let login = password.map(|password| {
+            Credentials::new(
+                self.config.user.clone(),
+                password.trim_end_matches(['\r', '\n']).to_owned(),
+            )
+        });
+        Connection::open(&self.target, || self.tls(), login).await
     }
 
-    fn connect(&self, password: Option<String>) -> Result<Transport, String> {
-        let host = self.url.host_str().unwrap_or_default();
-        // an IPv6 address is in brackets in an address only
-        let host = host.trim_matches(['[', ']']);
-        let tls = || {
-            TlsParameters::new(host.to_owned())
-                .map_err(|error| sojourn_cluster::transport::dial::chain(&error))
-        };
-        let asked = self.url.query_pairs().next();
-        let asked = asked.as_ref().map(|(_, value)| value.as_ref());
-        let (port, tls) = match (self.url.scheme(), asked) {
-            ("smtps", _) => (465, Tls::Wrapper(tls()?)),
-            (_, Some("required")) => (587, Tls::Required(tls()?)),
-            (_, Some("none")) => (25, Tls::None),
-            // a password is not shown to who listens on the way
-            _ if password.is_some() && !is_here(host) => (587, Tls::Required(tls()?)),
-            _ => (25, tls().map_or(Tls::None, Tls::Opportunistic)),
-        };
-        let mut transport = Transport::builder_dangerous(host)
-            .port(self.url.port().unwrap_or(port))
-            .tls(tls)
-            .timeout(Some(WITHIN))
-            .pool_config(PoolConfig::new().max_size(CONNECTIONS));
-        if let Some(password) = password {
-            transport = transport.credentials(Credentials::new(self.config.user.clone(), password));
+    /// Loading the machine's CA certificates is slow, so the first success is kept.
+    fn tls(&self) -> Result<TlsParameters, String> {
+        if let Some(tls) = self.tls.get() {
+            return Ok(tls.clone());
         }
-        Ok(transport.build())
+        let tls = TlsParameters::new(self.target.host.clone()).map_err(|error| chain(&error))?;
+        Ok(self.tls.get_or_init(|| tls).clone())
     }
+
+    /// Keeps a connection for the next message.
+    pub(super) fn keep(&self, connection: Connection) {
+        self.idle.lock().push((connection, clock::wall()));
+    }
+
+    /// Transfers a message, unless `proceed` objects once the relay has accepted the recipient.
+    pub(super) async fn transfer<E>(
+        &self,
+        connection: Connection,
+        message: &Message,
+        proceed: impl Future<Output = Result<(), E>>,
+    ) -> Result<Result<String, E>, SendError> {
+        let [to] = message.envelope().to() else {
+            return Err(SendError {
+                fault: Fault::Message,
+                text: "a message must have exactly one recipient".to_owned(),
+            });
+        };
+        let bytes = message.formatted();
+        let connection = connection.envelope(&self.from.email, to, &bytes).await?;
+        if let Err(objection) = proceed.await {
+            if let Some(connection) = connection.reset().await {
+                self.keep(connection);
+            }
+            return Ok(Err(objection));
+        }
+        let (connection, reply) = connection.data(to, &bytes).await?;
+        self.keep(connection);
+        Ok(Ok(reply))
+    }
+
+    /// Ends a turn in which the relay accepted a message.
+    pub(super) fn accepted(&self, turn: Turn) {
+        let mut health = self.health.lock();
+        health.sent += 1;
+        health.failing = None;
+        turn.ended(EndpointHealth::Done);
+    }
+
+    /// Ends a turn that failed, and returns the error for the timeline.
+    pub(super) fn failed(&self, turn: Turn, error: &SendError) -> String {
+        let text = format!("{}: {}", self.limits.url, error.text);
+        let mut health = self.health.lock();
+        match error.fault {
+            Fault::HardBounce | Fault::SoftBounce => health.bounced += 1,
+            Fault::Message | Fault::RecipientBusy => {}
+            Fault::Relay | Fault::RelayDown => {
+                let now = clock::wall();
+                let first = health.failing.as_ref().map_or(now, |(first, _, _)| *first);
+                health.errors += 1;
+                health.failing = Some((first, now, error.text.clone()));
+            }
+        }
+        // Only failures that affect every message open the breaker, so a few bad ones cannot hold up the rest.
+        turn.ended(match error.fault {
+            Fault::RelayDown => EndpointHealth::Failing {
+                error: text.clone(),
+                rest: Duration::ZERO,
+            },
+            _ => EndpointHealth::Declined,
+        });
+        text
+    }
+
+    /// Sends a message that belongs to no journey, without waiting in the queue or retrying. Returns the relay's reply.
+    ///
+    /// # Errors
+    /// The relay cannot be reached, or refused the message.
+    pub async fn send_now(&self, message: Message) -> Result<String, String> {
+        let sending = async {
+            let proceed = std::future::ready(Ok::<(), std::convert::Infallible>(()));
+            let Ok(reply) = self
+                .transfer(self.connection().await?, &message, proceed)
+                .await?;
+            Ok(reply)
+        };
+        sending
+            .await
+            .map_err(|error: SendError| format!("{}: {}", self.limits.url, error.text))
+    }
+}
+
+/// Whether a name can be sent in `EHLO`.
+pub fn is_host_name(name: &str) -> bool {
+    (1..=253).contains(&name.len())
+        && name
+            .bytes()
+            .all(|b| b.is_ascii_alphanumeric() || b"-.".contains(&b))
 }
 
 fn is_here(host: &str) -> bool {

@@ -6,6 +6,7 @@ use crate::actions::attempt_queue::{Entered, queue_of};
 use crate::actions::endpoint_limiter::EndpointLimiter;
 use crate::actors::{CustomerKey, ExecutionKey, Input};
 use futures::FutureExt;
+use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::Action;
 use sojourn_journey::execution::Owed;
@@ -17,6 +18,10 @@ impl Scheduler {
     pub(super) fn attempt(&mut self, who: &CustomerKey, key: &ExecutionKey, owed: &Owed) {
         let queue = queue_of(who, &owed.action);
         let limiter = self.limiter(who, &owed.action);
+        let limiter = match owed.action.kind {
+            ActionKind::Email => self.runner.relay_limiter(),
+            _ => limiter,
+        };
         let behind = || limiter.as_ref().map(EndpointLimiter::behind);
         let entered = self.queues.enter(&queue, who.hash, behind);
         if entered == Entered::Parked {
@@ -70,19 +75,60 @@ impl Scheduler {
         if let Some(next) = self.queues.ended(&queue) {
             self.spawn(next);
         }
-        let ours = (attempt.customer, attempt.key);
+        let again = matches!(
+            result,
+            AttemptResult::Retry { .. } | AttemptResult::Deferred { .. }
+        );
+        if again && attempt.action.kind.can_be_message() {
+            self.postponed.insert(attempt.customer.hash);
+        }
+        self.record(
+            (attempt.customer, attempt.key),
+            attempt.number,
+            attempt.attempt,
+            result,
+        );
+    }
+
+    /// Settles a message that must not be sent any more, without waiting for its turn.
+    pub(super) fn withdraw(
+        &mut self,
+        ours: &(CustomerKey, ExecutionKey),
+        owed: &Owed,
+        reason: String,
+    ) {
+        let action = (ours.0.clone(), ours.1.clone(), owed.number);
+        self.hurried.remove(&action);
+        self.attempting.insert(action);
+        let attempt = owed.attempts.saturating_add(1);
+        self.record(
+            ours.clone(),
+            owed.number,
+            attempt,
+            AttemptResult::Skipped { reason },
+        );
+    }
+
+    /// Sends the result of an attempt to its execution.
+    fn record(
+        &mut self,
+        ours: (CustomerKey, ExecutionKey),
+        number: u64,
+        attempt: u32,
+        result: AttemptResult,
+    ) {
         let Some(next) = self.next_of(&ours) else {
             // it is not there any more: this result is not needed
             let (who, key) = ours;
             let hash = who.hash;
-            self.attempting.remove(&(who, key, attempt.number));
+            self.attempting.remove(&(who, key, number));
             self.look(hash);
             return;
         };
         let input = Input::ActionResult {
             execution: ours.1.clone(),
-            action: attempt.number,
-            attempt: attempt.attempt,
+            action: number,
+            attempt,
             result,
         };
         let sent = Sent {
@@ -90,7 +136,7 @@ impl Scheduler {
             key: ours.1,
             next,
             // it stays marked as being attempted until its result is applied
-            result_of: Some(attempt.number),
+            result_of: Some(number),
             once: false,
             turn: 0,
         };

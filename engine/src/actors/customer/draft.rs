@@ -65,6 +65,11 @@ impl CustomerActorState {
         let left_out = plan.change.left_out.iter();
         let notes = left_out
             .map(|name| format!("`{name}` was left out: the customer record has no room for it"))
+            .chain(sojourn_journey::contact::remarks(
+                record.map(|r| &**r),
+                signal,
+                moment.occurred,
+            ))
             .collect();
         let customer = plan.customer;
         let mut parts = Vec::with_capacity(plan.parts.len());

@@ -1,0 +1,174 @@
+//! Whose problem a negative SMTP reply is: the recipient's, this message's or the relay's.
+//!
+//! The reply code alone cannot tell, because RFC 5321 allows 550 to 554 at almost every step. The step and the enhanced status
+//! code (RFC 3463) decide. When in doubt the relay is blamed, since a retry is harmless and a false bounce is not.
+
+/// The step of the SMTP dialogue that was refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// The greeting, `EHLO`, `STARTTLS` or `AUTH`.
+    Handshake,
+    /// `MAIL FROM`.
+    Sender,
+    /// `RCPT TO`.
+    Recipient,
+    /// `DATA`, or the message that follows it.
+    Data,
+}
+
+/// Why a message was not accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    /// The address does not exist.
+    HardBounce,
+    /// The mailbox exists but cannot take this message.
+    SoftBounce,
+    /// The relay will never accept this message, whoever it is for.
+    Message,
+    /// The recipient cannot take mail at the moment.
+    RecipientBusy,
+    /// The relay refused for a reason of its own, which may or may not affect other messages.
+    Relay,
+    /// The relay cannot take any mail at the moment.
+    RelayDown,
+}
+
+/// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text quotes it.
+pub(super) fn classify(step: Step, code: u16, text: &str, recipient: &str) -> Fault {
+    if code == 421 || matches!(step, Step::Handshake | Step::Sender) {
+        return Fault::RelayDown;
+    }
+    let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
+    let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
+    let about_us = mentions(&["sender", "from address", "helo", "ehlo", "authenticat"]);
+    let status = enhanced_status(&text);
+    match (code / 100, step, status) {
+        (4, Step::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
+        (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => Fault::HardBounce,
+        // After DATA, Microsoft 365 also uses 5.2.2 for the sender's own mailbox.
+        (5, Step::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
+        (5, Step::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
+        (5, Step::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
+            Fault::Message
+        }
+        // These statuses say nothing beyond the reply code, so the wording has to.
+        (5, Step::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
+            let unknown = [
+                "unknown user",
+                "user unknown",
+                "no such",
+                "not exist",
+                "unknown recipient",
+            ];
+            let policy = [
+                "relay",
+                "rcpthosts",
+                "denied",
+                "permitted",
+                "allowed",
+                "authoriz",
+                "polic",
+                "spam",
+                "block",
+                "blacklist",
+                "quota",
+                "limit",
+                "too many",
+                "tls",
+                "verified",
+                "account",
+            ];
+            match code {
+                550..=554 if mentions(&unknown) => Fault::HardBounce,
+                552 if mentions(&["mailbox", "storage"]) => Fault::SoftBounce,
+                501 | 550 | 551 | 553 | 556 if !mentions(&policy) => Fault::HardBounce,
+                _ => Fault::Relay,
+            }
+        }
+        _ => Fault::Relay,
+    }
+}
+
+/// The subject and detail of the enhanced status code. It normally comes first, but qmail appends it as `(#5.1.1)`.
+fn enhanced_status(text: &str) -> Option<(u16, u16)> {
+    let parse = |word: &str| {
+        let mut parts = word.trim_matches(|c: char| !c.is_ascii_digit()).split('.');
+        let (class, subject, detail) = (parts.next()?, parts.next()?, parts.next()?);
+        let is_status = ["4", "5"].contains(&class) && parts.next().is_none();
+        is_status.then_some((subject.parse().ok()?, detail.parse().ok()?))
+    };
+    let mut words = text.split_whitespace();
+    let first = words.next().and_then(parse);
+    first.or_else(|| words.filter(|word| word.contains('#')).find_map(parse))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Fault::*;
+    use super::Step::*;
+    use super::classify;
+
+    #[test]
+    fn only_a_refusal_of_the_recipient_is_a_bounce() {
+        for (step, reply, expected) in [
+            (Recipient, "550 5.1.1 no such user", HardBounce),
+            (
+                Recipient,
+                "501 5.1.3 Bad recipient address syntax",
+                HardBounce,
+            ),
+            (
+                Recipient,
+                "550 5.1.1 <sender@example.org>: User unknown in relay recipient table",
+                HardBounce,
+            ),
+            (Recipient, "550 5.2.1 mailbox disabled", HardBounce),
+            (
+                Recipient,
+                "556 5.1.10 the domain accepts no mail",
+                HardBounce,
+            ),
+            (Recipient, "550 nobody of that name", HardBounce),
+            (Recipient, "550 5.5.0 mailbox unavailable", HardBounce),
+            (Recipient, "550 no mailbox here (#5.1.1)", HardBounce),
+            (Data, "550 5.1.1 no such user", HardBounce),
+            (Recipient, "552 5.2.2 mailbox full", SoftBounce),
+            (Recipient, "552 mailbox full", SoftBounce),
+            (Recipient, "450 4.2.0 greylisted", RecipientBusy),
+            (Recipient, "451 try later", RecipientBusy),
+            (Recipient, "554 5.7.1 Relay access denied", Relay),
+            (Recipient, "454 4.7.1 Relay access denied", Relay),
+            (Recipient, "550 relay not permitted", Relay),
+            (
+                Recipient,
+                "553 that domain is not in my list of rcpthosts (#5.7.1)",
+                Relay,
+            ),
+            (
+                Recipient,
+                "550 5.1.0 <shop@example.org>: Sender address rejected: User unknown",
+                Relay,
+            ),
+            (Recipient, "553 5.1.8 unknown domain", Relay),
+            (Recipient, "550 5.4.5 daily quota exceeded", Relay),
+            (Recipient, "550 daily limit reached", Relay),
+            (Recipient, "550 client 5.1.1.9 is blocked", Relay),
+            (Recipient, "530 log in first", Relay),
+            (Recipient, "554 transaction failed", Relay),
+            (Data, "554 5.2.0 SubmissionQuotaExceededException", Relay),
+            (Data, "554 5.2.2 mailbox full", Relay),
+            (Data, "550 rejected", Relay),
+            (Data, "451 4.3.0 try again later", Relay),
+            (Data, "552 5.3.4 message too big", Message),
+            (Data, "554 5.6.0 malformed content", Message),
+            (Data, "421 4.3.2 shutting down", RelayDown),
+            (Sender, "550 5.1.1 no such user", RelayDown),
+            (Sender, "553 5.7.1 not verified", RelayDown),
+            (Handshake, "554 no service here", RelayDown),
+        ] {
+            let (code, text) = reply.split_once(' ').unwrap();
+            let fault = classify(step, code.parse().unwrap(), text, "Sender@example.org");
+            assert_eq!(fault, expected, "{step:?}: {reply}");
+        }
+    }
+}

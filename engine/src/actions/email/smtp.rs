@@ -1,0 +1,245 @@
+//! One SMTP connection, driven step by step so that every reply is checked and attributed to its command.
+//!
+//! Each step takes the connection by value and returns it only on success. After a timeout or a cancellation it is dropped,
+//! so a late reply can never be mistaken for the answer to a later command.
+
+use super::reply::{Fault, Step, classify};
+use lettre::Address;
+use lettre::transport::smtp::Error;
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
+use lettre::transport::smtp::commands::{Data, Mail, Noop, Rcpt, Rset};
+use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter};
+use lettre::transport::smtp::response::Response;
+use sojourn_cluster::transport::dial::chain;
+use std::error::Error as _;
+use std::time::Duration;
+
+/// The longest wait for a new connection to be ready.
+const HANDSHAKE: Duration = Duration::from_secs(60);
+/// The longest wait for the reply to a command (RFC 5321, 4.5.3.2).
+const COMMAND: Duration = Duration::from_secs(300);
+/// The longest wait for a reply that the relay needs no time for.
+const BRIEF: Duration = Duration::from_secs(5);
+/// The most characters of a reply that are kept for timelines.
+const REPLY_CHARS: usize = 400;
+
+/// A message that was not accepted.
+#[derive(Debug)]
+pub(super) struct SendError {
+    pub fault: Fault,
+    pub text: String,
+}
+
+impl SendError {
+    pub fn down(text: impl Into<String>) -> SendError {
+        SendError {
+            fault: Fault::RelayDown,
+            text: text.into(),
+        }
+    }
+}
+
+/// When a connection is encrypted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Security {
+    /// From the start.
+    Implicit,
+    /// After `STARTTLS`, which the relay must offer.
+    Required,
+    /// After `STARTTLS`, if the relay offers it.
+    Opportunistic,
+    Never,
+}
+
+/// Where and how to connect.
+pub(super) struct Target {
+    pub host: String,
+    pub port: u16,
+    pub security: Security,
+    /// The name to greet with.
+    pub hello: ClientId,
+    /// The longest wait for any reply.
+    pub timeout: Duration,
+}
+
+/// A connection on which no reply is outstanding.
+pub(super) struct Connection {
+    smtp: AsyncSmtpConnection,
+    timeout: Duration,
+}
+
+impl Connection {
+    /// Connects, greets, encrypts and logs in. `tls` is called only if the connection is to be encrypted.
+    pub async fn open(
+        target: &Target,
+        tls: impl Fn() -> Result<TlsParameters, String>,
+        login: Option<Credentials>,
+    ) -> Result<Connection, SendError> {
+        let failed =
+            |what: &'static str| move |error: Error| refusal(Step::Handshake, what, &error, "");
+        let handshake = async {
+            let implicit = (target.security == Security::Implicit)
+                .then(&tls)
+                .transpose();
+            let address = (target.host.as_str(), target.port);
+            let connecting = AsyncSmtpConnection::connect_tokio1(
+                address,
+                None,
+                &target.hello,
+                implicit.map_err(SendError::down)?,
+                None,
+            );
+            let mut smtp = connecting.await.map_err(failed("connecting"))?;
+            let upgrade = match target.security {
+                Security::Required => Some(tls().map_err(SendError::down)?),
+                // A machine without CA certificates can still use a relay that merely offers TLS.
+                Security::Opportunistic if smtp.can_starttls() => tls().ok(),
+                Security::Opportunistic | Security::Implicit | Security::Never => None,
+            };
+            if let Some(tls) = upgrade {
+                smtp.starttls(tls, &target.hello)
+                    .await
+                    .map_err(failed("STARTTLS"))?;
+            }
+            if let Some(login) = login {
+                smtp.auth(DEFAULT_MECHANISMS, &login)
+                    .await
+                    .map_err(failed("logging in"))?;
+            }
+            Ok(smtp)
+        };
+        let within = HANDSHAKE.min(target.timeout);
+        match tokio::time::timeout(within, Box::pin(handshake)).await {
+            Ok(smtp) => smtp.map(|smtp| Connection {
+                smtp,
+                timeout: target.timeout,
+            }),
+            Err(_) => Err(timed_out("connecting", within)),
+        }
+    }
+
+    /// Returns an idle connection if the relay has not closed it.
+    pub async fn revive(mut self) -> Option<Connection> {
+        let reply = tokio::time::timeout(BRIEF, self.smtp.command(Noop)).await;
+        matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
+    }
+
+    /// Abandons the message whose envelope was accepted.
+    pub async fn reset(mut self) -> Option<Connection> {
+        let reply = tokio::time::timeout(BRIEF, self.smtp.command(Rset)).await;
+        matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
+    }
+
+    /// Names the sender and the recipient of `message`.
+    pub async fn envelope(
+        mut self,
+        from: &Address,
+        to: &Address,
+        message: &[u8],
+    ) -> Result<Connection, SendError> {
+        let mut parameters = Vec::new();
+        let international = !from.to_string().is_ascii() || !to.to_string().is_ascii();
+        let eight_bit = MailParameter::Body(MailBodyParameter::EightBitMime);
+        for (needed, extension, parameter) in [
+            (
+                international,
+                Extension::SmtpUtfEight,
+                MailParameter::SmtpUtfEight,
+            ),
+            (!message.is_ascii(), Extension::EightBitMime, eight_bit),
+        ] {
+            if needed && !self.smtp.server_info().supports_feature(extension) {
+                return Err(SendError {
+                    fault: Fault::Message,
+                    text: format!(
+                        "the message to {to} has non-ASCII characters that need {extension}, which the relay lacks"
+                    ),
+                });
+            }
+            parameters.extend(needed.then_some(parameter));
+        }
+        let within = COMMAND.min(self.timeout);
+        let mail = self.smtp.command(Mail::new(Some(from.clone()), parameters));
+        expect(Step::Sender, "MAIL FROM", &[250], to, within, mail).await?;
+        let rcpt = self.smtp.command(Rcpt::new(to.clone(), Vec::new()));
+        expect(Step::Recipient, "RCPT TO", &[250, 251], to, within, rcpt).await?;
+        Ok(self)
+    }
+
+    /// Transfers the message and returns the relay's reply.
+    pub async fn data(
+        mut self,
+        to: &Address,
+        message: &[u8],
+    ) -> Result<(Connection, String), SendError> {
+        let within = COMMAND.min(self.timeout);
+        expect(
+            Step::Data,
+            "DATA",
+            &[354],
+            to,
+            within,
+            self.smtp.command(Data),
+        )
+        .await?;
+        // Giving up early here would send a duplicate of a message that the relay goes on to deliver.
+        let transfer = self.smtp.message(message);
+        let reply = expect(
+            Step::Data,
+            "sending the message",
+            &[250],
+            to,
+            self.timeout,
+            transfer,
+        )
+        .await?;
+        Ok((self, reply))
+    }
+}
+
+/// Waits for a reply with one of the `accepted` codes. The library itself takes any 2xx or 3xx for success.
+async fn expect(
+    step: Step,
+    what: &str,
+    accepted: &[u16],
+    to: &Address,
+    within: Duration,
+    exchange: impl Future<Output = Result<Response, Error>>,
+) -> Result<String, SendError> {
+    let reply = tokio::time::timeout(within, exchange)
+        .await
+        .map_err(|_| timed_out(what, within))?;
+    let reply = reply.map_err(|error| refusal(step, what, &error, to.as_ref()))?;
+    let text = shorten(&format!(
+        "{} {}",
+        reply.code(),
+        reply.message().collect::<Vec<_>>().join(" ")
+    ));
+    match accepted.iter().any(|code| reply.has_code(*code)) {
+        true => Ok(text),
+        false => Err(SendError::down(format!(
+            "{what} got an unexpected reply: {text}"
+        ))),
+    }
+}
+
+fn refusal(step: Step, what: &str, error: &Error, recipient: &str) -> SendError {
+    let Some(code) = error.status().map(u16::from) else {
+        return SendError::down(format!("{what} failed: {}", shorten(&chain(error))));
+    };
+    let reply = error.source().map(ToString::to_string).unwrap_or_default();
+    SendError {
+        fault: classify(step, code, &reply, recipient),
+        text: format!("{what} was refused: {code} {}", shorten(&reply)),
+    }
+}
+
+fn timed_out(what: &str, within: Duration) -> SendError {
+    SendError::down(format!("{what} timed out after {} s", within.as_secs()))
+}
+
+fn shorten(reply: &str) -> String {
+    let one_line = reply.chars().map(|c| if c.is_control() { ' ' } else { c });
+    one_line.take(REPLY_CHARS).collect()
+}

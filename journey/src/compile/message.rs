@@ -1,0 +1,65 @@
+//! The keys that control when a message may be sent.
+
+use super::Builder;
+use crate::action_kind::ActionKind;
+use crate::contact::message::MessageOptions;
+use crate::definition::Location;
+use crate::document::{Kind, Node};
+use crate::feature::Feature;
+use std::collections::BTreeMap;
+
+impl Builder<'_> {
+    /// Reads `required`, `internal` and `only_in_stage` of the action at `place`.
+    pub(super) fn message_options(
+        &mut self,
+        kind: ActionKind,
+        place: &str,
+        entries: &BTreeMap<&str, (&Node, Location)>,
+    ) -> MessageOptions {
+        if !kind.can_be_message() {
+            return MessageOptions::default();
+        }
+        let mut flag = |key: &str| {
+            let (node, at) = entries.get(key)?;
+            match node.kind {
+                Kind::Bool(value) => return Some(value),
+                // A call passes any key on to its worker, which may give it a meaning of its own.
+                _ if kind == ActionKind::Call => {}
+                _ => self.problems.warning(
+                    at,
+                    format!("`{key}` is ignored because it is {}", node.describe()),
+                    "write true or false, without quotes",
+                ),
+            }
+            None
+        };
+        let mut options = MessageOptions {
+            required: flag("required") == Some(true),
+            internal: (kind == ActionKind::Email)
+                .then(|| flag("internal"))
+                .flatten(),
+            only_in_stage: flag("only_in_stage"),
+        };
+        // An earlier release refuses these keys on a webhook, and would silently ignore the new ones elsewhere.
+        let on_webhook = kind == ActionKind::Webhook
+            && ["required", "only_in_stage"]
+                .iter()
+                .any(|key| entries.contains_key(key));
+        if on_webhook || options.internal.is_some() || options.only_in_stage.is_some() {
+            self.features.insert(Feature::MessageOptions);
+        }
+        let during_visit = place.starts_with("stage/")
+            && !matches!(place.split('/').nth(2), Some("leave" | "transition"));
+        if !during_visit
+            && options.only_in_stage.take() == Some(true)
+            && let Some((_, at)) = entries.get("only_in_stage")
+        {
+            self.problems.warning(
+                at,
+                "`only_in_stage` is ignored here, because this action does not run during a visit to a stage",
+                "use it under a stage's `enter`, `repeat` or `deadline`",
+            );
+        }
+        options
+    }
+}

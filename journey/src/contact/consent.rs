@@ -1,0 +1,178 @@
+//! Whether a customer may be contacted, and which signals can change that.
+//!
+//! An opt-out is sticky. Applications copy `unsubscribed: false` from records that never heard of the opt-out, so only a
+//! signal of type [`SUBSCRIBED_SIGNAL`], which states the customer's explicit consent, lifts it.
+
+use crate::customer::{Attribute, Customer, CustomerChange};
+use crate::signal::Signal;
+use crate::time::Time;
+use crate::value::Value;
+
+/// The attribute that is true while a customer has opted out.
+pub const UNSUBSCRIBED: &str = "unsubscribed";
+/// The attribute with the time of the customer's latest explicit consent. Signals cannot set it directly.
+pub const RESUBSCRIBED_AT: &str = "resubscribed_at";
+/// The signal type that records an opt-out.
+pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
+/// The signal type that records explicit consent.
+pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
+
+/// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    name == UNSUBSCRIBED || name == RESUBSCRIBED_AT
+}
+
+/// What a value of `unsubscribed` means.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Flag {
+    Yes,
+    No,
+    /// Null or empty, as in a blank cell.
+    Blank,
+    Invalid,
+}
+
+fn flag(value: &Value) -> Flag {
+    match value {
+        Value::Null => Flag::Blank,
+        Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::String(_) => {
+            match value.to_text().trim().to_ascii_lowercase().as_str() {
+                "true" | "yes" | "1" | "1.0" => Flag::Yes,
+                "false" | "no" | "0" | "0.0" => Flag::No,
+                "" => Flag::Blank,
+                _ => Flag::Invalid,
+            }
+        }
+        _ => Flag::Invalid,
+    }
+}
+
+/// Column headings and CRM fields come in any letter case.
+fn is_flag(name: &str) -> bool {
+    name.eq_ignore_ascii_case(UNSUBSCRIBED)
+}
+
+/// Reads a value of `unsubscribed`; `None` if it is blank.
+///
+/// # Errors
+/// The value says neither yes nor no.
+fn read(value: &Value) -> Result<Option<bool>, String> {
+    match flag(value) {
+        Flag::Yes => Ok(Some(true)),
+        Flag::No => Ok(Some(false)),
+        Flag::Blank => Ok(None),
+        Flag::Invalid => Err(format!(
+            "`{UNSUBSCRIBED}` is {:?}: expected true, yes or 1, or false, no or 0",
+            crate::problem::short(&value.to_text())
+        )),
+    }
+}
+
+fn flags(signal: &Signal) -> impl Iterator<Item = &Value> {
+    let attributes = signal.attributes.iter();
+    attributes
+        .filter(|(name, _)| is_flag(name))
+        .map(|(_, value)| value)
+}
+
+/// Refuses a signal whose `unsubscribed` cannot be read, because a guess could lose an opt-out.
+pub(crate) fn validate(signal: &Signal) -> Result<(), String> {
+    flags(signal).try_for_each(|value| read(value).map(drop))
+}
+
+/// Whether a signal opts its customer out.
+pub fn opts_out(signal: &Signal) -> bool {
+    signal.kind == UNSUBSCRIBED_SIGNAL || flags(signal).any(|value| flag(value) == Flag::Yes)
+}
+
+/// When the customer opted out, if that still holds.
+///
+/// Earlier releases stored the attribute as it arrived, so any spelling counts, as does a value that cannot be read.
+pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
+    let consent = resubscribed_at(customer);
+    let stored = customer.attributes.iter().filter(|(name, attribute)| {
+        is_flag(name)
+            && matches!(flag(&attribute.value), Flag::Yes | Flag::Invalid)
+            // Consent resets only the lower-case attribute.
+            && (*name == UNSUBSCRIBED || consent.is_none_or(|at| at < attribute.occurred))
+    });
+    stored.map(|(_, attribute)| attribute.occurred).max()
+}
+
+/// When the customer last gave explicit consent.
+pub fn resubscribed_at(customer: &Customer) -> Option<Time> {
+    let attribute = customer.attributes.get(RESUBSCRIBED_AT)?;
+    matches!(attribute.value, Value::Timestamp(_)).then_some(attribute.occurred)
+}
+
+/// The values that a customer's record has under `name`, as an identifier or as an attribute.
+pub fn addresses(customer: &Customer, name: &str) -> Vec<String> {
+    let identifiers = customer.identifiers.iter().filter(|i| i.name == name);
+    let attribute = customer.attributes.get(name).map(|a| a.value.to_text());
+    identifiers
+        .map(|i| i.value.clone())
+        .chain(attribute)
+        .collect()
+}
+
+/// Adds to `change` what a signal says about consent. Returns a remark for each part of the signal that was ignored.
+pub(crate) fn apply(
+    customer: &Customer,
+    signal: &Signal,
+    occurred: Time,
+    change: &mut CustomerChange,
+) -> Vec<String> {
+    let mut set = |name: &str, value, occurred| {
+        let attribute = Attribute { value, occurred };
+        if customer.attributes.get(name) != Some(&attribute) {
+            change.attributes.insert(name.to_owned(), attribute);
+        }
+    };
+    let mut notes = Vec::new();
+    if opts_out(signal) {
+        if resubscribed_at(customer).is_some_and(|consent| consent > occurred) {
+            notes.push(
+                "the opt-out was ignored: the customer has subscribed again since".to_owned(),
+            );
+        } else {
+            let latest = unsubscribed_at(customer).map_or(occurred, |at| at.max(occurred));
+            set(UNSUBSCRIBED, Value::Bool(true), latest);
+        }
+    } else if signal.kind == SUBSCRIBED_SIGNAL {
+        if unsubscribed_at(customer).is_some_and(|opt_out| opt_out > occurred) {
+            notes.push("the consent was ignored: the customer has opted out since".to_owned());
+        } else {
+            let latest = resubscribed_at(customer).map_or(occurred, |at| at.max(occurred));
+            set(UNSUBSCRIBED, Value::Bool(false), latest);
+            set(RESUBSCRIBED_AT, Value::Timestamp(latest), latest);
+        }
+    } else if flags(signal).any(|value| flag(value) == Flag::No) {
+        match unsubscribed_at(customer) {
+            Some(opt_out) => {
+                // The opt-out may be stored under another spelling, which this signal overwrites.
+                set(UNSUBSCRIBED, Value::Bool(true), opt_out);
+                notes.push(format!(
+                    "`{UNSUBSCRIBED}: false` was ignored: the customer has opted out, and only a signal of type \
+                     `{SUBSCRIBED_SIGNAL}` subscribes them again"
+                ));
+            }
+            None => {
+                let known = customer.attributes.get(UNSUBSCRIBED);
+                if known.is_none_or(|known| known.occurred <= occurred) {
+                    set(UNSUBSCRIBED, Value::Bool(false), occurred);
+                }
+            }
+        }
+    } else if flags(signal).next().is_some()
+        && let Some(opt_out) = unsubscribed_at(customer)
+    {
+        // A blank value must not clear such a spelling either.
+        set(UNSUBSCRIBED, Value::Bool(true), opt_out);
+    }
+    if signal.attributes.contains_key(RESUBSCRIBED_AT) {
+        notes.push(format!(
+            "`{RESUBSCRIBED_AT}` was ignored: only a signal of type `{SUBSCRIBED_SIGNAL}` sets it"
+        ));
+    }
+    notes
+}

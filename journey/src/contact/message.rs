@@ -1,0 +1,158 @@
+//! Actions that contact a customer: whom a message is for, and whether it is still wanted when its turn comes.
+//!
+//! Both follow from the execution's state and its journey, so they need no stored mark and any owner reaches the same answer.
+
+use crate::action_kind::ActionKind;
+use crate::compiled::{Action, Compiled, Stage, Trigger};
+use crate::customer::Customer;
+use crate::execution::{Execution, Status};
+use crate::plan::JourneyState;
+use crate::value::Value;
+
+/// The keys of an `email`, `webhook` or `call` action that control when it may be sent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MessageOptions {
+    /// The customer needs it, like a receipt: it ignores opt-outs, caps, quiet hours and exits.
+    pub required: bool,
+    /// The email goes to staff. By default, an email to a fixed address does.
+    pub internal: Option<bool>,
+    /// Withdraw it if the customer leaves the stage first. By default, the messages of a `repeat` are withdrawn.
+    pub only_in_stage: Option<bool>,
+}
+
+/// Whether a waiting message may go out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// It may.
+    Wanted,
+    /// It waits for a hold to end, for this reason.
+    Paused(&'static str),
+    /// It must never be sent, for this reason.
+    Withdrawn(String),
+}
+
+/// The stage that an action's place belongs to, and the name of its list: `enter`, `repeat`, `leave` and so on.
+fn stage_of<'a, 'p>(compiled: &'a Compiled, place: &'p str) -> Option<(&'a Stage, &'p str)> {
+    let mut parts = place.strip_prefix("stage/")?.split('/');
+    let stage = compiled.stages.get(*compiled.by_name.get(parts.next()?)?)?;
+    Some((stage, parts.next()?))
+}
+
+/// The action at a place.
+pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
+    let is_it = |action: &&Action| action.place == place;
+    let Some((stage, _)) = stage_of(compiled, place) else {
+        return compiled
+            .deadlines
+            .iter()
+            .flat_map(|d| &d.escalate)
+            .find(is_it);
+    };
+    (stage.enter.iter().chain(&stage.leave))
+        .chain(stage.repeats.iter().flat_map(|r| &r.actions))
+        .chain(stage.deadlines.iter().flat_map(|d| &d.escalate))
+        .chain(stage.transitions.iter().flat_map(|t| &t.actions))
+        .find(is_it)
+}
+
+/// Whether an email goes to staff rather than to the customer.
+///
+/// A computed address counts as the customer's unless the journey says otherwise, because a wrong guess the other way would
+/// ignore their opt-out.
+pub fn is_internal(action: &Action, customer: &Customer) -> bool {
+    let fixed_elsewhere = || {
+        let fixed = action.to.as_ref().filter(|to| to.is_plain());
+        fixed.is_some_and(|to| !is_own_address(&to.source, customer))
+    };
+    action.kind == ActionKind::Email && action.options.internal.unwrap_or_else(fixed_elsewhere)
+}
+
+fn is_own_address(to: &str, customer: &Customer) -> bool {
+    let bare = to
+        .rsplit('<')
+        .next()
+        .unwrap_or(to)
+        .trim()
+        .trim_end_matches('>');
+    let same = |own: &str| own.trim().eq_ignore_ascii_case(bare);
+    customer
+        .identifiers
+        .iter()
+        .any(|identifier| same(&identifier.value))
+        || (customer.attributes.get("email"))
+            .is_some_and(|a| matches!(&a.value, Value::String(own) if same(own)))
+}
+
+/// Whether a message to the customer that is still waiting may go out now.
+pub fn standing(
+    compiled: &Compiled,
+    action: &Action,
+    execution: &Execution,
+    journey: JourneyState,
+) -> Standing {
+    if let Some(why) = withdrawn(compiled, action, execution, journey) {
+        Standing::Withdrawn(format!("withdrawn: {why}"))
+    } else if execution.status == Status::Held {
+        Standing::Paused("paused: the execution is on hold")
+    } else if journey == JourneyState::Held {
+        Standing::Paused("paused: the journey is on hold")
+    } else {
+        Standing::Wanted
+    }
+}
+
+fn withdrawn(
+    compiled: &Compiled,
+    action: &Action,
+    execution: &Execution,
+    journey: JourneyState,
+) -> Option<String> {
+    let origin = stage_of(compiled, &action.place);
+    let here = &execution.visit.stage;
+    if let Some((stage, list)) = origin
+        && stage.name != *here
+    {
+        let reminder =
+            || list == "repeat" && !action.options.required && !left_by_time(compiled, stage, here);
+        if action.options.only_in_stage.unwrap_or_else(reminder) {
+            return Some(format!("the customer has left the stage `{}`", stage.name));
+        }
+    }
+    if action.options.required && action.options.only_in_stage != Some(true) {
+        return None;
+    }
+    // An exit runs the last stage's `leave` actions. A journey deadline also runs its own, which belong to no stage.
+    let on_leaving = origin.is_some_and(|(stage, list)| list == "leave" && stage.name == *here);
+    let why = match execution.status {
+        _ if journey == JourneyState::Dropped => "the journey was deactivated",
+        Status::Stopped => "the execution was stopped",
+        Status::Exited if !on_leaving => "the customer has exited the journey",
+        Status::Expired if !on_leaving && origin.is_some() => "the journey's deadline has passed",
+        Status::Exited | Status::Expired | Status::Completed | Status::Active | Status::Held => {
+            return None;
+        }
+    };
+    Some(why.to_owned())
+}
+
+/// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due together with that timer.
+fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
+    let here = compiled.by_name.get(here).copied();
+    let transitions = stage.transitions.iter().filter(|t| Some(t.to) == here);
+    let mut timed = transitions
+        .map(|t| {
+            matches!(
+                t.trigger,
+                Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. }
+            )
+        })
+        .chain(
+            stage
+                .deadlines
+                .iter()
+                .filter(|d| d.to == here)
+                .map(|_| true),
+        )
+        .peekable();
+    timed.peek().is_some() && timed.all(|timed| timed)
+}

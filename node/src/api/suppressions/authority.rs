@@ -1,0 +1,118 @@
+//! Gives the check before sending its up-to-date view of the cluster.
+
+use crate::api::context::ApiContext;
+use crate::forward::context::CallContext;
+use futures::future::BoxFuture;
+use sojourn_engine::actions::gate::Authority;
+use sojourn_proto::v1::{self, Suppression};
+use std::sync::{Arc, OnceLock, Weak};
+use tonic::{Request, Status};
+
+/// The actor of the changes that Sojourn makes itself.
+pub(super) const SOJOURN: &str = "sojourn";
+
+/// Answers through the node's services. Those are built later than the shards, which hold this, and are not kept alive by it.
+#[derive(Default)]
+pub struct ClusterAuthority(OnceLock<Weak<ApiContext>>);
+
+impl ClusterAuthority {
+    /// Starts answering.
+    pub fn connect(&self, api: &Arc<ApiContext>) {
+        self.0.get_or_init(|| Arc::downgrade(api));
+    }
+
+    fn call(&self) -> Result<(Arc<ApiContext>, CallContext), String> {
+        let api = self
+            .0
+            .get()
+            .and_then(Weak::upgrade)
+            .ok_or("the node is starting or stopping")?;
+        Ok((api, CallContext::of(&Request::new(())).map_err(message)?))
+    }
+}
+
+fn message(status: Status) -> String {
+    status.message().to_owned()
+}
+
+impl Authority for ClusterAuthority {
+    fn confirm_ownership(&self, shard: u16) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let (api, call) = self.call()?;
+            let replica = api
+                .shards
+                .local(shard)
+                .ok_or("the shard has moved to another node")?;
+            let confirmed = replica.group.read_index(call.until).await;
+            confirmed.map(drop).map_err(|error| error.to_string())
+        })
+    }
+
+    fn suppressions<'a>(
+        &'a self,
+        workspace: &'a str,
+        address: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<Suppression>, String>> {
+        Box::pin(async move {
+            let (api, call) = self.call()?;
+            entries_of(&api, &call, workspace, address)
+                .await
+                .map_err(message)
+        })
+    }
+
+    fn suppress<'a>(
+        &'a self,
+        workspace: &'a str,
+        entry: Suppression,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let (api, call) = self.call()?;
+            let request = v1::AddSuppressionsRequest {
+                workspace: workspace.to_owned(),
+                suppressions: vec![entry],
+                actor: SOJOURN.to_owned(),
+            };
+            let mut added = super::add(&api, &call, &request).await.map_err(message)?;
+            added
+                .rejected
+                .pop()
+                .map_or(Ok(()), |rejected| Err(rejected.error))
+        })
+    }
+
+    fn lift<'a>(
+        &'a self,
+        workspace: &'a str,
+        entry: Suppression,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let (api, call) = self.call()?;
+            let request = v1::RemoveSuppressionRequest {
+                workspace: workspace.to_owned(),
+                address: entry.address,
+                reason: entry.reason,
+                actor: SOJOURN.to_owned(),
+                not_after: Some(entry.at),
+            };
+            super::remove(&api, &call, &request)
+                .await
+                .map(drop)
+                .map_err(message)
+        })
+    }
+}
+
+pub(super) async fn entries_of(
+    api: &ApiContext,
+    call: &CallContext,
+    workspace: &str,
+    address: &str,
+) -> Result<Vec<Suppression>, Status> {
+    let request = v1::ListSuppressionsRequest {
+        workspace: workspace.to_owned(),
+        address: address.to_owned(),
+        ..Default::default()
+    };
+    Ok(super::list(api, call, &request).await?.suppressions)
+}

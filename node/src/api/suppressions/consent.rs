@@ -1,0 +1,127 @@
+//! Opt-outs and consent, which are recorded both on the customer and, by address, in the suppression list.
+
+use super::authority::entries_of;
+use crate::api::context::{ApiContext, identifier, workspace};
+use crate::api::customers::CustomersService;
+use crate::api::journeys::actor;
+use crate::errors;
+use crate::forward::context::CallContext;
+use sojourn_engine::actors::{Input, Reply};
+use sojourn_engine::catalog::suppressions::normalize;
+use sojourn_engine::clock;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
+use sojourn_journey::feature::Feature;
+use sojourn_proto::v1::customers_server::Customers;
+use sojourn_proto::v1::{self, Suppression, SuppressionReason};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tonic::{Request, Status};
+
+/// Lists an address as unsubscribed. Does nothing until the cluster has a suppression list.
+///
+/// # Errors
+/// The catalog cannot be changed now, or the list is full.
+pub async fn opt_out_address(
+    api: &ApiContext,
+    call: &CallContext,
+    space: &str,
+    address: &str,
+    by: &str,
+) -> Result<(), Status> {
+    if api.require(Feature::Suppressions).is_err() {
+        return Ok(());
+    }
+    let request = v1::AddSuppressionsRequest {
+        workspace: space.to_owned(),
+        suppressions: vec![Suppression {
+            address: address.to_owned(),
+            reason: SuppressionReason::Unsubscribed.into(),
+            ..Suppression::default()
+        }],
+        actor: by.to_owned(),
+    };
+    super::add(api, call, &request).await.map(drop)
+}
+
+pub(super) async fn set(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
+    request: &v1::SetConsentRequest,
+) -> Result<v1::SetConsentResponse, Status> {
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let key = identifier_to(&identifier("customer", request.customer.clone())?);
+    let signal = v1::Signal {
+        id: format!("consent.{}", clock::wall().0),
+        source: "sojourn".to_owned(),
+        r#type: if request.subscribed {
+            SUBSCRIBED_SIGNAL
+        } else {
+            UNSUBSCRIBED_SIGNAL
+        }
+        .to_owned(),
+        identifiers: vec![key.clone()],
+        data: serde_json::json!({ "actor": by }).to_string().into(),
+        // An owner that has not been upgraded yet goes by the attribute alone.
+        attributes: serde_json::json!({ UNSUBSCRIBED: !request.subscribed })
+            .to_string()
+            .into(),
+        ..v1::Signal::default()
+    };
+    let (customer, input) =
+        Input::signal(space, signal).map_err(|wrong| errors::invalid(&wrong))?;
+    let receipt = match api.send(customer, input, call).await {
+        Reply::Receipt(receipt) => receipt,
+        other => return Err(errors::status_of(other)),
+    };
+    let mut response = v1::SetConsentResponse::default();
+    for address in email_addresses(api, space, key).await? {
+        if !request.subscribed {
+            opt_out_address(api, call, space, &address, by).await?;
+        } else if api.require(Feature::Suppressions).is_ok() {
+            let removal = v1::RemoveSuppressionRequest {
+                workspace: space.to_owned(),
+                address: address.clone(),
+                reason: SuppressionReason::Unsubscribed.into(),
+                actor: by.to_owned(),
+                not_after: Some(receipt.at),
+            };
+            super::remove(api, call, &removal).await?;
+        }
+        response
+            .suppressions
+            .extend(entries_of(api, call, space, &address).await?);
+    }
+    Ok(response)
+}
+
+async fn email_addresses(
+    api: &Arc<ApiContext>,
+    space: &str,
+    key: v1::Identifier,
+) -> Result<BTreeSet<String>, Status> {
+    let request = Request::new(v1::GetCustomerRequest {
+        workspace: space.to_owned(),
+        customer: Some(key),
+        options: None,
+    });
+    let mut customer = Customers::get(&CustomersService { api: api.clone() }, request)
+        .await?
+        .into_inner();
+    let attribute = match customer
+        .attributes
+        .remove("email")
+        .and_then(|fact| fact.value?.kind)
+    {
+        Some(v1::value::Kind::String(address)) => Some(address),
+        _ => None,
+    };
+    let identifiers = customer
+        .identifiers
+        .into_iter()
+        .filter(|i| i.name == "email");
+    let addresses = identifiers.map(|i| i.value).chain(attribute);
+    Ok(addresses
+        .filter_map(|address| normalize(&address).ok())
+        .collect())
+}

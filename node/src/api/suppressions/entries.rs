@@ -1,0 +1,174 @@
+//! Changing and reading the suppression list on the catalog's owner.
+
+use crate::api::context::{ApiContext, workspace};
+use crate::api::journeys::actor;
+use crate::errors;
+use crate::forward::context::CallContext;
+use crate::limits;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::suppressions::{EntryKey, normalize};
+use sojourn_engine::clock;
+use sojourn_proto::stored::SuppressionChange;
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::v1::{self, Suppression, SuppressionReason};
+use std::collections::BTreeMap;
+use tonic::{Code, Status};
+
+const NOTE_BYTES: usize = 200;
+const PAGE: usize = 100;
+const PAGE_MAX: usize = 1_000;
+
+fn validate(given: &Suppression, actor: &str, now: i64) -> Result<Suppression, String> {
+    if given.reason() == SuppressionReason::Unspecified {
+        return Err("the reason is missing".to_owned());
+    }
+    let note = given.note.replace(char::is_control, " ");
+    Ok(Suppression {
+        address: normalize(&given.address)?,
+        reason: given.reason,
+        at: if given.at > 0 { given.at.min(now) } else { now },
+        actor: actor.to_owned(),
+        note: note[..note.floor_char_boundary(NOTE_BYTES)].to_owned(),
+    })
+}
+
+pub(super) async fn add(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::AddSuppressionsRequest,
+) -> Result<v1::AddSuppressionsResponse, Status> {
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let now = clock::wall().0;
+    let mut response = v1::AddSuppressionsResponse::default();
+    let mut valid = Vec::new();
+    for (position, given) in (0..).zip(&request.suppressions) {
+        match validate(given, by, now) {
+            Ok(entry) => valid.push(entry),
+            Err(error) => response
+                .rejected
+                .push(v1::RejectedSuppression { position, error }),
+        }
+    }
+    let prepare = |state: &CatalogState| {
+        let mut changed: BTreeMap<EntryKey, Suppression> = BTreeMap::new();
+        for entry in valid {
+            let key = (entry.address.clone(), entry.reason);
+            let listed = || {
+                state
+                    .suppressions
+                    .of(space, &key.0)
+                    .find(|listed| listed.reason == key.1)
+            };
+            let since = changed.get(&key).or_else(listed).map(|listed| listed.at);
+            match since {
+                Some(_) => response.existing += 1,
+                None => response.added += 1,
+            }
+            // The latest time is kept, because an opt-out must outlast any consent that came before it.
+            if since.is_none_or(|since| since < entry.at) {
+                changed.insert(key, entry);
+            }
+        }
+        if response.added > 0
+            && state.suppressions.total() + response.added as usize > limits::SUPPRESSIONS
+        {
+            return Err(format!(
+                "the suppression lists of a cluster hold at most {} entries",
+                limits::SUPPRESSIONS
+            ));
+        }
+        Ok(change(space, changed.into_values().collect(), Vec::new()))
+    };
+    let changed = api.catalog.change_unviewed(by, call.left(), prepare).await;
+    changed.map_err(errors::not_changed)?;
+    Ok(response)
+}
+
+pub(super) async fn remove(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::RemoveSuppressionRequest,
+) -> Result<v1::RemoveSuppressionResponse, Status> {
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let address =
+        normalize(&request.address).map_err(|why| errors::invalid_field("address", why))?;
+    let mut removed = 0;
+    let prepare = |state: &CatalogState| {
+        let entries = state.suppressions.of(space, &address);
+        let entries: Vec<Suppression> = entries
+            .filter(|entry| {
+                has_reason(entry, request.reason)
+                    && request.not_after.is_none_or(|time| entry.at <= time)
+            })
+            .cloned()
+            .collect();
+        removed = entries.len() as u32;
+        Ok(change(space, Vec::new(), entries))
+    };
+    let changed = api.catalog.change_unviewed(by, call.left(), prepare).await;
+    changed.map_err(errors::not_changed)?;
+    Ok(v1::RemoveSuppressionResponse { removed })
+}
+
+fn change(space: &str, add: Vec<Suppression>, remove: Vec<Suppression>) -> Option<Change> {
+    (!add.is_empty() || !remove.is_empty()).then(|| {
+        Change::Suppressions(SuppressionChange {
+            workspace: space.to_owned(),
+            add,
+            remove,
+        })
+    })
+}
+
+fn has_reason(entry: &Suppression, wanted: i32) -> bool {
+    wanted == 0 || entry.reason == wanted
+}
+
+pub(super) async fn list(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ListSuppressionsRequest,
+) -> Result<v1::ListSuppressionsResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let size = match request.page_size as usize {
+        0 => PAGE,
+        size => size.min(PAGE_MAX),
+    };
+    let address = match request.address.as_str() {
+        "" => None,
+        address => Some(normalize(address).map_err(|why| errors::invalid_field("address", why))?),
+    };
+    let from = match request.page_token.as_str() {
+        "" => (address.clone().unwrap_or_default(), 0),
+        token => page_start(token).ok_or_else(|| {
+            errors::invalid_field("page_token", "expected the token of an earlier page")
+        })?,
+    };
+    let confirmed = api.catalog.group().read_index(call.until).await;
+    confirmed.map_err(|error| {
+        errors::with_reason(Code::Unavailable, errors::NOT_OWNER, error.to_string())
+    })?;
+    let state = api.catalog.state();
+    let search =
+        normalize(&request.search).unwrap_or_else(|_| request.search.trim().to_lowercase());
+    let mut entries = (state.suppressions.starting_at(space, from))
+        .take_while(|entry| {
+            address
+                .as_ref()
+                .is_none_or(|address| entry.address == *address)
+        })
+        .filter(|entry| has_reason(entry, request.reason) && entry.address.contains(&search));
+    Ok(v1::ListSuppressionsResponse {
+        suppressions: entries.by_ref().take(size).cloned().collect(),
+        next_page_token: entries
+            .next()
+            .map(|next| format!("{}:{}", next.reason, next.address))
+            .unwrap_or_default(),
+        total: state.suppressions.count(space) as u64,
+    })
+}
+
+fn page_start(token: &str) -> Option<EntryKey> {
+    let (reason, address) = token.split_once(':')?;
+    Some((address.to_owned(), reason.parse().ok()?))
+}
