@@ -1,9 +1,11 @@
-//! A mail relay: takes messages by SMTP (RFC 5321) as far as its clients use it, keeps them, and refuses whom it is asked to.
+//! A mail relay for tests. It speaks as much SMTP (RFC 5321) as Sojourn uses, keeps the messages, and refuses or stalls on request.
 
 use anyhow::Result;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 /// One message that arrived.
@@ -13,6 +15,19 @@ pub struct Mail {
     pub to: String,
     /// All that it holds.
     pub raw: String,
+    /// When the relay was about to accept the recipient. Until then the sender could still call the message off.
+    pub offered: Option<Instant>,
+}
+
+/// A step at which the relay can be made to misbehave.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// `MAIL FROM`.
+    Sender,
+    /// `RCPT TO`.
+    Recipient,
+    /// The end of the message.
+    End,
 }
 
 impl Mail {
@@ -42,8 +57,16 @@ impl Mail {
 #[derive(Default)]
 struct Inner {
     got: Vec<Mail>,
-    /// What it answers to recipients whose address begins so.
-    refused: Vec<(String, String)>,
+    /// The reply at a step, for recipients whose address starts with a prefix.
+    refused: Vec<(Step, String, String)>,
+    asked: Vec<String>,
+    greetings: Vec<String>,
+    /// How long the relay takes to accept a message.
+    delay: Duration,
+    /// The step at which it stops replying for now.
+    stalled: watch::Sender<Option<Step>>,
+    /// How many connections wait there.
+    waiting: usize,
 }
 
 /// The relay; it ends when it is dropped.
@@ -97,10 +120,46 @@ impl MailRelay {
         port.and_then(|port| port.parse().ok()).unwrap_or_default()
     }
 
-    /// Answers so to recipients whose address begins with this.
-    pub fn refuse(&self, address: &str, answer: &str) {
-        let refused = (address.to_owned(), answer.to_owned());
-        self.inner().refused.push(refused);
+    /// Refuses recipients whose address starts with `prefix`.
+    pub fn refuse(&self, prefix: &str, reply: &str) {
+        self.refuse_at(Step::Recipient, prefix, reply);
+    }
+
+    /// The same at any step. Only the empty prefix matches at [`Step::Sender`].
+    pub fn refuse_at(&self, step: Step, prefix: &str, reply: &str) {
+        self.inner()
+            .refused
+            .push((step, prefix.to_owned(), reply.to_owned()));
+    }
+
+    /// Stops refusing.
+    pub fn accept_all(&self) {
+        self.inner().refused.clear();
+    }
+
+    /// Takes this long to accept each message.
+    pub fn delay(&self, delay: Duration) {
+        self.inner().delay = delay;
+    }
+
+    /// Withholds the reply at a step; `None` sends the withheld replies.
+    pub fn stall(&self, step: Option<Step>) {
+        self.inner().stalled.send_replace(step);
+    }
+
+    /// How many connections are waiting for a withheld reply.
+    pub fn stalled(&self) -> usize {
+        self.inner().waiting
+    }
+
+    /// Every recipient that was named, accepted or not.
+    pub fn asked(&self) -> Vec<String> {
+        self.inner().asked.clone()
+    }
+
+    /// The name that each connection greeted with.
+    pub fn greetings(&self) -> Vec<String> {
+        self.inner().greetings.clone()
     }
 
     /// What has arrived, in order.
@@ -111,6 +170,20 @@ impl MailRelay {
 
 async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
     let lock = || inner.lock().unwrap_or_else(PoisonError::into_inner);
+    let refusal = async |step: Step, recipient: &str| {
+        let mut stalled = lock().stalled.subscribe();
+        if *stalled.borrow() == Some(step) {
+            lock().waiting += 1;
+            drop(stalled.wait_for(|stalled| *stalled != Some(step)).await);
+            lock().waiting -= 1;
+        }
+        let inner = lock();
+        let found = inner
+            .refused
+            .iter()
+            .find(|(at, prefix, _)| *at == step && recipient.starts_with(prefix));
+        found.map(|(_, _, reply)| reply.clone())
+    };
     let (from, mut to) = stream.split();
     let mut lines = BufReader::new(from).lines();
     to.write_all(b"220 relay of a test\r\n").await?;
@@ -118,17 +191,28 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
     while let Some(line) = lines.next_line().await? {
         let (word, rest) = line.split_once([' ', ':']).unwrap_or((&line, ""));
         let answer = match word.to_ascii_uppercase().as_str() {
-            "EHLO" => "250-relay\r\n250 8BITMIME".to_owned(),
+            "EHLO" => {
+                lock().greetings.push(rest.to_owned());
+                "250-relay\r\n250 8BITMIME".to_owned()
+            }
+            "MAIL" => refusal(Step::Sender, "")
+                .await
+                .unwrap_or_else(|| "250 fine".to_owned()),
             "RCPT" => {
                 let address = rest.trim_start_matches("TO:").trim_matches(['<', '>']);
                 address.clone_into(&mut mail.to);
-                let refused = lock().refused.clone();
-                let refused = refused.iter().find(|(who, _)| address.starts_with(who));
-                refused.map_or_else(|| "250 known".to_owned(), |(_, answer)| answer.clone())
+                lock().asked.push(address.to_owned());
+                let refusal = refusal(Step::Recipient, address).await;
+                mail.offered = Some(Instant::now());
+                refusal.unwrap_or_else(|| "250 known".to_owned())
             }
             "DATA" => {
                 to.write_all(b"354 go on\r\n").await?;
-                while let Some(line) = lines.next_line().await? {
+                loop {
+                    // A message that was cut off is not delivered.
+                    let Some(line) = lines.next_line().await? else {
+                        return Ok(());
+                    };
                     if line == "." {
                         break;
                     }
@@ -136,8 +220,12 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
                     mail.raw.push_str(line.strip_prefix('.').unwrap_or(&line));
                     mail.raw.push_str("\r\n");
                 }
-                lock().got.push(std::mem::take(&mut mail));
-                "250 taken".to_owned()
+                let (mail, delay) = (std::mem::take(&mut mail), lock().delay);
+                tokio::time::sleep(delay).await;
+                refusal(Step::End, &mail.to).await.unwrap_or_else(|| {
+                    lock().got.push(mail);
+                    "250 taken".to_owned()
+                })
             }
             "QUIT" => {
                 to.write_all(b"221 bye\r\n").await?;

@@ -1,0 +1,129 @@
+//! A server with a mail relay, for the tests about sending.
+
+use crate::support::{customer, send, signal, until_execution};
+use anyhow::Result;
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Client;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+/// Sends one email on every `shop.offer`, and records whether it bounced.
+pub const OFFER: &str = r#"
+journey: offer
+entry: [{ on: shop.offer }]
+reentry: { mode: concurrent }
+stages:
+  - stage: offered
+    enter: [{ email: { to: "{{ customer.email }}", subject: Offer, text: x } }]
+    transitions: [{ to: sent, on: email.sent }, { to: bounced, on: email.bounced }]
+  - { stage: sent, end: sent }
+  - { stage: bounced, end: bounced }
+"#;
+
+pub fn with_relay(setup: Setup, url: &str) -> Setup {
+    setup
+        .env("SOJOURN_EMAIL__RELAY", url)
+        .env("SOJOURN_EMAIL__FROM", "shop@example.org")
+}
+
+pub async fn eventually(what: &str, holds: impl Fn() -> bool) -> Result<()> {
+    until(what, Duration::from_secs(60), async || {
+        Ok(holds().then_some(()))
+    })
+    .await
+}
+
+pub struct Shop {
+    pub server: Server,
+    pub relay: MailRelay,
+    pub client: Client,
+}
+
+impl Shop {
+    pub async fn open(setup: Setup) -> Result<Shop> {
+        let relay = MailRelay::listen(0).await?;
+        let server = Server::start(with_relay(setup, &relay.url())).await?;
+        let client = server.client()?;
+        Ok(Shop {
+            server,
+            relay,
+            client,
+        })
+    }
+
+    /// Sends a signal with attributes, and returns the notes of its receipt.
+    pub async fn tell(
+        &self,
+        kind: &str,
+        who: &str,
+        attributes: serde_json::Value,
+    ) -> Result<String> {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        let id = NEXT.fetch_add(1, Ordering::Relaxed).to_string();
+        let receipt = send(
+            &self.client,
+            signal(kind, &customer(who), &id).attributes(&attributes)?,
+        )
+        .await?;
+        Ok(receipt.notes.join("\n"))
+    }
+
+    /// Sends a signal for a customer whose address is `WHO@example.org`.
+    pub async fn start(&self, kind: &str, who: &str) -> Result<()> {
+        let address = serde_json::json!({ "email": format!("{who}@example.org") });
+        self.tell(kind, who, address).await.map(drop)
+    }
+
+    /// Waits until no action is pending, and returns the execution's timeline.
+    pub async fn settled(&self, who: &str, journey: &str) -> Result<String> {
+        until_execution(
+            &self.client,
+            &customer(who),
+            journey,
+            "has no pending action",
+            |e| e.owed.is_empty(),
+        )
+        .await?;
+        self.timeline(who, journey).await
+    }
+
+    pub async fn timeline(&self, who: &str, journey: &str) -> Result<String> {
+        self.run(&[
+            "execution",
+            "timeline",
+            "--customer",
+            &format!("id={who}"),
+            "--journey",
+            journey,
+        ])
+        .await
+    }
+
+    /// Runs a command that must succeed, and returns its output.
+    pub async fn run(&self, args: &[&str]) -> Result<String> {
+        self.server.commands().ends(0, args).await
+    }
+
+    /// The subjects of the messages that arrived for an address, sorted.
+    pub fn subjects(&self, address: &str) -> Vec<String> {
+        let got = self.relay.got();
+        let mut subjects: Vec<_> = got
+            .iter()
+            .filter(|m| m.to == address)
+            .map(|m| m.header("Subject"))
+            .collect();
+        subjects.sort();
+        subjects
+    }
+
+    /// Makes the customer with this address an offer, and returns whether the email arrived.
+    pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
+        let before = self.relay.got().len();
+        self.tell("shop.offer", who, serde_json::json!({ "email": address }))
+            .await?;
+        self.settled(who, "offer").await?;
+        Ok(self.relay.got().len() > before)
+    }
+}
