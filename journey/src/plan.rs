@@ -11,6 +11,8 @@ use crate::value::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+mod sender;
+
 /// The journeys that there are, as the rules need them.
 pub trait Catalog {
     /// The live version of a journey and its number; `None` when there is no such journey or none is live.
@@ -237,6 +239,14 @@ impl Planning<'_> {
         let instance = compiled
             .as_ref()
             .map(|c| instance_of(c, customer, self.signal, self.at));
+        // Concurrent runs share an instance, and only one of them sent the email.
+        if compiled
+            .as_ref()
+            .is_some_and(|c| c.reentry == Reentry::Concurrent)
+            && sender::run(self.signal, &run.journey).is_some_and(|sender| sender != run.run)
+        {
+            return false;
+        }
         match instance {
             Some(Instance::Known(instance)) if instance != run.instance => {
                 let asks = compiled.is_some_and(|c| c.wakes_on_customer);
@@ -407,6 +417,9 @@ pub(crate) fn instance_of(
     let Some(key) = &compiled.instance_key else {
         return Instance::Known(None);
     };
+    if let Some(instance) = sender::instance(signal, &compiled.name) {
+        return instance;
+    }
     let scope = Scope {
         signal: Some(signal),
         customer,

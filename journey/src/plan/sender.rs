@@ -1,0 +1,36 @@
+//! Signals about an email name the execution that sent it, so that opening one order's email moves only that order.
+
+use super::Instance;
+use crate::signal::Signal;
+use crate::value::Value;
+
+/// The signals about one message. `email.unsubscribed` is about the customer, and reaches all their executions.
+const ABOUT_A_MESSAGE: [&str; 4] = [
+    "email.sent",
+    "email.bounced",
+    "email.opened",
+    "email.clicked",
+];
+
+/// The instance of this journey that sent the email, if the signal names one.
+pub(super) fn instance(signal: &Signal, journey: &str) -> Option<Instance> {
+    match field(signal, journey, "instance")? {
+        Value::String(instance) => Some(Instance::Known(Some(instance.clone()))),
+        Value::Null => Some(Instance::Known(None)),
+        _ => None,
+    }
+}
+
+/// The run of this journey that sent the email, if the signal names one.
+pub(super) fn run(signal: &Signal, journey: &str) -> Option<u32> {
+    match field(signal, journey, "run")? {
+        Value::Int(run) => u32::try_from(*run).ok(),
+        _ => None,
+    }
+}
+
+fn field<'a>(signal: &'a Signal, journey: &str, name: &str) -> Option<&'a Value> {
+    let is_ours = ABOUT_A_MESSAGE.contains(&signal.kind.as_str())
+        && matches!(signal.data.get("journey"), Some(Value::String(sender)) if sender == journey);
+    is_ours.then(|| signal.data.get(name))?
+}
