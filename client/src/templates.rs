@@ -1,4 +1,4 @@
-//! What e-mails say: the `Templates` service.
+//! Email templates, their previews, and the contact policy: the `Templates` service.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -72,6 +72,22 @@ impl Client {
             TemplatesClient::new(channel).delete(request).await
         });
         Ok(answer.await?.deleted)
+    }
+
+    /// Renders a template with the code that sends it. Check `error` in the response: if it is not empty, sending would
+    /// fail. The request's `workspace` is replaced by this client's.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if the template, customer or execution does not exist.
+    pub async fn preview_template(
+        &self,
+        mut preview: v1::PreviewTemplateRequest,
+    ) -> Result<v1::PreviewTemplateResponse, Error> {
+        preview.workspace = self.workspace.to_string();
+        self.call(preview, async |channel, request| {
+            TemplatesClient::new(channel).preview(request).await
+        })
+        .await
     }
 
     /// Sets how often customers are written to, over all journeys, and when not: YAML with `caps` and `quiet`. An empty text: as

@@ -9,7 +9,6 @@ use crate::enter::enter;
 use crate::event::{Action, Event, EventKind};
 use crate::evolve::evolve;
 use crate::execution::{Execution, Timer};
-use crate::owed::{Effect, owed};
 use crate::plan::{Catalog, PlanPart, Touched, plan};
 use crate::receipt::{Fate, fate};
 use crate::signal::{Identifier, Signal};
@@ -20,11 +19,12 @@ use xxhash_rust::xxh3::Xxh3;
 
 mod journeys;
 mod outcome;
+mod settle;
 mod watch;
 
 use journeys::Journeys;
 pub use outcome::{Key, PartOutcome, Recorded, SignalOutcome};
-pub use watch::{Happened, Stop, Watcher};
+pub use watch::{ActionCheck, Happened, Stop, Watcher};
 
 /// The reason with which actions are settled that nothing waits for.
 pub const SIMULATED: &str = "simulated";
@@ -42,6 +42,7 @@ pub struct Simulation<'w> {
     actions: Vec<Recorded>,
     watcher: Option<Watcher<'w>>,
     stop: Option<Stop<'w>>,
+    check: Option<ActionCheck<'w>>,
     fired: BTreeMap<Key, u32>,
     troubles: Vec<String>,
 }
@@ -80,6 +81,7 @@ impl<'w> Simulation<'w> {
             actions: Vec::new(),
             watcher: None,
             stop: None,
+            check: None,
             fired: BTreeMap::new(),
             troubles: Vec::new(),
         }
@@ -94,6 +96,11 @@ impl<'w> Simulation<'w> {
     /// [troubles](Simulation::troubles).
     pub fn stop_when(&mut self, stop: impl Fn() -> Option<String> + 'w) {
         self.stop = Some(Box::new(stop));
+    }
+
+    /// Passes each action to `check` when it is created. An action that fails the check fails at once, with that error.
+    pub fn check_actions(&mut self, check: ActionCheck<'w>) {
+        self.check = Some(check);
     }
 
     /// Begins again, as before anything has happened: with the same journeys and the same watcher.
@@ -427,54 +434,6 @@ impl<'w> Simulation<'w> {
         let events = self.decide(key, input.clone(), moment)?;
         self.commit(key, events, &input);
         Ok(())
-    }
-
-    /// Takes decided events in, settles what is only recorded, and lets go on what waited for a hold to end.
-    fn commit(&mut self, key: &Key, events: Vec<Event>, input: &Input<'_>) {
-        let (mut events, mut input) = (events, input);
-        while !events.is_empty() {
-            let moment = Moment::now(self.clock.unwrap_or_default());
-            for action in self.take_all(key, &events, input) {
-                let result = AttemptResult::Skipped {
-                    reason: SIMULATED.to_owned(),
-                };
-                let skipped = Input::ActionResult {
-                    action,
-                    attempt: 1,
-                    result,
-                };
-                let settled = self
-                    .decide(key, skipped.clone(), moment)
-                    .unwrap_or_default();
-                self.take_all(key, &settled, &skipped);
-            }
-            let waits = |e: &Execution| owed(e).contains(&Effect::Release);
-            if !self.execution(key).is_some_and(waits) {
-                break;
-            }
-            events = self.decide(key, Input::Release, moment).unwrap_or_default();
-            input = &Input::Release;
-        }
-    }
-
-    /// Takes events in; gives the numbers of the actions that nothing waits for.
-    fn take_all(&mut self, key: &Key, events: &[Event], input: &Input<'_>) -> Vec<u64> {
-        let mut unawaited = Vec::new();
-        for event in events {
-            self.take(key, event, input);
-            if let EventKind::Action(action) = &event.what {
-                self.actions.push(Recorded {
-                    execution: key.clone(),
-                    number: event.number,
-                    at: event.at,
-                    action: action.clone(),
-                });
-                if action.awaited.is_none() {
-                    unawaited.push(event.number);
-                }
-            }
-        }
-        unawaited
     }
 
     fn take(&mut self, key: &Key, event: &Event, input: &Input<'_>) {

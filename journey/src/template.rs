@@ -1,9 +1,19 @@
-//! Texts with `{{ … }}` in them. Knows no actions: it makes text from text.
+//! Texts with `{{ … }}` in them. Knows nothing about actions: it makes text from text.
 
 use crate::expr::{Base, Expression, Miss, Refused, Scope};
+use placeholder::Placeholder;
 
-/// The most bytes that a rendered text may have; an action's body is bounded again as a whole.
+pub mod html;
+mod marked;
+mod placeholder;
+pub mod url;
+
+pub use marked::{CLOSE, Filled, Marked, OPEN};
+
+/// The maximum size of a rendered text in bytes. An action's body has its own limit.
 pub const MAX_RENDERED: usize = 64 * 1024;
+/// The maximum total size of the values in a [`Marked`] text, in bytes.
+const MAX_VALUES: usize = 1024 * 1024;
 
 /// A text with expressions in it.
 #[derive(Debug)]
@@ -16,14 +26,14 @@ pub struct Template {
 #[derive(Debug)]
 enum Piece {
     Text(String),
-    Value(Expression),
+    Value(Placeholder),
 }
 
 impl Template {
-    /// Reads a text. A `{{` begins an expression and `}}` outside of texts within it ends it.
+    /// Parses a text. `{{` opens an expression, and the first `}}` outside its strings closes it.
     ///
     /// # Errors
-    /// When an expression does not end, or is none.
+    /// An expression is not closed or not valid.
     pub fn parse(source: &str) -> Result<Template, Refused> {
         crate::compile::on_large_stack(|| Template::read(source)).unwrap_or_else(|| {
             Err(Refused {
@@ -49,16 +59,11 @@ impl Template {
                 });
             };
             let text = inner[..end].trim();
-            pieces.push(Piece::Value(Expression::read(text).map_err(|refused| {
-                Refused {
-                    message: format!(
-                        "`{{{{ {} }}}}` {}",
-                        crate::problem::short(text),
-                        refused.message
-                    ),
-                    place: None,
-                }
-            })?));
+            let placeholder = Placeholder::read(text).map_err(|why| Refused {
+                message: format!("`{{{{ {} }}}}` {why}", crate::problem::short(text)),
+                place: None,
+            })?;
+            pieces.push(Piece::Value(placeholder));
             rest = &inner[end + 2..];
         }
         if !rest.is_empty() {
@@ -70,40 +75,25 @@ impl Template {
         })
     }
 
-    /// The text with every expression replaced by its value: texts as they are, times as RFC 3339, lists and maps as
+    /// The text with every expression replaced by its value: strings as they are, times as RFC 3339, lists and maps as
     /// JSON, null as nothing.
     ///
     /// # Errors
-    /// As [`Expression::eval`]; the paths of all expressions that are unknown are named.
+    /// As [`Expression::eval`]; all missing paths are named.
     pub fn render(&self, base: &Base, scope: &Scope<'_>) -> Result<String, Miss> {
-        self.render_with(base, scope, |value| value)
-    }
-
-    /// The same, with something else in the place of each value.
-    ///
-    /// # Errors
-    /// As [`Template::render`].
-    pub fn render_with(
-        &self,
-        base: &Base,
-        scope: &Scope<'_>,
-        mut put: impl FnMut(String) -> String,
-    ) -> Result<String, Miss> {
         let mut text = String::new();
         let mut missing = Vec::new();
         for piece in &self.pieces {
             match piece {
                 Piece::Text(piece) => text.push_str(piece),
-                Piece::Value(expression) => match expression.eval(base, scope) {
-                    Ok(value) => text.push_str(&put(value.to_text())),
+                Piece::Value(placeholder) => match placeholder.eval(base, scope) {
+                    Ok(value) => text.push_str(&value.to_text()),
                     Err(Miss::Unknown(paths)) => missing.extend(paths),
                     Err(error) => return Err(error),
                 },
             }
             if text.len() > MAX_RENDERED {
-                return Err(Miss::Error(format!(
-                    "the text has more than {MAX_RENDERED} bytes when it is rendered"
-                )));
+                return Err(Miss::Error(too_large(MAX_RENDERED)));
             }
         }
         if missing.is_empty() {
@@ -113,30 +103,83 @@ impl Template {
         }
     }
 
-    /// The text with something in the place of each expression.
-    pub fn written(&self, mut put: impl FnMut(&str) -> String) -> String {
-        let pieces = self.pieces.iter().map(|piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Value(expression) => put(&expression.source),
-        });
-        pieces.collect()
+    /// Evaluates the expressions but keeps their values apart from the text, so that each can be escaped for the place
+    /// where it appears. A missing value is shown as it is written, and listed in [`Marked::missing`].
+    ///
+    /// # Errors
+    /// An expression cannot be computed, or the result is too large.
+    pub fn mark(&self, base: &Base, scope: &Scope<'_>) -> Result<Marked, String> {
+        let mut marked = Marked::default();
+        let mut bytes = 0;
+        for piece in &self.pieces {
+            match piece {
+                Piece::Text(text) => marked.push_text(text),
+                Piece::Value(placeholder) => {
+                    let value = match placeholder.eval(base, scope) {
+                        Ok(value) => value.to_text(),
+                        Err(Miss::Unknown(paths)) => {
+                            marked.missing.extend(paths);
+                            placeholder.written()
+                        }
+                        Err(Miss::Error(error)) => return Err(error),
+                    };
+                    if value.trim().is_empty() && placeholder.is_bare_name() {
+                        marked.empty.push(placeholder.source.clone());
+                    }
+                    bytes += value.len();
+                    marked.push_value(value);
+                }
+            }
+            if marked.text.len() > MAX_RENDERED {
+                return Err(too_large(MAX_RENDERED));
+            }
+            if bytes > MAX_VALUES {
+                return Err(too_large(MAX_VALUES));
+            }
+        }
+        Ok(marked)
     }
 
-    /// The expressions in it.
-    pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
+    /// The text with every expression as its own value, unevaluated.
+    pub fn written(&self) -> Marked {
+        let mut marked = Marked::default();
+        for piece in &self.pieces {
+            match piece {
+                Piece::Text(text) => marked.push_text(text),
+                Piece::Value(placeholder) => marked.push_value(placeholder.written()),
+            }
+        }
+        marked
+    }
+
+    fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Text(_) => None,
-            Piece::Value(expression) => Some(expression),
+            Piece::Value(placeholder) => Some(placeholder),
         })
     }
 
-    /// Whether it is a text without expressions.
+    /// The expressions in the text, including fallbacks.
+    pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
+        self.placeholders().flat_map(Placeholder::expressions)
+    }
+
+    /// Whether the text uses `| default:`.
+    pub fn has_fallback(&self) -> bool {
+        self.placeholders().any(Placeholder::has_fallback)
+    }
+
+    /// Whether the text has no expressions.
     pub fn is_plain(&self) -> bool {
-        self.expressions().next().is_none()
+        self.placeholders().next().is_none()
     }
 }
 
-/// A text as it is written in HTML, between tags and in the values of attributes alike.
+fn too_large(limit: usize) -> String {
+    format!("the text has more than {limit} bytes when it is rendered")
+}
+
+/// Escapes a text for HTML, both between tags and in quoted attributes.
 pub fn escape_html(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
@@ -152,7 +195,7 @@ pub fn escape_html(text: &str) -> String {
     escaped
 }
 
-/// Where the `}}` is that ends an expression: not within a text, not within braces of its own.
+/// Finds the `}}` that closes an expression, skipping strings and the expression's own braces.
 fn closing(inner: &str) -> Option<usize> {
     let bytes = inner.as_bytes();
     let (mut i, mut depth, mut quote) = (0, 0usize, None);

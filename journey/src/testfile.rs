@@ -53,10 +53,13 @@ mod write;
 
 use form::{ActionEnd, Step, Test};
 pub use next::{Next, NextSignal};
-pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out};
+pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out, try_out_checked};
 
 /// The time at which a test begins, when it does not say.
 pub const DEFAULT_START: &str = "2026-01-05T09:00:00Z";
+
+/// The detail or error of an action's result that a step supplies.
+const BY_THE_TEST: &str = "by the test";
 
 /// What a run of a test file found.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -210,8 +213,10 @@ impl<'c> TestRun<'c> {
                 EventKind::Incident {
                     place,
                     message,
-                    action: None,
-                } => notes.incidents.push(format!("{place}: {message}")),
+                    action,
+                } if action.is_none() || !message.ends_with(BY_THE_TEST) => {
+                    notes.incidents.push(format!("{place}: {message}"))
+                }
                 EventKind::GoalReached { within } => {
                     notes.goals.insert(happened.key.clone(), *within);
                 }
@@ -384,7 +389,7 @@ impl<'c> TestRun<'c> {
     }
 
     fn result(&mut self, step: &Step, end: &ActionEnd) -> Result<(), String> {
-        let text = || "by the test".to_owned();
+        let text = || BY_THE_TEST.to_owned();
         let result = match end.is.as_str() {
             "done" => match &end.gives {
                 Some(given) => AttemptResult::Completed {

@@ -82,7 +82,7 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
         first.raw
     );
     let text = first.part("text/plain");
-    ensure!(text.contains("[A&B](https://example.org/A&B)"), "{text}");
+    ensure!(text.contains("A&B (https://example.org/A%26B)"), "{text}");
     let html = first.part("text/html");
     ensure!(html.contains("<strong>Ann &lt;b&gt;"), "{html}");
     ensure!(

@@ -1,21 +1,26 @@
-//! `template`: what e-mails say.
+//! `template`: manage, preview and test email templates.
+
+pub(super) mod email;
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
-use super::{ActorArgs, GlobalOpts, Output, json, show};
-use crate::wire::Template;
+use super::{ActorArgs, GlobalOpts, Output, args, json, show};
+use crate::signal::Identifier;
+use crate::wire::{PreviewTemplateRequest, Template};
 use serde_json::Value;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// `sojourn template …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum TemplateCommand {
-    /// Make or replace a template
+    /// Create or replace a template
     Put(PutArgs),
     /// List all templates
     List,
     /// Show a template
     Show(ShowArgs),
+    /// Render a template as a customer would get it; exits with code 1 if sending would fail
+    Preview(Box<PreviewArgs>),
     /// Delete a template
     Delete(DeleteArgs),
 }
@@ -44,6 +49,63 @@ pub struct ShowArgs {
     html: bool,
 }
 
+/// A template, and the customer to render it for.
+#[derive(Debug, clap::Args)]
+pub struct RenderArgs {
+    /// A saved template
+    #[arg(value_name = "NAME", required_unless_present = "file")]
+    name: Option<String>,
+    /// A template in a file, instead of a saved one
+    #[arg(long, value_name = "FILE", conflicts_with = "name")]
+    file: Option<PathBuf>,
+    /// The customer whose values are used [default: a sample customer]
+    #[arg(long, value_name = "NAME=VALUE")]
+    customer: Option<Identifier>,
+    /// Take variables from the customer's latest execution of this journey [default: of any journey]
+    #[arg(long, value_name = "NAME", requires = "customer")]
+    journey: Option<String>,
+    /// The instance, if the journey has an instance key
+    #[arg(long, value_name = "KEY", requires = "journey")]
+    instance: Option<String>,
+    /// An execution, instead of a customer and journey
+    #[arg(long, value_name = "ID", conflicts_with = "customer")]
+    execution: Option<String>,
+    /// Attributes that override the customer's, as a JSON object
+    #[arg(long, value_name = "JSON", value_parser = args::object)]
+    attributes: Option<Value>,
+    /// Variables that override the execution's, like an action's `with`, as a JSON object
+    #[arg(long, value_name = "JSON", value_parser = args::object)]
+    vars: Option<Value>,
+}
+
+impl RenderArgs {
+    fn request(self) -> Result<PreviewTemplateRequest, CliError> {
+        let json = |value: Option<Value>| value.map(|v| v.to_string()).unwrap_or_default();
+        let text = self.file.as_deref().map(read).transpose()?;
+        Ok(PreviewTemplateRequest {
+            workspace: String::new(),
+            name: self.name.unwrap_or_default(),
+            text: text.unwrap_or_default(),
+            customer: self.customer.as_ref().map(Identifier::wire),
+            journey: self.journey.unwrap_or_default(),
+            instance: self.instance,
+            execution: self.execution.unwrap_or_default(),
+            attributes: json(self.attributes),
+            vars: json(self.vars),
+        })
+    }
+}
+
+/// `sojourn template preview`.
+#[derive(Debug, clap::Args)]
+pub struct PreviewArgs {
+    #[command(flatten)]
+    render: RenderArgs,
+    /// Print the HTML part instead of the headers and the text part
+    #[arg(long)]
+    html: bool,
+}
+
 /// Which template, and who deletes it.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
@@ -62,8 +124,7 @@ pub(super) async fn run(
     let missing = |name: &str| CliError::no(format!("there is no template {name:?}"));
     match command {
         TemplateCommand::Put(args) => {
-            let text = crate::input::read_text(&args.file)
-                .map_err(|e| CliError::no(format!("{}: {e}", args.file.display())))?;
+            let text = read(&args.file)?;
             let client = global.client().await?;
             let saved = client.put_template(&args.name, &text, None, args.actor.name());
             let template = saved.await?.template.unwrap_or_default();
@@ -116,6 +177,7 @@ pub(super) async fn run(
                 output.data(found.text.trim_end());
             }
         }
+        TemplateCommand::Preview(args) => return preview(*args, global, output).await,
         TemplateCommand::Delete(args) => {
             let client = global.client().await?;
             if !client
@@ -128,6 +190,37 @@ pub(super) async fn run(
         }
     }
     Ok(Exit::Done)
+}
+
+async fn preview(
+    args: PreviewArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let request = args.render.request()?;
+    let client = global.client().await?;
+    let preview = client.preview_template(request).await;
+    let preview = preview.map_err(CliError::reading)?;
+    if output.json() {
+        output.value(&serde_json::json!({
+            "email": email::to_json(preview.email.as_ref()),
+            "error": Some(&preview.error).filter(|error| !error.is_empty()),
+            "missing": preview.missing,
+            "warnings": preview.warnings,
+            "execution": Some(&preview.execution).filter(|id| !id.is_empty()),
+        }));
+    } else if let Some(rendered) = &preview.email {
+        email::print(rendered, args.html, output);
+        email::warn(&preview.warnings, output);
+    }
+    match preview.error.as_str() {
+        "" => Ok(Exit::Done),
+        error => Err(CliError::no(format!("sending would fail: {error}"))),
+    }
+}
+
+fn read(file: &Path) -> Result<String, CliError> {
+    crate::input::read_text(file).map_err(|e| CliError::no(format!("{}: {e}", file.display())))
 }
 
 fn shown(template: &Template) -> Value {

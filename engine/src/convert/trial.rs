@@ -97,6 +97,7 @@ fn recorded_to(workspace: &str, recorded: &Recorded) -> v1::TriedAction {
         number: recorded.number,
         at: recorded.at.0,
         action: Some(action_to(&recorded.action)),
+        ..Default::default()
     }
 }
 

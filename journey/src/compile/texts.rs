@@ -82,6 +82,9 @@ impl Builder<'_> {
         match Template::read(&prose.text) {
             Ok(template) => {
                 template.expressions().for_each(|e| self.mentioned(e));
+                if template.has_fallback() {
+                    self.features.insert(Feature::TemplateFallback);
+                }
                 Some(template)
             }
             Err(refused) => {

@@ -8,7 +8,7 @@ use crate::event::{self, EventKind};
 use crate::expr::{Base, Miss, Scope};
 use crate::limits;
 use crate::signal::Signal;
-use crate::template::escape_html;
+use crate::template::{Marked, Template};
 use crate::time::Time;
 use crate::value::Value;
 use crate::wait;
@@ -108,6 +108,14 @@ fn render(action: &Action, base: &Base, scope: &Scope<'_>) -> Result<(String, Ve
     if action.kind == ActionKind::Task {
         task(&mut body, base, scope.now);
     }
+    if action.kind == ActionKind::Email
+        && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
+        && let Some(Body::Text(text)) = written.get("text")
+    {
+        // Mail clients turn URLs in plain text into links, so values in them must be encoded.
+        let text = mark(text, base, scope)?.plain_text();
+        body.insert("text".to_owned(), Value::String(text));
+    }
     let body = body.to_json().into_bytes();
     if body.len() > limits::ACTION_BYTES {
         let text = format!(
@@ -133,12 +141,22 @@ fn task(body: &mut Value, base: &Base, now: Time) {
     body.insert("opened".to_owned(), Value::Timestamp(now));
 }
 
+fn mark(template: &Template, base: &Base, scope: &Scope<'_>) -> Result<Marked, Miss> {
+    let marked = template.mark(base, scope).map_err(Miss::Error)?;
+    if marked.missing.is_empty() {
+        Ok(marked)
+    } else {
+        Err(Miss::Unknown(marked.missing))
+    }
+}
+
 fn fill(body: &Body, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
     Ok(match body {
         Body::Plain(value) => value.clone(),
         Body::Text(template) => Value::String(template.render(base, scope)?),
         Body::Html(template) => {
-            Value::String(template.render_with(base, scope, |value| escape_html(&value))?)
+            let marked = mark(template, base, scope)?;
+            Value::String(marked.fill_html(&marked.text).html)
         }
         Body::List(items) => Value::List(
             items

@@ -1,9 +1,11 @@
 //! What others may do with a run while it goes on: look at every event, and end it.
 
-use super::Key;
+use super::{Key, Recorded};
+use crate::customer::Customer;
 use crate::decide::Input;
 use crate::event::Event;
 use crate::execution::Execution;
+use std::rc::Rc;
 
 /// One event, as a watcher gets it.
 #[derive(Clone, Copy, Debug)]
@@ -23,3 +25,6 @@ pub type Watcher<'w> = Box<dyn FnMut(Happened<'_>) + 'w>;
 
 /// Why the run must not go on, if so.
 pub type Stop<'w> = Box<dyn Fn() -> Option<String> + 'w>;
+
+/// Says whether an action would fail, given its customer and execution after the decision that created it.
+pub type ActionCheck<'w> = Rc<dyn Fn(&Recorded, &Customer, &Execution) -> Result<(), String> + 'w>;

@@ -9,7 +9,7 @@ use crate::event::{Event, EventKind};
 use crate::execution::Execution;
 use crate::problem::Problem;
 use crate::signal::Signal;
-use crate::simulate::{Happened, Key, PartOutcome, Recorded, SIMULATED};
+use crate::simulate::{ActionCheck, Happened, Key, PartOutcome, Recorded, SIMULATED};
 use crate::time::Time;
 use crate::why::{Explanation, why};
 use serde_saphyr::Spanned;
@@ -201,6 +201,17 @@ pub fn try_out<S>(
     text: &str,
     compiled: &Arc<Compiled>,
     stop: impl Fn() -> Option<String> + Clone + 'static,
+    show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
+) -> Trial<S> {
+    try_out_checked(text, compiled, stop, None, show)
+}
+
+/// As [`try_out`], but each action must pass `check`. One that does not fails, and its step with it.
+pub fn try_out_checked<S>(
+    text: &str,
+    compiled: &Arc<Compiled>,
+    stop: impl Fn() -> Option<String> + Clone + 'static,
+    check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
 ) -> Trial<S> {
     let mut trial = Trial {
@@ -236,6 +247,9 @@ pub fn try_out<S>(
             running
                 .simulation
                 .stop_when(move || stop().or_else(|| full(&noted)));
+            if let Some(check) = check {
+                running.simulation.check_actions(Rc::clone(check));
+            }
             let (mut last, mut ended) = (None, Ok(()));
             for step in &test.value.steps {
                 let done = running

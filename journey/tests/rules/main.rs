@@ -7,6 +7,7 @@ mod catalog;
 mod customer;
 mod early;
 mod edges;
+mod emails;
 mod entry;
 mod expressions;
 mod failed;

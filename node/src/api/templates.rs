@@ -1,4 +1,6 @@
-//! The Templates service: what e-mails say. Kept in the catalog, so every node has them.
+//! The Templates service. Templates and contact policies are stored in the catalog, so every node has them.
+
+mod preview;
 
 use super::drafts::{self, Saving};
 use super::journeys::actor;
@@ -6,9 +8,10 @@ use crate::api::context::{ApiContext, workspace};
 use crate::errors;
 use crate::forward::context::CallContext;
 use crate::forward::to_owner::templates;
+use crate::limits;
 use crate::service::serve;
 use sojourn_engine::actions::contact::POLICY;
-use sojourn_engine::actions::email::template::{self, Template};
+use sojourn_engine::actions::email::template::Template;
 use sojourn_engine::catalog::TextKind;
 use sojourn_journey::contact::ContactPolicy;
 use sojourn_journey::feature::Feature;
@@ -25,7 +28,9 @@ pub struct TemplatesService {
 }
 
 fn shown(template: &CatalogDraft) -> v1::Template {
-    let (subject, html) = template::preview(&template.text).unwrap_or_default();
+    let parsed = Template::read(&template.text);
+    let unfilled = parsed.map(|t| (t.subject().to_owned(), t.unfilled_html()));
+    let (subject, html) = unfilled.unwrap_or_default();
     v1::Template {
         name: template.journey.clone(),
         text: template.text.clone(),
@@ -47,6 +52,15 @@ fn policy_to(policy: &CatalogDraft) -> v1::ContactPolicy {
 }
 
 impl TemplatesService {
+    /// Checks that every node can render a template.
+    fn validate(&self, text: &str) -> Result<(), Status> {
+        let template = Template::read(text).map_err(|why| errors::invalid_field("text", why))?;
+        if template.has_fallback() {
+            self.api.require(Feature::TemplateFallback)?;
+        }
+        Ok(())
+    }
+
     async fn save(
         &self,
         call: &CallContext,
@@ -63,7 +77,7 @@ impl TemplatesService {
             ..Default::default()
         };
         drafts::checked(&template, "name")?;
-        Template::read(&request.text).map_err(|why| errors::invalid_field("text", why))?;
+        self.validate(&request.text)?;
         let mut saved = true;
         let save = |all: &_| {
             let now = sojourn_engine::catalog::Texts::get(all, space, &request.name);
@@ -139,6 +153,7 @@ impl TemplatesService {
         let all = changed.await.map_err(errors::not_changed)?;
         Ok(v1::PutContactPolicyResponse {
             policy: all.get(space, POLICY).map(|policy| policy_to(policy)),
+            warnings: Vec::new(),
         })
     }
 
@@ -172,6 +187,10 @@ impl TemplatesService {
     ) -> Result<Response<v1::PutTemplateResponse>, Status> {
         let call = CallContext::of(&request)?;
         let r = request.into_inner();
+        // The catalog's owner may run an earlier version, which would call a fallback a syntax error.
+        if !call.forwarded && r.text.len() <= limits::DRAFT_BYTES {
+            self.validate(&r.text)?;
+        }
         let here = || self.save(&call, &r);
         let there = |channel, onward| async move { templates(channel).put(onward).await };
         let owners = &self.api.owners;
@@ -199,6 +218,15 @@ impl TemplatesService {
         Ok(Response::new(v1::ListTemplatesResponse { templates }))
     }
 
+    async fn preview(
+        &self,
+        request: Request<v1::PreviewTemplateRequest>,
+    ) -> Result<Response<v1::PreviewTemplateResponse>, Status> {
+        let call = CallContext::of(&request)?;
+        let rendered = preview::render(&self.api, &call, request.get_ref());
+        rendered.await.map(Response::new)
+    }
+
     async fn delete(
         &self,
         request: Request<v1::DeleteTemplateRequest>,
@@ -217,6 +245,7 @@ serve! {
         fn put(v1::PutTemplateRequest) -> v1::PutTemplateResponse;
         fn list(v1::ListTemplatesRequest) -> v1::ListTemplatesResponse;
         fn delete(v1::DeleteTemplateRequest) -> v1::DeleteTemplateResponse;
+        fn preview(v1::PreviewTemplateRequest) -> v1::PreviewTemplateResponse;
         fn put_contact_policy(v1::PutContactPolicyRequest) -> v1::PutContactPolicyResponse;
         fn get_contact_policy(v1::GetContactPolicyRequest) -> v1::GetContactPolicyResponse;
     }

@@ -1,16 +1,25 @@
-//! `Journeys.Try`: a test file, run on a text that need not be published. It works on copies in memory: no customer is
-//! read or changed, and no action is done.
+//! `Journeys.Try`: runs a test file against a journey that need not be published. No customer is read or changed and no
+//! action is performed, but emails are rendered and fail as they would in production.
 
 use crate::api::context::ApiContext;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use crate::limits;
 use prost::Message;
+use sojourn_engine::actions::email::template::preview;
+use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::convert::trial::{next_to, step_to};
+use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::testfile::try_out;
+use sojourn_journey::customer::Customer;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::simulate::{ActionCheck, Recorded};
+use sojourn_journey::testfile::try_out_checked;
 use sojourn_proto::v1;
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::SemaphorePermit;
@@ -47,14 +56,58 @@ pub(super) async fn try_out_text(
     let _room = room(api, call).await?;
     let until = call.until.into_std();
     let workspace = workspace.to_owned();
-    let run = move || run(&workspace, &known, &request, until);
+    let templates = api.catalog.texts(TextKind::Template);
+    let run = move || run(&workspace, &known, templates, &request, until);
     let done = tokio::task::spawn_blocking(run).await;
     done.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
+}
+
+/// An email's subject and warnings, or the error with which it fails.
+type Rehearsal = Result<(String, Vec<String>), String>;
+
+/// Renders the emails of a trial, and keeps each result until its step is shown.
+struct Emails {
+    workspace: String,
+    templates: Texts,
+    /// By execution id and action number.
+    rendered: RefCell<HashMap<(String, u64), Rehearsal>>,
+}
+
+impl Emails {
+    fn check(
+        &self,
+        recorded: &Recorded,
+        customer: &Customer,
+        execution: &Execution,
+    ) -> Result<(), String> {
+        if recorded.action.kind != ActionKind::Email {
+            return Ok(());
+        }
+        let template = |name: &str| Some(self.templates.get(&self.workspace, name)?.text.clone());
+        let rendered =
+            preview::rehearse(&recorded.action, template, customer, execution, recorded.at);
+        let id = recorded.execution.id(&self.workspace).to_string();
+        let mut all = self.rendered.borrow_mut();
+        all.insert((id, recorded.number), rendered.clone());
+        rendered.map(drop)
+    }
+
+    fn add_to(&self, step: &mut v1::TriedStep) {
+        let mut rendered = self.rendered.take();
+        for action in &mut step.actions {
+            match rendered.remove(&(action.execution.clone(), action.number)) {
+                Some(Ok(email)) => (action.subject, action.warnings) = email,
+                Some(Err(error)) => action.error = error,
+                None => {}
+            }
+        }
+    }
 }
 
 fn run(
     workspace: &str,
     known: &Known,
+    templates: Texts,
     request: &v1::TryRequest,
     until: std::time::Instant,
 ) -> v1::TryResponse {
@@ -73,8 +126,17 @@ fn run(
     };
     let mut bytes = 0;
     let compiled = Arc::new(checked.compiled);
-    let trial = try_out(&request.tests, &compiled, late, |step| {
-        let step = step_to(workspace, step);
+    let emails = Rc::new(Emails {
+        workspace: workspace.to_owned(),
+        templates,
+        rendered: RefCell::default(),
+    });
+    let checker = Rc::clone(&emails);
+    let check: ActionCheck<'static> =
+        Rc::new(move |action, customer, execution| checker.check(action, customer, execution));
+    let trial = try_out_checked(&request.tests, &compiled, late, Some(&check), |step| {
+        let mut step = step_to(workspace, step);
+        emails.add_to(&mut step);
         bytes += step.encoded_len();
         match late() {
             Some(late) => Err(late),

@@ -1,18 +1,23 @@
-//! From an action to a message. What comes from users stays text in headers and in HTML.
+//! From an action to a message. Users' values stay text, in headers and in HTML.
 
-use super::links::{Links, linked};
+use super::links::{self, Links};
 use super::relay::Relay;
-use super::template::Template;
-use crate::actions::attempt::{Attempt, CustomerSnapshot};
+use super::template::{Template, fallback_advice};
+use crate::actions::attempt::Attempt;
 use lettre::Message;
+use lettre::address::{Address, Envelope};
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart, SinglePart};
 use sha2::{Digest, Sha256};
+use sojourn_journey::customer::Customer;
 use sojourn_journey::event::Action;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
+use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// What an action says of its e-mail.
+/// The keys of an `email` action.
 pub(super) struct EmailAction {
     to: Mailbox,
     reply_to: Option<Mailbox>,
@@ -21,26 +26,39 @@ pub(super) struct EmailAction {
     html: Option<String>,
     template: Option<String>,
     with: BTreeMap<String, Value>,
-    /// It goes to customers who have unsubscribed, too.
+    /// Also sent to customers who have unsubscribed.
     pub required: bool,
 }
 
-/// Both forms of what it says.
+/// What a message says, before its links are finished.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Content {
-    /// On one line.
+pub(super) struct Content {
     pub subject: String,
-    /// As plain text.
     pub text: Option<String>,
-    /// As HTML.
     pub html: Option<String>,
+    /// Values that are not set and have no fallback.
+    pub missing: Vec<String>,
+    /// Warnings about links and attributes that had to be left out.
+    pub omitted: Vec<String>,
+    /// Warnings about values that are empty.
+    pub empty: Vec<String>,
+}
+
+/// The addresses of a message. A preview may lack any of them.
+#[derive(Default)]
+pub(super) struct Header {
+    pub from: Option<Mailbox>,
+    pub to: Option<Mailbox>,
+    pub reply_to: Option<Mailbox>,
+    /// The URL that unsubscribes the reader.
+    pub unsubscribe: Option<String>,
 }
 
 impl EmailAction {
     /// Reads an action.
     ///
     /// # Errors
-    /// It has no address that mail can be sent to, or a key has another kind of value than it takes.
+    /// An address is not valid, or a key has the wrong type of value.
     pub fn read(action: &Action) -> Result<EmailAction, String> {
         let to = mailbox("to", &action.to)?;
         let mut body = match Value::from_json(&action.body) {
@@ -49,7 +67,9 @@ impl EmailAction {
         };
         let mut text = |key: &str| match body.remove(key) {
             None | Some(Value::Null) => Ok(None),
-            Some(Value::Map(_) | Value::List(_)) => Err(format!("`{key}` is a text")),
+            Some(Value::Map(_) | Value::List(_)) => {
+                Err(format!("`{key}` must be text, not a list or a map"))
+            }
             Some(value) => Ok(Some(value.to_text())),
         };
         let reply_to = text("reply_to")?.filter(|address| !address.is_empty());
@@ -71,10 +91,48 @@ impl EmailAction {
         })
     }
 
-    /// What is sent.
+    /// Renders the subject and both parts. A template needs the customer and the execution.
     ///
     /// # Errors
-    /// There is no such template, or something in it cannot be computed.
+    /// The template does not exist, or a value in it is missing or cannot be computed.
+    pub fn content(
+        &self,
+        template: impl Fn(&str) -> Option<String>,
+        known: Option<(&Customer, &Execution)>,
+        now: Time,
+    ) -> Result<Content, String> {
+        let Some(name) = &self.template else {
+            return Ok(Content {
+                subject: self.subject.clone().unwrap_or_default(),
+                text: self.text.clone(),
+                html: self.html.clone(),
+                omitted: Vec::from_iter(self.html.as_deref().and_then(links::dead_link)),
+                ..Content::default()
+            });
+        };
+        let Some(text) = template(name) else {
+            return Err(format!(
+                "template `{name}` does not exist: create it with `sojourn template put {name} FILE`"
+            ));
+        };
+        let fill = || {
+            let (customer, execution) = known.ok_or("the customer no longer exists")?;
+            let content =
+                Template::read(&text)?.fill(customer, execution, self.with.clone(), now)?;
+            content.check().map(|()| content)
+        };
+        let content = fill().map_err(|error: String| format!("template `{name}`: {error}"))?;
+        Ok(Content {
+            // The action's own subject overrides the template's.
+            subject: self.subject.clone().unwrap_or(content.subject),
+            ..content
+        })
+    }
+
+    /// The message to send.
+    ///
+    /// # Errors
+    /// As [`EmailAction::content`].
     pub fn message(
         self,
         relay: &Relay,
@@ -82,93 +140,233 @@ impl EmailAction {
         template: impl Fn(&str) -> Option<String>,
         links: Option<&Links<'_>>,
     ) -> Result<Message, String> {
-        let content = match &self.template {
-            None => Content {
-                subject: self.subject.unwrap_or_default(),
-                text: self.text,
-                html: self.html,
-            },
-            Some(name) => {
-                let Some(text) = template(name) else {
-                    return Err(format!(
-                        "template `{name}` does not exist: `sojourn template put {name} FILE` makes it"
-                    ));
-                };
-                let known = attempt.snapshot();
-                let filled = fill(&text, known.as_ref(), self.with);
-                let filled = filled.map_err(|error| format!("template `{name}`: {error}"))?;
-                Content {
-                    // what the action says itself goes first
-                    subject: self.subject.unwrap_or(filled.subject),
-                    ..filled
-                }
-            }
+        let known = attempt.snapshot();
+        let known = known.as_ref().map(|k| (&*k.customer, &*k.execution));
+        let content = self.content(template, known, crate::clock::wall())?;
+        let header = Header {
+            from: Some(relay.from().clone()),
+            to: Some(self.to),
+            reply_to: self.reply_to,
+            unsubscribe: links.map(Links::unsubscribe),
         };
-        let key = attempt.idempotency_key();
-        let id = hex::encode(&Sha256::digest(key.as_bytes())[..16]);
-        let from = relay.from();
-        let mut message = Message::builder()
-            .from(from.clone())
-            .to(self.to)
-            .subject(one_line(&content.subject))
-            // the same at every attempt: who gets two can tell that they are one
-            .message_id(Some(format!("<{id}@{}>", from.email.domain())))
-            .date_now()
-            // RFC 3834: no answers by machines, please
-            .raw_header(header("Auto-Submitted", "auto-generated"));
-        if let Some(reply_to) = self.reply_to {
-            message = message.reply_to(reply_to);
-        }
-        if let Some(links) = links {
-            // RFC 8058: the reader's program asks for it by one POST
-            let unsubscribe = format!("<{}>", links.unsubscribe());
-            message = message
-                .raw_header(header("List-Unsubscribe", &unsubscribe))
-                .raw_header(header(
-                    "List-Unsubscribe-Post",
-                    "List-Unsubscribe=One-Click",
-                ));
-        }
-        let (text, html) = linked(links, from.email.as_ref(), content.text, content.html);
-        let made = match (text, html) {
-            (Some(text), Some(html)) => {
-                message.multipart(MultiPart::alternative_plain_html(text, html))
-            }
-            (None, Some(html)) => message.singlepart(SinglePart::html(html)),
-            (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
-        };
-        made.map_err(|error| error.to_string())
+        let email = content.into_email(header, links.filter(|links| links.tracking));
+        encode(email, &message_id(&attempt.idempotency_key()))
     }
 }
 
-fn fill(
-    text: &str,
-    known: Option<&CustomerSnapshot>,
-    with: BTreeMap<String, Value>,
-) -> Result<Content, String> {
-    let known = known.ok_or("the customer is not known any more")?;
-    let template = Template::read(text)?;
-    template.fill(&known.customer, &known.execution, with)
+impl Content {
+    /// Fails if a value is missing.
+    pub fn check(&self) -> Result<(), String> {
+        match self.missing.first() {
+            None => Ok(()),
+            Some(first) => Err(format!(
+                "{} has never arrived: {}",
+                self.missing.join(", "),
+                fallback_advice(first)
+            )),
+        }
+    }
+
+    /// What the author should know before the message is sent.
+    pub fn warnings(&self) -> Vec<String> {
+        self.omitted.iter().chain(&self.empty).cloned().collect()
+    }
+
+    /// The message as its reader sees it. With `tracking`, clicks and opens are counted.
+    pub fn into_email(self, header: Header, tracking: Option<&Links<'_>>) -> v1::Email {
+        // Without a URL, readers unsubscribe by writing to the sender.
+        let unsubscribe = header.unsubscribe.clone().unwrap_or_else(|| {
+            let from = header.from.as_ref().map(|from| from.email.to_string());
+            format!("mailto:{}?subject=unsubscribe", from.unwrap_or_default())
+        });
+        let show = |mailbox: Option<Mailbox>| mailbox.map(|m| m.to_string()).unwrap_or_default();
+        v1::Email {
+            from: show(header.from),
+            to: show(header.to),
+            reply_to: show(header.reply_to),
+            subject: one_line(&self.subject),
+            text: self.text.map(|t| links::finish_text(&t, &unsubscribe)),
+            html: self
+                .html
+                .map(|html| links::finish_html(&html, &unsubscribe, tracking)),
+            unsubscribe_url: header.unsubscribe.unwrap_or_default(),
+        }
+    }
+}
+
+/// The local part of a `Message-ID`. Every attempt has the same one, so receivers can recognise a repeat.
+pub(super) fn message_id(idempotency_key: &str) -> String {
+    hex::encode(&Sha256::digest(idempotency_key.as_bytes())[..16])
+}
+
+/// Encodes a message as MIME.
+pub(super) fn encode(email: v1::Email, id: &str) -> Result<Message, String> {
+    let (from, to) = (mailbox("from", &email.from)?, mailbox("to", &email.to)?);
+    // An explicit envelope has one recipient, whatever the display name holds.
+    let envelope = Envelope::new(Some(from.email.clone()), vec![to.email.clone()]);
+    let mut message = Message::builder()
+        .envelope(envelope.map_err(|error| error.to_string())?)
+        .message_id(Some(format!("<{id}@{}>", from.email.domain())))
+        .from(from)
+        .to(to)
+        .subject(email.subject)
+        .date_now()
+        // RFC 3834: no automatic replies.
+        .raw_header(header("Auto-Submitted", "auto-generated"));
+    if !email.reply_to.is_empty() {
+        message = message.reply_to(mailbox("reply_to", &email.reply_to)?);
+    }
+    if !email.unsubscribe_url.is_empty() {
+        // RFC 8058: the mail client unsubscribes with one POST.
+        let url = format!("<{}>", email.unsubscribe_url);
+        message = message
+            .raw_header(header("List-Unsubscribe", &url))
+            .raw_header(header(
+                "List-Unsubscribe-Post",
+                "List-Unsubscribe=One-Click",
+            ));
+    }
+    let built = match (email.text, email.html) {
+        (Some(text), Some(html)) => {
+            message.multipart(MultiPart::alternative_plain_html(text, html))
+        }
+        (None, Some(html)) => message.singlepart(SinglePart::html(html)),
+        (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
+    };
+    built.map_err(|error| error.to_string())
 }
 
 fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
-/// One address. Several would let a value of a customer choose further recipients.
+/// Parses exactly one address, with an optional display name that need not be quoted: `Smith, Ann <ann@example.org>`.
+/// Several addresses are refused, since a customer's value could otherwise add recipients.
 pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     let address = address.trim();
     if address.is_empty() {
-        return Err(format!("`{key}` is empty: expected an e-mail address"));
+        return Err(format!("`{key}` is empty: expected an email address"));
     }
-    address.parse().map_err(|_| {
+    let parsed = match address.strip_suffix('>').and_then(|a| a.rsplit_once('<')) {
+        Some((name, email)) => named_mailbox(&one_line(name), email.trim()),
+        None => address.parse().ok(),
+    };
+    parsed.and_then(with_ascii_domain).ok_or_else(|| {
         let shown: String = address.chars().take(100).collect();
-        format!("`{key}` is {shown:?}: expected one e-mail address")
+        format!("`{key}` is {shown:?}: expected one email address")
     })
+}
+
+/// Converts an international domain to its ASCII form (IDNA), which every relay accepts.
+fn with_ascii_domain(mailbox: Mailbox) -> Option<Mailbox> {
+    let domain = mailbox.email.domain();
+    if domain.is_ascii() {
+        return Some(mailbox);
+    }
+    let url = reqwest::Url::parse(&format!("http://{domain}")).ok()?;
+    let email = Address::new(mailbox.email.user(), url.domain()?).ok()?;
+    Some(Mailbox::new(mailbox.name, email))
+}
+
+fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
+    let name = match unquote(name) {
+        Some(name) => name,
+        None if is_address_list(name) => return None,
+        None => name.to_owned(),
+    };
+    let name = Some(name).filter(|name| !name.trim().is_empty());
+    Some(Mailbox::new(name, email.parse().ok()?))
+}
+
+/// Whether the text before the last address holds another recipient. Taking that for a name would drop them silently.
+fn is_address_list(name: &str) -> bool {
+    let after_at = name.split_once('@');
+    after_at.is_some_and(|(_, rest)| rest.contains([',', ';', '>']))
+}
+
+/// The content of a text that is one quoted string.
+fn unquote(text: &str) -> Option<String> {
+    let mut characters = text.strip_prefix('"')?.strip_suffix('"')?.chars();
+    let mut content = String::new();
+    while let Some(character) = characters.next() {
+        content.push(match character {
+            '"' => return None,
+            '\\' => characters.next()?,
+            other => other,
+        });
+    }
+    Some(content)
 }
 
 /// A header has one line, whatever a value holds.
 fn one_line(text: &str) -> String {
     let spaced = text.replace(char::is_control, " ");
     spaced.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn display_names_are_quoted_and_there_is_one_recipient() {
+        for (written, header) in [
+            ("a@x.test", "a@x.test"),
+            (" <a@x.test>", "a@x.test"),
+            ("Ann <a@x.test>", "Ann <a@x.test>"),
+            ("Smith, Ann <a@x.test>", r#""Smith, Ann" <a@x.test>"#),
+            (r#""Smith, Ann" <a@x.test>"#, r#""Smith, Ann" <a@x.test>"#),
+            ("Ann (Sales) <a@x.test>", r#""Ann (Sales)" <a@x.test>"#),
+            (r#"Ann "A" B <a@x.test>"#, r#""Ann \"A\" B" <a@x.test>"#),
+            ("a@x.test <a@x.test>", r#""a@x.test" <a@x.test>"#),
+            ("Ann\r\nBcc: b <a@x.test>", r#""Ann Bcc: b" <a@x.test>"#),
+            (
+                "Müller, Jo <a@x.test>",
+                "=?utf-8?b?TcO8bGxlciwgSm8=?= <a@x.test>",
+            ),
+        ] {
+            let mailbox = mailbox("to", written).expect(written);
+            let addresses = Header {
+                from: Some(mailbox.clone()),
+                to: Some(mailbox),
+                ..Header::default()
+            };
+            let email = Content::default().into_email(addresses, None);
+            let message = encode(email, "id").expect(written);
+            let recipients: Vec<_> = message
+                .envelope()
+                .to()
+                .iter()
+                .map(|a| a.to_string())
+                .collect();
+            assert_eq!(recipients, ["a@x.test"], "{written}");
+            let raw = String::from_utf8(message.formatted()).expect("ASCII");
+            assert!(raw.contains(&format!("\r\nTo: {header}\r\n")), "{raw}");
+        }
+    }
+
+    #[test]
+    fn an_international_domain_is_sent_in_its_ascii_form() {
+        for written in ["ann@müller.example", "Ann <ann@Müller.example>"] {
+            let email = mailbox("to", written).expect(written).email;
+            assert_eq!(email.to_string(), "ann@xn--mller-kva.example");
+        }
+    }
+
+    #[test]
+    fn several_addresses_are_refused() {
+        for written in [
+            "",
+            "Ann",
+            "a@x.test, b@x.test",
+            "a@x.test; Bob <b@x.test>",
+            "Ann <a@x.test>, Bob <b@x.test>",
+            r#""Ann" <a@x.test>, "Bob" <b@x.test>"#,
+            "Ann <a@x.test> <b@x.test>",
+            "Ann <a@x.test, b@x.test>",
+            "Ann <a@x.test>\r\nBcc: b@x.test",
+        ] {
+            assert!(mailbox("to", written).is_err(), "{written}");
+        }
+    }
 }

@@ -1,32 +1,40 @@
-//! Links in e-mails that lead back here: who opened one, followed a link, or wants no more. Nothing is stored for them: a link
-//! holds what it is about, and a code that only this cluster can make.
+//! Links in emails that lead back to this cluster, for opens, clicks and unsubscribing. Nothing is stored for them: a link
+//! carries its own data, signed with the cluster's key.
 
+use super::template::entities::decode;
 use crate::actions::attempt::Attempt;
 use crate::catalog::hooks::keyed;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use sojourn_journey::signal::Identifier;
+use sojourn_journey::template::html::{self, Token};
+use sojourn_journey::template::{escape_html, url};
+use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use std::collections::BTreeMap;
 
-/// What a visible link to unsubscribe has as its address.
-const UNSUBSCRIBE: &str = "unsubscribe:";
-/// Bytes of the code.
+/// The URL that authors write for an unsubscribe link.
+pub(super) const UNSUBSCRIBE: &str = "unsubscribe:";
+/// Where the unsubscribe link of a preview or test message leads.
+pub const PREVIEW_PATH: &str = "/mail/preview";
+/// The key in [`MailLink::about`] that holds when the message was sent.
+const SENT_AT: &str = "sent_at";
+/// The length of the signature in bytes.
 const CODE: usize = 16;
 
 /// What a link is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkKind {
-    /// An image that is loaded when the e-mail is read.
+    /// The image that is loaded when the email is opened.
     Opened,
-    /// A link of the e-mail.
+    /// A link in the email.
     Clicked,
-    /// No e-mail any more.
+    /// The unsubscribe link.
     Unsubscribe,
 }
 
 impl LinkKind {
-    /// Its part of the address.
+    /// The path segment for this kind.
     pub fn word(self) -> &'static str {
         match self {
             LinkKind::Opened => "o",
@@ -36,23 +44,23 @@ impl LinkKind {
     }
 }
 
-/// What a link says.
+/// The data in a link.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MailLink {
     /// The workspace.
     pub workspace: String,
-    /// Who got the e-mail.
+    /// The customer who got the email.
     pub customer: Identifier,
     /// The idempotency key of its action.
     pub key: String,
-    /// Which e-mail it was, for the data of the signal.
+    /// Which email it was, for the signal's data. New data belongs here: older nodes reject a link with further fields.
     pub about: BTreeMap<String, Value>,
-    /// Where a link leads.
+    /// The destination of a tracked link.
     pub url: String,
 }
 
 impl MailLink {
-    /// As the last part of an address.
+    /// The link as the last segment of a URL.
     pub fn token(&self, cluster_key: &[u8], kind: LinkKind) -> String {
         let text = |text: &str| Value::String(text.to_owned());
         let fields = vec![
@@ -68,12 +76,12 @@ impl MailLink {
         format!("{payload}.{}", BASE64_URL_SAFE_NO_PAD.encode(&code[..CODE]))
     }
 
-    /// What an address says; `None`: this cluster did not make it.
+    /// Reads a token; `None` if this cluster did not sign it.
     pub fn read(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<MailLink> {
         let (payload, code) = token.split_once('.')?;
         let given = BASE64_URL_SAFE_NO_PAD.decode(code).ok()?;
         let right = keyed(cluster_key, &["mail", kind.word(), payload]);
-        // all of it is looked at, so the time says nothing
+        // Compare in constant time.
         let differs = given
             .iter()
             .zip(&right[..CODE])
@@ -96,24 +104,40 @@ impl MailLink {
             url: url.to_text(),
         })
     }
+
+    /// When the message was sent; `None` in links from earlier versions.
+    pub fn sent_at(&self) -> Option<Time> {
+        Time::parse(&self.about.get(SENT_AT)?.to_text()).ok()
+    }
+
+    /// The destination as the author meant it. Earlier versions left some character references in it.
+    pub fn destination(&self) -> String {
+        match self.sent_at() {
+            Some(_) => self.url.clone(),
+            None => decode(&self.url),
+        }
+    }
 }
 
-/// Makes the links of one e-mail.
+/// Creates the links of one email.
 pub(super) struct Links<'a> {
-    /// Where this cluster is reached, without a slash at its end.
+    /// The cluster's public URL, without a trailing slash.
     pub url: &'a str,
     pub cluster_key: &'a [u8],
-    /// Whether it is learnt who opens it and follows its links.
+    /// Whether opens and clicks are tracked.
     pub tracking: bool,
     pub link: MailLink,
 }
 
 impl Links<'_> {
     fn address(&self, kind: LinkKind, url: &str) -> String {
-        let link = MailLink {
-            url: url.to_owned(),
-            ..self.link.clone()
-        };
+        let mut link = self.link.clone();
+        url.clone_into(&mut link.url);
+        // Only unsubscribing needs the recipient, and only tracking needs the time.
+        link.about.remove(match kind {
+            LinkKind::Unsubscribe => SENT_AT,
+            LinkKind::Opened | LinkKind::Clicked => "to",
+        });
         let token = link.token(self.cluster_key, kind);
         format!("{}/mail/{}/{token}", self.url, kind.word())
     }
@@ -121,68 +145,70 @@ impl Links<'_> {
     pub fn unsubscribe(&self) -> String {
         self.address(LinkKind::Unsubscribe, "")
     }
+}
 
-    /// The HTML with these links in the place of its own.
-    fn tracked(&self, html: &str) -> String {
-        let mut tracked = String::with_capacity(html.len() * 2);
-        let mut rest = html;
-        while let Some(at) = rest.find("href=") {
-            let (before, after) = rest.split_at(at + "href=".len());
-            tracked.push_str(before);
-            rest = after;
-            let quote = after.chars().next().filter(|c| ['"', '\''].contains(c));
-            let Some((url, _)) = quote.and_then(|quote| after[1..].split_once(quote)) else {
-                continue;
-            };
-            if url.starts_with("http://") || url.starts_with("https://") {
-                let plain = url
-                    .replace("&amp;", "&")
-                    .replace("&quot;", "\"")
-                    .replace("&#39;", "'");
-                tracked.push_str(&after[..1]);
-                tracked.push_str(&self.address(LinkKind::Clicked, &plain));
-                rest = &after[1 + url.len()..];
-            }
+/// The text part with its unsubscribe link. Its other links are never tracked.
+pub(super) fn finish_text(text: &str, unsubscribe: &str) -> String {
+    text.replace(&format!("({UNSUBSCRIBE})"), &format!("({unsubscribe})"))
+}
+
+/// The HTML part with its unsubscribe link and, with `tracking`, tracked links and the image that reports an open.
+pub(super) fn finish_html(html: &str, unsubscribe: &str, tracking: Option<&Links<'_>>) -> String {
+    let replacement = |element: &str, href: &str| {
+        let href = decode(href);
+        let href = href.trim();
+        if href == UNSUBSCRIBE {
+            return Some(unsubscribe.to_owned());
         }
-        tracked.push_str(rest);
+        // Loading a style sheet is not a click.
+        let is_clickable = !["link", "base"].contains(&element);
+        let is_web = url::split_scheme(href).is_some_and(|(s, _)| s == "http" || s == "https");
+        let links = tracking.filter(|_| is_clickable && is_web)?;
+        Some(links.address(LinkKind::Clicked, href))
+    };
+    let mut finished = String::with_capacity(html.len());
+    let mut body_end = None;
+    for token in html::tokens(html) {
+        let Token::Tag(tag) = &token else {
+            finished.push_str(token.source());
+            continue;
+        };
+        if tag.closing && tag.name == "body" {
+            body_end = Some(finished.len());
+        }
+        finished.push_str(&tag.rewrite(|attribute| {
+            let href = (attribute.name == "href").then_some(attribute.value)?;
+            let href = replacement(&tag.name, href)?;
+            Some(format!("href=\"{}\"", escape_html(&href)))
+        }));
+    }
+    if let Some(links) = tracking {
         let pixel = format!(
             "<img src=\"{}\" width=\"1\" height=\"1\" alt=\"\">",
-            self.address(LinkKind::Opened, "")
+            escape_html(&links.address(LinkKind::Opened, ""))
         );
-        match tracked.rfind("</body>") {
-            Some(end) => tracked.insert_str(end, &pixel),
-            None => tracked.push_str(&pixel),
-        }
-        tracked
+        finished.insert_str(body_end.unwrap_or(finished.len()), &pixel);
     }
+    finished
 }
 
-/// Both texts as they are sent. Without `links`, who wants no more e-mail writes one to `from`.
-pub(super) fn linked(
-    links: Option<&Links<'_>>,
-    from: &str,
-    text: Option<String>,
-    html: Option<String>,
-) -> (Option<String>, Option<String>) {
-    let html = html.map(|html| match links {
-        Some(links) if links.tracking => links.tracked(&html),
-        _ => html,
-    });
-    let unsubscribe = match links {
-        Some(links) => links.unsubscribe(),
-        None => format!("mailto:{from}?subject=unsubscribe"),
+/// A warning if the HTML has a link without a URL, which is what remains of a link whose value was refused.
+pub(super) fn dead_link(html: &str) -> Option<String> {
+    let is_dead = |token: Token<'_>| {
+        matches!(token, Token::Tag(tag) if tag.name == "a"
+            && !tag.closing
+            && ["href", "name", "id"].iter().all(|name| tag.attribute(name).is_none()))
     };
-    let text =
-        text.map(|text| text.replace(&format!("({UNSUBSCRIBE})"), &format!("({unsubscribe})")));
-    let html =
-        html.map(|html| html.replace(&format!("\"{UNSUBSCRIBE}\""), &format!("\"{unsubscribe}\"")));
-    (text, html)
+    html::tokens(html).any(is_dead).then(|| {
+        "a link has no URL: a URL that is built from values must start with https:, http:, mailto:, tel: or sms:"
+            .to_owned()
+    })
 }
 
-/// What the links of an e-mail are about.
+/// The data for the links of an email that is sent now.
 pub(super) fn link_of(attempt: &Attempt, mut about: BTreeMap<String, Value>) -> MailLink {
-    // the address is in the e-mail's head already
-    about.remove("to");
+    let now = crate::clock::wall();
+    about.insert(SENT_AT.to_owned(), Value::String(now.to_string()));
     MailLink {
         workspace: attempt.customer.workspace.to_string(),
         customer: attempt.customer.key.clone(),
@@ -197,17 +223,39 @@ mod tests {
     use super::*;
 
     fn link(url: &str) -> MailLink {
+        let about = [
+            ("journey", "loan"),
+            ("to", "ann@example.org"),
+            (SENT_AT, "2026-01-05T09:00:00Z"),
+        ];
         MailLink {
             workspace: "default".into(),
-            customer: Identifier::new("email", "ann@example.org").expect("an identifier"),
+            customer: Identifier::new("id", "ann").expect("an identifier"),
             key: "1-2-1.3.0".into(),
-            about: BTreeMap::from([("journey".into(), Value::String("loan".into()))]),
+            about: about
+                .map(|(k, v)| (k.into(), Value::String(v.into())))
+                .into(),
             url: url.into(),
         }
     }
 
+    fn links() -> Links<'static> {
+        Links {
+            url: "https://j.example.org",
+            cluster_key: b"key",
+            tracking: true,
+            link: link(""),
+        }
+    }
+
+    /// The first link of this kind in a text.
+    fn first(kind: LinkKind, text: &str) -> Option<MailLink> {
+        let (_, rest) = text.split_once(&format!("/mail/{}/", kind.word()))?;
+        MailLink::read(b"key", kind, rest.split('"').next()?)
+    }
+
     #[test]
-    fn a_link_is_read_by_its_cluster_and_as_what_it_is() {
+    fn a_token_is_valid_only_for_its_cluster_and_kind() {
         let one = link("https://example.org/?a=1&b=ü");
         let token = one.token(b"key", LinkKind::Clicked);
         assert_eq!(MailLink::read(b"key", LinkKind::Clicked, &token), Some(one));
@@ -223,46 +271,74 @@ mod tests {
     }
 
     #[test]
-    fn links_lead_here_first_and_others_stay() {
-        let links = Links {
-            url: "https://j.example.org",
-            cluster_key: b"key",
-            tracking: true,
-            link: link(""),
-        };
-        let html = "<body><a href=\"https://a.test/?x=1&amp;y=2\">a</a><a href='mailto:x@y'>b</a>\
-                    <a href=\"unsubscribe:\">no more</a> href=</body>";
-        let text = Some("[no more](unsubscribe:)".to_owned());
-        let (text, html) = linked(
-            Some(&links),
-            "shop@example.org",
-            text,
-            Some(html.to_owned()),
-        );
-        let (text, html) = (text.unwrap_or_default(), html.unwrap_or_default());
-        let first = html.split('"').nth(1).unwrap_or_default();
-        let token = first
-            .strip_prefix("https://j.example.org/mail/c/")
-            .unwrap_or_default();
-        let read = MailLink::read(b"key", LinkKind::Clicked, token).map(|link| link.url);
-        assert_eq!(read.as_deref(), Some("https://a.test/?x=1&y=2"));
-        assert!(
-            html.contains("'mailto:x@y'") && html.contains("/mail/u/") && html.contains("/mail/o/"),
-            "{html}"
-        );
-        assert!(
-            html.ends_with("alt=\"\"></body>") && text.contains("/mail/u/"),
-            "{html} {text}"
-        );
-        let (text, _) = linked(
-            None,
-            "shop@example.org",
-            Some("(unsubscribe:)".into()),
-            None,
-        );
-        assert_eq!(
-            text.as_deref(),
-            Some("(mailto:shop@example.org?subject=unsubscribe)")
-        );
+    fn a_tracked_link_leads_where_a_browser_would_go() {
+        for (tag, expected) in [
+            (
+                r#"<a href="https://a.test/?x=1&amp;y=2">"#,
+                "https://a.test/?x=1&y=2",
+            ),
+            (
+                r#"<a href="https://a.test/men&#x27;s">"#,
+                "https://a.test/men's",
+            ),
+            (
+                r#"<a href="https://a.test/?a&#38;b&#X26;c&#38d">"#,
+                "https://a.test/?a&b&c&d",
+            ),
+            (
+                r#"<a href="https://a.test/caf&eacute;&rsquo;&#146;">"#,
+                "https://a.test/café’’",
+            ),
+            (
+                r#"<a href="https://a.test/?a&copy=1&lang&x;">"#,
+                "https://a.test/?a&copy=1&lang&x;",
+            ),
+            (
+                r#"<a href="https://a.test/?a&amp;amp;b">"#,
+                "https://a.test/?a&amp;b",
+            ),
+            (r#"<a href="https&#58;//a.test/">"#, "https://a.test/"),
+            (
+                "<A title='a > b' HREF = ' HTTPS://a.test/ '>",
+                "HTTPS://a.test/",
+            ),
+            ("<a href=https://a.test/x>", "https://a.test/x"),
+            (
+                r#"<!--[if mso]><v:roundrect href="https://a.test/"><![endif]-->"#,
+                "https://a.test/",
+            ),
+        ] {
+            let html = finish_html(tag, "", Some(&links()));
+            let destination = first(LinkKind::Clicked, &html).map(|link| link.destination());
+            assert_eq!(destination.as_deref(), Some(expected), "{tag}");
+        }
+    }
+
+    #[test]
+    fn only_web_links_are_tracked() {
+        let html = "<link href=\"https://a.test/s.css\"><body><a href='mailto:x@y'>b</a>\
+                    <a data-href=\"https://a.test/\" href=\"tel:+1\">href=\"https://a.test/\"</a>";
+        let finished = finish_html(&format!("{html}</BODY>"), "", Some(&links()));
+        let pixel = finished.strip_prefix(html).expect(&finished);
+        assert!(pixel.starts_with("<img ") && pixel.ends_with("</BODY>"));
+        assert!(first(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
+    }
+
+    #[test]
+    fn only_the_unsubscribe_link_carries_the_recipient() {
+        let html = "<a href='unsubscribe:'>no more</a><a href='https://a.test/'>a</a>";
+        let html = finish_html(html, &links().unsubscribe(), Some(&links()));
+        let to = |kind| first(kind, &html).expect("a link").about.remove("to");
+        let ann = Value::String("ann@example.org".into());
+        assert_eq!(to(LinkKind::Unsubscribe), Some(ann));
+        assert_eq!((to(LinkKind::Clicked), to(LinkKind::Opened)), (None, None));
+        assert_eq!(finish_text("no more (unsubscribe:)", "u"), "no more (u)");
+    }
+
+    #[test]
+    fn a_broken_link_from_an_earlier_version_is_repaired() {
+        let mut old = link("https://a.test/men&#x27;s?a=1&b=2");
+        old.about.remove(SENT_AT);
+        assert_eq!(old.destination(), "https://a.test/men's?a=1&b=2");
     }
 }

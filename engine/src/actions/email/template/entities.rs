@@ -1,0 +1,65 @@
+//! Decodes HTML character references: `&amp;`, `&#39;`, `&#x27;` and all other named ones.
+
+use pulldown_cmark::{Event, Parser};
+
+/// What the numbers 128 to 159 mean: HTML reads them as Windows-1252.
+const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+
+/// Decodes a text or an attribute's value. As in browsers, `&copy=1` in a URL is not a reference.
+pub(crate) fn decode(text: &str) -> String {
+    let mut pieces = text.split('&');
+    let mut decoded = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        match numeric(piece).or_else(|| named(piece)) {
+            Some((characters, rest)) => {
+                decoded.push_str(&characters);
+                decoded.push_str(rest.strip_prefix(';').unwrap_or(rest));
+            }
+            None => {
+                decoded.push('&');
+                decoded.push_str(piece);
+            }
+        }
+    }
+    decoded
+}
+
+/// The reference at the start of `text`, which follows an `&`, and the text after its digits.
+fn numeric(text: &str) -> Option<(String, &str)> {
+    let text = text.strip_prefix('#')?;
+    let (text, radix) = match text.strip_prefix(['x', 'X']) {
+        Some(hex) => (hex, 16),
+        None => (text, 10),
+    };
+    let end = text.find(|c: char| !c.is_digit(radix));
+    let (digits, rest) = text.split_at(end.unwrap_or(text.len()));
+    if digits.is_empty() {
+        return None;
+    }
+    let character = match u32::from_str_radix(digits, radix) {
+        Ok(0) | Err(_) => None,
+        Ok(number @ 128..=159) => WINDOWS_1252.chars().nth(number as usize - 128),
+        Ok(number) => char::from_u32(number),
+    };
+    Some((character.unwrap_or('\u{FFFD}').to_string(), rest))
+}
+
+/// The same for a named reference.
+fn named(text: &str) -> Option<(String, &str)> {
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric());
+    let (name, rest) = text.split_at(end.unwrap_or(text.len()));
+    if name.is_empty() || rest.starts_with('=') {
+        return None;
+    }
+    // The Markdown parser has the table of HTML's names.
+    let reference = format!("&{name};");
+    let texts = Parser::new(&reference).filter_map(|event| match event {
+        Event::Text(text) => Some(text.into_string()),
+        _ => None,
+    });
+    let characters: String = texts.collect();
+    // Only the oldest names may omit the semicolon.
+    let is_legacy = |c: char| "&<>\"".contains(c) || ('\u{A0}'..='\u{FF}').contains(&c);
+    let complete = rest.starts_with(';') || characters.chars().all(is_legacy);
+    (characters != reference && complete).then_some((characters, rest))
+}

@@ -1,0 +1,193 @@
+//! The text part of a message, generated from its HTML: the same words, lines and links, without markup.
+
+use super::entities::decode;
+use crate::actions::email::links::UNSUBSCRIBE;
+use sojourn_journey::template::html::{self, Tag, Token};
+use sojourn_journey::template::url;
+
+/// Elements that are followed by an empty line.
+const PARAGRAPHS: [&str; 9] = ["p", "h1", "h2", "h3", "h4", "h5", "h6", "table", "dl"];
+/// Elements that take their own lines.
+const LINES: [&str; 11] = [
+    "div", "tr", "dt", "dd", "center", "address", "header", "footer", "section", "article",
+    "caption",
+];
+/// Elements without an end tag.
+const VOID: [&str; 7] = ["br", "hr", "img", "meta", "link", "input", "col"];
+
+pub(super) fn from_html(html: &str) -> String {
+    let mut writer = Writer::default();
+    for token in html::tokens(html) {
+        match token {
+            // Markup for Outlook repeats what other clients get.
+            Token::Comment(comment) if comment.contains("[endif]") => writer.outlook_only = false,
+            Token::Comment(comment) => {
+                writer.outlook_only |= comment.starts_with("<!--[if") && !comment.contains("[if !");
+            }
+            _ if writer.outlook_only => {}
+            Token::Tag(tag) if writer.hides(&tag) => {}
+            Token::Tag(tag) => writer.tag(&tag),
+            Token::Text(text) if writer.hidden.is_none() => writer.text(&decode(text)),
+            Token::Text(_) | Token::RawText(_) => {}
+        }
+    }
+    let mut text = writer.out.trim_end().to_owned();
+    text.push('\n');
+    text
+}
+
+#[derive(Default)]
+struct Writer {
+    out: String,
+    /// Line breaks to write before the next word.
+    breaks: usize,
+    /// A space or cell separator to write before the next word, unless that starts a line.
+    gap: &'static str,
+    /// The marker of a list item that has no text yet.
+    bullet: Option<String>,
+    /// The open lists, each with its next number if it is ordered.
+    lists: Vec<Option<u64>>,
+    quotes: usize,
+    preformatted: bool,
+    /// The open link's URL, and where its label starts in `out`.
+    link: Option<(String, usize)>,
+    /// An element with `display: none`, and how many elements of that name are open.
+    hidden: Option<(String, usize)>,
+    outlook_only: bool,
+}
+
+impl Writer {
+    /// Tracks hidden elements, and returns whether this tag belongs to one.
+    fn hides(&mut self, tag: &Tag<'_>) -> bool {
+        if let Some((name, open)) = &mut self.hidden {
+            if *name == tag.name {
+                *open = if tag.closing { *open - 1 } else { *open + 1 };
+            }
+            if *open == 0 {
+                self.hidden = None;
+            }
+            return true;
+        }
+        let style = tag.attribute("style").unwrap_or_default();
+        let style = style.replace(' ', "").to_ascii_lowercase();
+        let hidden = style.split(';').any(|s| s.starts_with("display:none"));
+        if hidden && !VOID.contains(&tag.name.as_str()) {
+            self.hidden = Some((tag.name.clone(), 1));
+        }
+        hidden
+    }
+
+    fn tag(&mut self, tag: &Tag<'_>) {
+        match (tag.name.as_str(), tag.closing) {
+            ("br", _) => self.breaks += 1,
+            ("hr", _) => {
+                self.break_lines(2);
+                self.word("---");
+                self.break_lines(2);
+            }
+            ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default())),
+            ("a", false) => {
+                self.end_link();
+                let href = tag.attribute("href").map(|h| url::normalize(&decode(h)));
+                let href = href.filter(|href| !href.is_empty() && !href.starts_with('#'));
+                self.link = href.map(|href| (href, self.out.len()));
+            }
+            ("a", true) => self.end_link(),
+            ("ul" | "ol", false) => {
+                self.break_lines(if self.lists.is_empty() { 2 } else { 1 });
+                let start = tag.attribute("start").and_then(|n| n.parse().ok());
+                self.lists
+                    .push((tag.name == "ol").then(|| start.unwrap_or(1)));
+            }
+            ("ul" | "ol", true) => {
+                self.lists.pop();
+                self.break_lines(if self.lists.is_empty() { 2 } else { 1 });
+            }
+            ("li", false) => {
+                self.break_lines(1);
+                self.bullet = Some(match self.lists.last_mut() {
+                    Some(Some(next)) => {
+                        let number = std::mem::replace(next, next.saturating_add(1));
+                        format!("{number}. ")
+                    }
+                    _ => "- ".to_owned(),
+                });
+            }
+            ("td" | "th", true) => self.gap = " | ",
+            ("blockquote", closing) => {
+                self.break_lines(2);
+                self.quotes = match closing {
+                    true => self.quotes.saturating_sub(1),
+                    false => self.quotes + 1,
+                };
+            }
+            ("pre", closing) => {
+                self.break_lines(2);
+                self.preformatted = !closing;
+            }
+            (name, _) if PARAGRAPHS.contains(&name) => self.break_lines(2),
+            (name, _) if LINES.contains(&name) => self.break_lines(1),
+            _ => {}
+        }
+    }
+
+    fn break_lines(&mut self, count: usize) {
+        self.breaks = self.breaks.max(count);
+    }
+
+    fn text(&mut self, text: &str) {
+        let preformatted = self.preformatted;
+        let is_separator = |c: char| c == '\n' || (!preformatted && c.is_ascii_whitespace());
+        for (n, word) in text.split(is_separator).enumerate() {
+            if n > 0 && preformatted {
+                self.breaks += 1;
+            } else if n > 0 && self.gap.is_empty() {
+                self.gap = " ";
+            }
+            if !word.is_empty() {
+                self.word(word);
+            }
+        }
+    }
+
+    fn word(&mut self, word: &str) {
+        let (breaks, gap) = (
+            std::mem::take(&mut self.breaks),
+            std::mem::take(&mut self.gap),
+        );
+        let label_starts = self.link.as_ref().is_some_and(|l| l.1 == self.out.len());
+        if breaks > 0 || self.out.is_empty() {
+            if !self.out.is_empty() {
+                self.out.push_str(&"\n".repeat(breaks));
+            }
+            let bullet = self.bullet.take();
+            let depth = self.lists.len().saturating_sub(bullet.iter().len());
+            self.out.push_str(&"> ".repeat(self.quotes));
+            self.out.push_str(&"  ".repeat(depth));
+            self.out.push_str(&bullet.unwrap_or_default());
+        } else {
+            self.out.push_str(gap);
+        }
+        if let Some((_, start)) = self.link.as_mut().filter(|_| label_starts) {
+            *start = self.out.len();
+        }
+        self.out.push_str(word);
+    }
+
+    /// Adds the URL after the label, unless the label already says it.
+    fn end_link(&mut self) {
+        let Some((href, start)) = self.link.take() else {
+            return;
+        };
+        let label = &self.out[start..];
+        let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
+        if href != UNSUBSCRIBE && says_it("") {
+            self.out.truncate(start);
+            self.out.push_str(&href);
+        } else if label.is_empty() {
+            self.word(&format!("({href})"));
+        } else if !says_it("mailto:") && !says_it("tel:") {
+            self.out.push_str(&format!(" ({href})"));
+        }
+    }
+}

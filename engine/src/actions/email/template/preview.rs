@@ -1,0 +1,113 @@
+//! Renders messages without sending them, for previews, test sends and Try. Every step is the one that a real send takes;
+//! only the links differ, so that a click in a preview never counts as the customer's.
+
+use super::Template;
+use crate::actions::email::Relay;
+use crate::actions::email::compose::{Content, EmailAction, Header, mailbox};
+use crate::actions::email::links::{PREVIEW_PATH, UNSUBSCRIBE};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::event::{Action, Event, EventKind};
+use sojourn_journey::execution::Execution;
+use sojourn_journey::time::Time;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+
+/// Renders a template for a customer.
+pub fn render(
+    relay: Option<&Relay>,
+    text: &str,
+    customer: &Customer,
+    execution: &Execution,
+    with: BTreeMap<String, Value>,
+) -> v1::PreviewTemplateResponse {
+    let now = crate::clock::wall();
+    let content = Template::read(text).and_then(|t| t.fill(customer, execution, with, now));
+    let content = match content {
+        Ok(content) => content,
+        Err(error) => {
+            return v1::PreviewTemplateResponse {
+                error,
+                ..Default::default()
+            };
+        }
+    };
+    let mut warnings = content.warnings();
+    warnings.extend(delivery_warning(relay, &content));
+    let public_url = relay.and_then(Relay::public_url);
+    let header = Header {
+        from: relay.map(|relay| relay.from().clone()),
+        to: address_of(customer).and_then(|address| mailbox("to", &address).ok()),
+        reply_to: None,
+        unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
+    };
+    v1::PreviewTemplateResponse {
+        error: content.check().err().unwrap_or_default(),
+        missing: content.missing.clone(),
+        email: Some(content.into_email(header, None)),
+        warnings,
+        execution: String::new(),
+    }
+}
+
+/// Renders an `email` action as it would be sent at `now`, and returns its subject and warnings.
+///
+/// # Errors
+/// The error with which sending would fail.
+pub fn rehearse(
+    action: &Action,
+    template: impl Fn(&str) -> Option<String>,
+    customer: &Customer,
+    execution: &Execution,
+    now: Time,
+) -> Result<(String, Vec<String>), String> {
+    let content = EmailAction::read(action)?.content(template, Some((customer, execution)), now)?;
+    let warnings = content.warnings();
+    let email = content.into_email(Header::default(), None);
+    Ok((email.subject, warnings))
+}
+
+/// An execution without variables, for a customer who is in no journey.
+pub fn blank_execution(customer: &Customer, now: Time) -> Execution {
+    let started = Event {
+        number: 0,
+        at: now,
+        occurred: now,
+        what: EventKind::Started {
+            journey: String::new(),
+            version: 0,
+            customer: customer.key.clone(),
+            instance: None,
+            run: 0,
+            stage: String::new(),
+        },
+    };
+    Execution::begin(&started).unwrap_or_else(|| unreachable!("`Started` begins an execution"))
+}
+
+/// The value of `customer.email`.
+fn address_of(customer: &Customer) -> Option<String> {
+    let identifier = customer.identifiers.iter().find(|i| i.name == "email");
+    let attribute = || Some(customer.attributes.get("email")?.value.to_text());
+    identifier.map(|i| i.value.clone()).or_else(attribute)
+}
+
+/// What keeps the message from being delivered, or its reader from unsubscribing.
+fn delivery_warning(relay: Option<&Relay>, content: &Content) -> Option<String> {
+    let text = content.text.as_deref().unwrap_or_default();
+    let has_link = text.contains(&format!("({UNSUBSCRIBE})"));
+    let warning = match (relay.map(Relay::public_url), has_link) {
+        (None, _) => "this message would be skipped: the server has no relay; set `email.relay`",
+        (Some(None), false) => {
+            "readers cannot unsubscribe: set `listen.public_url`, and add a link such as [Unsubscribe](unsubscribe:)"
+        }
+        (Some(None), true) => {
+            "the unsubscribe link only opens an email to the sender, which you must process yourself: set `listen.public_url`"
+        }
+        (Some(Some(_)), false) => {
+            "the message has no visible unsubscribe link, which marketing email needs: add [Unsubscribe](unsubscribe:)"
+        }
+        (Some(Some(_)), true) => return None,
+    };
+    Some(warning.to_owned())
+}

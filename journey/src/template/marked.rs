@@ -1,0 +1,184 @@
+//! A text whose values are kept apart until their context is known. Each value is then escaped for plain text, HTML, an
+//! attribute or a URL, so it can never become markup.
+
+use super::html::{self, Attribute, Tag, Token};
+use super::{escape_html, url};
+use crate::problem::short;
+use std::fmt::Write as _;
+
+/// Opens a marker, which holds the index of a value. Unicode reserves this character and [`CLOSE`] for internal use, and
+/// neither means anything in Markdown or HTML.
+pub const OPEN: char = '\u{FDD0}';
+/// Closes a marker.
+pub const CLOSE: char = '\u{FDD1}';
+
+/// Attributes that hold the URL of a link or another document.
+const LINK_ATTRIBUTES: [&str; 6] = ["href", "xlink:href", "action", "formaction", "cite", "data"];
+/// Attributes that hold the URL of an image.
+const IMAGE_ATTRIBUTES: [&str; 3] = ["src", "background", "poster"];
+
+/// The author's text with a marker in place of each value.
+#[derive(Clone, Debug, Default)]
+pub struct Marked {
+    /// The text with its markers.
+    pub text: String,
+    /// The paths that are not set and have no fallback.
+    pub missing: Vec<String>,
+    /// The names whose values are null or blank and have no fallback.
+    pub empty: Vec<String>,
+    values: Vec<String>,
+}
+
+/// HTML with its values filled in.
+#[derive(Clone, Debug, Default)]
+pub struct Filled {
+    /// The HTML.
+    pub html: String,
+    /// What had to be left out, and why.
+    pub warnings: Vec<String>,
+}
+
+/// A value with the author's text that follows it, up to the next value.
+type Slot<'a> = (&'a str, &'a str);
+
+impl Marked {
+    pub(super) fn push_text(&mut self, text: &str) {
+        self.text.push_str(&text.replace([OPEN, CLOSE], ""));
+    }
+
+    pub(super) fn push_value(&mut self, value: String) {
+        let _ = write!(self.text, "{OPEN}{}{CLOSE}", self.values.len());
+        self.values.push(value);
+    }
+
+    /// The whole text as plain text. Values in web addresses are encoded, and all others are left as they are.
+    pub fn plain_text(&self) -> String {
+        self.fill_text(&self.text, str::to_owned)
+    }
+
+    /// Fills in a URL that has this text's markers.
+    pub fn fill_url(&self, marked: &str) -> String {
+        self.url(marked, str::to_owned).0
+    }
+
+    /// Fills in a part of this text with its values as they are.
+    pub fn fill_verbatim(&self, marked: &str) -> String {
+        self.fill(marked, |_, (value, _)| value.to_owned())
+    }
+
+    /// Fills in HTML that has this text's markers: the text itself, or HTML that was generated from it.
+    pub fn fill_html(&self, marked: &str) -> Filled {
+        let mut filled = Filled::default();
+        let mut in_style = false;
+        for token in html::tokens(marked) {
+            let piece = match &token {
+                Token::Text(text) => self.fill_text(&text.replace('<', "&lt;"), |value| {
+                    let value = escape_html(value).replace("\r\n", "\n");
+                    value.replace(['\r', '\n'], "<br>")
+                }),
+                Token::RawText(css) if in_style => self.fill(css, |_, (v, _)| escape_css(v)),
+                Token::RawText(text) | Token::Comment(text) => {
+                    self.fill(text, |_, (value, _)| escape_html(value))
+                }
+                Token::Tag(tag) => {
+                    in_style = tag.name == "style";
+                    self.tag(tag, &mut filled.warnings)
+                }
+            };
+            filled.html.push_str(&piece);
+        }
+        filled
+    }
+
+    /// Replaces each marker by what `put` returns for it. `put` also gets the result so far.
+    fn fill(&self, marked: &str, mut put: impl FnMut(&str, Slot<'_>) -> String) -> String {
+        let mut pieces = marked.split(OPEN);
+        let mut text = pieces.next().unwrap_or_default().to_owned();
+        for piece in pieces {
+            let (index, after) = piece.split_once(CLOSE).unwrap_or(("", piece));
+            let value = index.parse().ok().and_then(|n: usize| self.values.get(n));
+            let value = put(&text, (value.map_or("", String::as_str), after));
+            text.push_str(&value);
+            text.push_str(after);
+        }
+        text
+    }
+
+    fn fill_text(&self, marked: &str, escape: impl Fn(&str) -> String) -> String {
+        self.fill(marked, |before, (value, after)| {
+            match url::trailing(before) {
+                Some(url) => escape(&url::encode(&url, value, after)),
+                None => escape(value),
+            }
+        })
+    }
+
+    /// The URL, and whether a value stands where its scheme is decided.
+    fn url(&self, marked: &str, escape: impl Fn(&str) -> String) -> (String, bool) {
+        let mut chosen = false;
+        let url = self.fill(marked, |before, (value, after)| {
+            chosen |= !before.contains([':', '/', '?', '#']);
+            escape(&url::encode(before, value, after))
+        });
+        (url, chosen)
+    }
+
+    fn tag(&self, tag: &Tag<'_>, warnings: &mut Vec<String>) -> String {
+        let name = self.fill(&tag.name, |_, _| String::new());
+        let mut misplaced = name != tag.name;
+        let mut rewritten = tag.rewrite(|attribute| {
+            if attribute.name.contains(OPEN) {
+                misplaced = true;
+                return Some(String::new());
+            }
+            let has_value = attribute.value.contains(OPEN);
+            has_value.then(|| self.attribute(&name, attribute, warnings))
+        });
+        if misplaced {
+            let start = 1 + usize::from(tag.closing);
+            rewritten.replace_range(start..start + tag.name.len(), &name);
+            warnings.push(format!(
+                "a value in the tag <{name}> was left out: values can only be used in text and in the values of attributes"
+            ));
+        }
+        rewritten
+    }
+
+    /// The attribute with its values filled in; empty if it must be left out.
+    fn attribute(
+        &self,
+        tag: &str,
+        attribute: &Attribute<'_>,
+        warnings: &mut Vec<String>,
+    ) -> String {
+        let name = attribute.name.as_str();
+        let marked = attribute.value.replace('"', "&quot;");
+        let image = IMAGE_ATTRIBUTES.contains(&name);
+        let value = if image || LINK_ATTRIBUTES.contains(&name) {
+            let (url, chosen) = self.url(&marked, escape_html);
+            if !url::is_allowed(&url, chosen, image) {
+                warnings.push(format!(
+                    "the URL {:?} was left out: a URL that is built from values must start with https:, http:, mailto:, tel: or sms:",
+                    short(&self.fill_verbatim(attribute.value))
+                ));
+                return String::new();
+            }
+            url
+        } else if name.starts_with("on") || name == "srcdoc" {
+            warnings.push(format!(
+                "`{name}` of <{tag}> was left out: values cannot be used in scripts"
+            ));
+            return String::new();
+        } else if name == "style" {
+            self.fill(&marked, |_, (value, _)| escape_html(&escape_css(value)))
+        } else {
+            self.fill(&marked, |_, (value, _)| escape_html(value))
+        };
+        format!("{name}=\"{value}\"")
+    }
+}
+
+/// Removes the characters that could end a CSS declaration or the element around it.
+fn escape_css(value: &str) -> String {
+    value.replace([';', '{', '}', '<', '>', '\\'], "")
+}

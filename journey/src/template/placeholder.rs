@@ -1,0 +1,126 @@
+//! The content of one `{{ … }}`: an expression, optionally followed by fallbacks (`| default: "there"`).
+
+use crate::expr::{Base, Expression, Miss, Scope};
+use crate::value::Value;
+
+#[derive(Debug)]
+pub(super) struct Placeholder {
+    /// The text between the braces.
+    pub source: String,
+    first: Expression,
+    fallbacks: Vec<Expression>,
+}
+
+impl Placeholder {
+    pub fn read(source: &str) -> Result<Placeholder, String> {
+        let read = |text: &str| Expression::read(text.trim()).map_err(|refused| refused.message);
+        let mut parts = split_at_pipes(source).into_iter();
+        let first = read(parts.next().unwrap_or_default())?;
+        let fallbacks = parts.map(|filter| {
+            match filter.split_once(':') {
+            Some((name, fallback)) if name.trim() == "default" => {
+                read(fallback).map_err(|why| format!("has a default that {why}"))
+            }
+            _ => Err(
+                "has an unknown filter: only `default` may follow `|`, as in `| default: \"there\"`"
+                    .to_owned(),
+            ),
+        }
+        });
+        Ok(Placeholder {
+            source: source.to_owned(),
+            first,
+            fallbacks: fallbacks.collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// The first value that is set and not blank, or else that of the last fallback.
+    pub fn eval(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+        let mut current = &self.first;
+        for fallback in &self.fallbacks {
+            match current.eval(base, scope) {
+                Ok(value) if !is_blank(&value) => return Ok(value),
+                Err(error @ Miss::Error(_)) if !fails_on_null(current, base, scope) => {
+                    return Err(error);
+                }
+                Ok(_) | Err(_) => current = fallback,
+            }
+        }
+        current.eval(base, scope)
+    }
+
+    pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
+        std::iter::once(&self.first).chain(&self.fallbacks)
+    }
+
+    pub fn has_fallback(&self) -> bool {
+        !self.fallbacks.is_empty()
+    }
+
+    /// Whether it only names a value, like `customer.name`.
+    pub fn is_bare_name(&self) -> bool {
+        let mut characters = self.source.chars();
+        characters.all(|c| c.is_alphanumeric() || c == '.' || c == '_')
+    }
+
+    pub fn written(&self) -> String {
+        format!("{{{{ {} }}}}", self.source)
+    }
+}
+
+/// `false` and `0` are not blank.
+fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.trim().is_empty(),
+        Value::List(list) => list.is_empty(),
+        Value::Map(map) => map.is_empty(),
+        _ => false,
+    }
+}
+
+/// Whether an expression failed only because an input is null, as `customer.name.trim()` does. Other errors are mistakes
+/// that a fallback must not hide.
+fn fails_on_null(expression: &Expression, base: &Base, scope: &Scope<'_>) -> bool {
+    let mut customer = scope.customer.clone();
+    customer.attributes.retain(|_, a| a.value != Value::Null);
+    let mut execution = scope.execution.cloned();
+    if let Some(execution) = &mut execution {
+        execution.vars.retain(|_, value| *value != Value::Null);
+        execution.facts.retain(|_, fact| fact.value != Value::Null);
+    }
+    let mut signal = scope.signal.cloned();
+    if let Some(signal) = &mut signal {
+        signal.data.retain(|_, value| *value != Value::Null);
+    }
+    let without_nulls = Scope {
+        signal: signal.as_ref(),
+        customer: &customer,
+        execution: execution.as_ref(),
+        now: scope.now,
+    };
+    matches!(expression.eval(base, &without_nulls), Err(Miss::Unknown(_)))
+}
+
+/// Splits at each single `|` outside strings. CEL has no such operator, so no valid expression is split.
+fn split_at_pipes(source: &str) -> Vec<&str> {
+    let bytes = source.as_bytes();
+    let mut parts = Vec::new();
+    let (mut start, mut i, mut quote) = (0, 0, None);
+    while i < bytes.len() {
+        match (quote, bytes[i]) {
+            (Some(_), b'\\') => i += 1,
+            (Some(open), byte) if byte == open => quote = None,
+            (None, byte @ (b'"' | b'\'')) => quote = Some(byte),
+            (None, b'|') if bytes.get(i + 1) == Some(&b'|') => i += 1,
+            (None, b'|') => {
+                parts.push(&source[start..i]);
+                start = i + 1;
+            }
+            _ => {}
+        }
+        i += 1;
+    }
+    parts.push(&source[start..]);
+    parts
+}

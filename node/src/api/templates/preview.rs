@@ -1,0 +1,177 @@
+//! `Templates.Preview`: a template as one customer would get it. A real customer's preview is rendered where that
+//! customer is, so it sees the same state as a send.
+
+use crate::api::context::{ApiContext, identifier, workspace};
+use crate::api::executions::{Target, find, find_customer, reading, target};
+use crate::api::trial::room;
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use crate::forward::to_owner::{ReadFreshness, templates};
+use crate::limits;
+use sojourn_engine::actions::email::template::preview;
+use sojourn_engine::catalog::TextKind;
+use sojourn_engine::clock;
+use sojourn_engine::shard::owner::Shard;
+use sojourn_journey::customer::{Attribute, Customer};
+use sojourn_journey::execution::Execution;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tonic::{Code, Status};
+
+/// A validated request.
+struct Preview {
+    api: Arc<ApiContext>,
+    workspace: String,
+    text: String,
+    attributes: BTreeMap<String, Value>,
+    vars: BTreeMap<String, Value>,
+}
+
+/// Renders the preview that a request asks for.
+///
+/// # Errors
+/// The request is not valid, or its template, customer or execution does not exist. A template that cannot be rendered is
+/// not an error of the call: the response says why.
+pub(super) async fn render(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
+    request: &v1::PreviewTemplateRequest,
+) -> Result<v1::PreviewTemplateResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let preview = Arc::new(Preview {
+        api: api.clone(),
+        workspace: space.to_owned(),
+        text: template_text(api, space, request)?,
+        attributes: object("attributes", &request.attributes)?,
+        vars: object("vars", &request.vars)?,
+    });
+    let Some(target) = recipient(space, request)? else {
+        let _room = room(api, call).await?;
+        let sample = Customer::new(Identifier {
+            name: "id".to_owned(),
+            value: "sample".to_owned(),
+        });
+        return reading(move || Ok(preview.render(sample, None))).await;
+    };
+    let target = Arc::new(target);
+    let here = |shard, seen: ReadFreshness| {
+        let (preview, target) = (preview.clone(), target.clone());
+        async move {
+            let _room = room(api, call).await?;
+            reading(move || preview.render_stored(shard, &seen, &target)).await
+        }
+    };
+    let there = |channel, onward| async move { templates(channel).preview(onward).await };
+    let shard = api.shards.of(target.hash);
+    let rendered = api.owners.read(call, shard, request, None, here, there);
+    Ok(rendered.await?.into_inner())
+}
+
+impl Preview {
+    fn render_stored(
+        &self,
+        shard: Arc<Shard>,
+        seen: &ReadFreshness,
+        target: &Target,
+    ) -> Result<v1::PreviewTemplateResponse, Status> {
+        let any_execution = target.id.is_none() && target.journey.is_empty();
+        match find(shard.clone(), seen, target) {
+            Ok(found) => {
+                let customer = Customer::clone(&found.customer.customer);
+                Ok(self.render(customer, Some(&found.execution)))
+            }
+            Err(status) if any_execution && status.code() == Code::NotFound => {
+                let known = find_customer(shard, seen, target)?;
+                Ok(self.render(Customer::clone(&known.customer.customer), None))
+            }
+            Err(status) => Err(status),
+        }
+    }
+
+    fn render(
+        &self,
+        mut customer: Customer,
+        execution: Option<&Execution>,
+    ) -> v1::PreviewTemplateResponse {
+        let now = clock::wall();
+        for (name, value) in &self.attributes {
+            let attribute = Attribute {
+                value: value.clone(),
+                occurred: now,
+            };
+            customer.attributes.insert(name.clone(), attribute);
+        }
+        let id = execution.map(|e| {
+            let instance = e.instance.as_deref();
+            ExecutionId::new(&self.workspace, &e.customer, &e.journey, instance, e.run).to_string()
+        });
+        let blank = preview::blank_execution(&customer, now);
+        let execution = execution.unwrap_or(&blank);
+        let relay = self.api.actions.relay.as_ref();
+        v1::PreviewTemplateResponse {
+            execution: id.unwrap_or_default(),
+            ..preview::render(relay, &self.text, &customer, execution, self.vars.clone())
+        }
+    }
+}
+
+fn template_text(
+    api: &ApiContext,
+    space: &str,
+    request: &v1::PreviewTemplateRequest,
+) -> Result<String, Status> {
+    if request.text.len() > limits::DRAFT_BYTES {
+        let (found, limit) = (request.text.len(), limits::DRAFT_BYTES);
+        let why = format!("the template has {found} bytes; the limit is {limit}");
+        return Err(errors::invalid_field("text", why));
+    }
+    if !request.text.is_empty() {
+        return Ok(request.text.clone());
+    }
+    if request.name.is_empty() {
+        let why = "give the name of a saved template, or its text";
+        return Err(errors::invalid_field("name", why));
+    }
+    let saved = api.catalog.texts(TextKind::Template);
+    let text = saved.get(space, &request.name).map(|t| t.text.clone());
+    text.ok_or_else(|| {
+        let why = format!("there is no template {:?}", request.name);
+        with_reason(Code::NotFound, "not_found", why)
+    })
+}
+
+/// The customer or execution that a request names; `None` for a sample customer.
+fn recipient(space: &str, request: &v1::PreviewTemplateRequest) -> Result<Option<Target>, Status> {
+    if !request.execution.is_empty() {
+        return target(Some(v1::ExecutionRef {
+            workspace: space.to_owned(),
+            id: request.execution.clone(),
+            ..Default::default()
+        }))
+        .map(Some);
+    }
+    if request.customer.is_none() && request.journey.is_empty() && request.instance.is_none() {
+        return Ok(None);
+    }
+    Ok(Some(Target {
+        journey: request.journey.clone(),
+        instance: request.instance.clone(),
+        ..Target::of_customer(space, identifier("customer", request.customer.clone())?)
+    }))
+}
+
+fn object(field: &'static str, json: &str) -> Result<BTreeMap<String, Value>, Status> {
+    if json.trim().is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let why = match Value::from_json(json.as_bytes()) {
+        Ok(Value::Map(map)) => return Ok(map),
+        Ok(other) => format!("expected a JSON object, found {}", other.kind()),
+        Err(error) => format!("expected a JSON object: {error}"),
+    };
+    Err(errors::invalid_field(field, why))
+}
