@@ -1,6 +1,6 @@
-//! What programs use of a released version stays: messages and calls of the API, commands with their flags, keys of the
-//! configuration. The files under `released/` are of the first one; a line may be added for what a later one released, none
-//! may go. Metrics, `--json` and stored data are in the story `kept` of `chaos-tests`.
+//! Everything that programs use of a released version must stay: the API, commands and their flags, and configuration keys.
+//! `released/` has a folder for each release, which is never edited. Metrics, `--json` output and stored data are covered by
+//! the test `kept` in `chaos-tests`.
 
 use crate::documents::Sojourn;
 use crate::read;
@@ -10,8 +10,13 @@ use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorSet};
 use std::collections::BTreeSet;
 
-fn released(file: &str) -> String {
-    read(&format!("node/tests/architecture/released/{file}"))
+/// The commit of each release, and the number of RPCs that it serves.
+const RELEASES: [(&str, usize); 2] = [("b8c0607", 35), ("57cc7a0", 83)];
+
+fn released(release: &str, file: &str) -> String {
+    read(&format!(
+        "node/tests/architecture/released/{release}/{file}"
+    ))
 }
 
 fn message(lines: &mut BTreeSet<String>, within: &str, message: &DescriptorProto) {
@@ -80,10 +85,16 @@ fn api() -> BTreeSet<String> {
 #[test]
 fn the_released_api_is_still_there() {
     let now = api();
-    let then = released("api.txt");
-    let gone: Vec<&str> = then.lines().filter(|line| !now.contains(*line)).collect();
-    assert!(gone.is_empty(), "changed or gone: {gone:#?}");
-    assert!(then.lines().count() > 600);
+    for (release, rpcs) in RELEASES {
+        let then = released(release, "api.txt");
+        let gone: Vec<&str> = then.lines().filter(|line| !now.contains(*line)).collect();
+        assert!(
+            gone.is_empty(),
+            "changed or gone since {release}: {gone:#?}"
+        );
+        let recorded = then.lines().filter(|line| line.starts_with("rpc "));
+        assert_eq!(recorded.count(), rpcs, "{release}");
+    }
 }
 
 #[test]
@@ -92,7 +103,9 @@ fn the_released_commands_and_flags_are_still_there() {
     // so that global flags are known to every command
     root.build();
     let mut gone = Vec::new();
-    let then = released("commands.txt");
+    let then = RELEASES
+        .map(|(release, _)| released(release, "commands.txt"))
+        .concat();
     for line in then.lines() {
         let (flags, words): (Vec<&str>, Vec<&str>) =
             line.split(' ').partition(|word| word.starts_with("--"));
@@ -114,15 +127,17 @@ fn the_released_commands_and_flags_are_still_there() {
         }
     }
     assert!(gone.is_empty(), "gone: {gone:#?}");
-    assert!(then.lines().count() > 50);
+    assert!(then.lines().count() > 180);
 }
 
 #[test]
 fn a_released_configuration_is_still_read() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("sojourn.toml");
-    std::fs::write(&file, released("config.toml")).expect("it can be written");
-    let config = sojourn_node::config::Config::load(Some(&file), &Default::default());
-    let config = config.unwrap_or_else(|e| panic!("{e}"));
-    assert_eq!(config.cluster.replace_after_seconds, 300);
+    for (release, _) in RELEASES {
+        std::fs::write(&file, released(release, "config.toml")).expect("it can be written");
+        let config = sojourn_node::config::Config::load(Some(&file), &Default::default());
+        let config = config.unwrap_or_else(|e| panic!("{release}: {e}"));
+        assert_eq!(config.cluster.replace_after_seconds, 300);
+    }
 }
