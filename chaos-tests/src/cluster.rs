@@ -16,6 +16,7 @@ use sojourn_client::Client;
 use sojourn_client::wire;
 use sojourn_client::wire::cluster_client::ClusterClient;
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 use tonic::transport::{Channel, Endpoint};
@@ -51,6 +52,28 @@ impl Cluster {
     /// As [`Cluster::start`].
     pub async fn with_links(count: usize, setup: Setup) -> Result<Cluster> {
         Cluster::begin(count, setup, Some(Links::new())).await
+    }
+
+    /// Grows a running server into a cluster of `count` nodes.
+    ///
+    /// # Errors
+    /// As [`Cluster::start`].
+    pub async fn grow(first: Server, count: usize, setup: Setup) -> Result<Cluster> {
+        let mut cluster = Cluster {
+            setup,
+            nodes: vec![first],
+            links: None,
+        };
+        for _ in 1..count {
+            cluster.add().await?;
+        }
+        cluster.whole(count).await?;
+        Ok(cluster)
+    }
+
+    /// The binary that new nodes start with, unless it is the one of this work tree.
+    pub fn initial_binary(&self) -> Option<&Path> {
+        self.setup.binary.as_deref()
     }
 
     async fn begin(count: usize, setup: Setup, links: Option<Links>) -> Result<Cluster> {
@@ -192,10 +215,9 @@ impl Cluster {
         self.started(place).await
     }
 
-    /// Has a node run as the binary of this work tree from its next start on, whatever it was; nodes that are added, too.
-    pub fn upgrade(&mut self, place: usize) {
-        self.nodes[place].upgrade();
-        self.setup.binary = None;
+    /// Sets the binary for a node's next start; `None` is the binary of this work tree.
+    pub fn set_binary(&mut self, place: usize, binary: Option<&Path>) {
+        self.nodes[place].set_binary(binary.map(Path::to_owned));
     }
 
     /// Waits until a node that was removed has noticed it and ended.

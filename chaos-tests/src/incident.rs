@@ -22,7 +22,7 @@ pub enum Incident {
     Join,
     /// All three first nodes are replaced, one by one.
     Replace,
-    /// The nodes, which began with another version, are stopped and started with this one, one by one.
+    /// The nodes, which began with another version, are upgraded one by one with one rollback, and the upgrade is finished.
     Upgrade,
 }
 
@@ -44,7 +44,9 @@ impl Incident {
             Incident::Drain => "a node drained in the middle",
             Incident::Join => "a fourth node joining in the middle",
             Incident::Replace => "all three first nodes replaced",
-            Incident::Upgrade => "three nodes of another version upgraded, one by one",
+            Incident::Upgrade => {
+                "three nodes of another version upgraded one by one, with a rollback"
+            }
         }
     }
 
@@ -78,16 +80,7 @@ impl Incident {
                 }
                 return Ok(first);
             }
-            Incident::Upgrade => {
-                for place in 0..cluster.places() {
-                    cluster.stop(place).await?;
-                    cluster.upgrade(place);
-                    cluster.again(place).await?;
-                    cluster.whole(cluster.places()).await?;
-                    // both versions, side by side
-                    cluster.verify().await?;
-                }
-            }
+            Incident::Upgrade => crate::upgrade::roll(cluster).await?,
         }
         Ok(cluster.places())
     }
@@ -110,7 +103,7 @@ pub async fn import_under(
     loan::publish(&cli).await?;
     let mut row = part.somewhere(chance);
     if incident == Incident::Upgrade {
-        // early: all of it is to be over before the import is
+        // early, so that most of the import runs during the upgrade
         row = (row / 8).max(50);
     }
     let mut importing = Importing::start(loan::import(&cli, &part.file, "60s")?)?;
@@ -120,11 +113,7 @@ pub async fn import_under(
         let given = importing.reached(row, || cluster.receipts()).await;
         given.with_context(|| cluster.stderr())?;
         let happened = incident.happen(cluster, chance).await;
-        let active = happened.with_context(|| format!("{}, at receipt {row}", incident.words()))?;
-        if incident == Incident::Upgrade {
-            importing.goes_on()?;
-        }
-        active
+        happened.with_context(|| format!("{}, at receipt {row}", incident.words()))?
     };
     let imported = importing.output().await?;
     let summary = crate::cli::json(&imported)?;

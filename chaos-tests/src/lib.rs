@@ -28,6 +28,7 @@ pub mod process;
 pub mod raw;
 pub mod restore;
 pub mod rough;
+pub mod upgrade;
 pub mod wait;
 pub mod whole;
 pub mod world;

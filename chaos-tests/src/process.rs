@@ -414,9 +414,9 @@ impl Server {
         Ok(())
     }
 
-    /// Runs as the binary of this work tree from its next start on.
-    pub fn upgrade(&mut self) {
-        self.setup.binary = None;
+    /// Sets the binary for its next start; `None` is the binary of this work tree.
+    pub fn set_binary(&mut self, binary: Option<PathBuf>) {
+        self.setup.binary = binary;
     }
 
     /// Its standard error, over all its starts.

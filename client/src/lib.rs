@@ -47,6 +47,7 @@ mod templates;
 mod titles;
 mod topology;
 mod unmatched;
+mod upgrade;
 mod views;
 mod worker;
 
@@ -61,6 +62,7 @@ pub use signal::{Identifier, Signal};
 /// The messages of the public services, as queries return them.
 pub use sojourn_proto::v1 as wire;
 pub use unmatched::UnmatchedFilter;
+pub use upgrade::{CheckResult, UpgradeCheck, UpgradeReport, feature_level};
 pub use worker::Worker;
 
 /// The earlier name of [`ClusterChange`].

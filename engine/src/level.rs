@@ -31,7 +31,9 @@ impl ClusterLevel {
 
     /// The current level.
     pub fn get(&self) -> u32 {
-        *self.reached.borrow()
+        // Read the catalog directly, so that the level is never behind a change that depends on it.
+        let stored = self.catalog.borrow().level;
+        stored.max(*self.reached.borrow())
     }
 
     /// Whether the cluster may use a feature.

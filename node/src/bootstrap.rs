@@ -12,7 +12,9 @@ use sojourn_cluster::transport::tls::PeerTls;
 use sojourn_cluster::{GroupId, Host, OpenError, Role};
 use sojourn_engine::catalog::{Catalog, CatalogMachine};
 use sojourn_engine::history::Store;
+use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster as wire;
+use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -98,6 +100,7 @@ impl NodeInfo {
             format: FORMAT,
             hops: 0,
             token: token.into(),
+            level: NEWEST_LEVEL,
         }
     }
 }
@@ -208,6 +211,7 @@ pub async fn open_catalog(
             });
             noted.await.map_err(|e| NodeError::other(&e))?;
         }
+        store_level_of_only_node(&catalog, folder).await?;
     }
     let mut cluster = catalog.cluster();
     let there = cluster.wait_for(|cluster| cluster.layout.is_some());
@@ -221,6 +225,18 @@ pub async fn open_catalog(
         }
     }
     Ok(catalog)
+}
+
+/// Stores the folder's feature level in a cluster of one node. This is how a new cluster gets its level.
+async fn store_level_of_only_node(catalog: &Catalog, folder: &Folder) -> Result<(), NodeError> {
+    let level = folder.level.required();
+    if level <= LAST_AUTOMATIC_LEVEL.max(catalog.level().get()) {
+        return Ok(());
+    }
+    let stored = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
+        Ok((cluster.present().count() == 1).then_some(Change::Level(level)))
+    });
+    stored.await.map(drop).map_err(|e| NodeError::other(&e))
 }
 
 /// How many shards the cluster has.

@@ -1,11 +1,13 @@
-//! The data folder: `FORMAT cluster-id node-id log-begun peers lock log/ checkpoints/ history/`.
+//! The data folder: `FORMAT cluster-id node-id level log-begun peers lock log/ checkpoints/ history/`.
 
+mod level;
+
+use level::FORMAT;
+pub use level::FolderLevel;
 use std::fs::{self, File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-
-/// The format that this version writes and reads.
-const FORMAT: &str = "sojourn 1";
+use std::sync::Arc;
 
 /// There once the node's log holds something.
 const LOG_BEGUN: &str = "log-begun";
@@ -18,6 +20,8 @@ pub struct Folder {
     pub cluster: String,
     /// This node's id, never used again once lost.
     pub node: u64,
+    /// The highest feature level whose data it may hold.
+    pub level: Arc<FolderLevel>,
     _lock: File,
 }
 
@@ -86,22 +90,28 @@ impl NewFolder {
         })
     }
 
-    /// Makes it the folder of a node of a cluster; without one, of a new cluster.
+    /// Makes it the folder of a node in a cluster at feature level `level`. Without a cluster id, a new one is generated.
     ///
     /// # Errors
     /// It cannot be written.
-    pub fn begin(self, cluster: Option<String>, node: u64) -> Result<Folder, FolderError> {
+    pub fn begin(
+        self,
+        cluster: Option<String>,
+        node: u64,
+        level: u32,
+    ) -> Result<Folder, FolderError> {
         let dir = self.dir;
         let writing = |e: std::io::Error| fail(&dir, cannot_write(&e));
         let cluster = cluster.unwrap_or_else(uuid);
         write_durably(&dir, "cluster-id", &cluster).map_err(writing)?;
         write_durably(&dir, "node-id", &node.to_string()).map_err(writing)?;
         // last: a folder with it is whole
-        write_durably(&dir, "FORMAT", FORMAT).map_err(writing)?;
+        let level = FolderLevel::create(&dir, level).map_err(writing)?;
         Ok(Folder {
             dir,
             cluster,
             node,
+            level: Arc::new(level),
             _lock: self.lock,
         })
     }
@@ -121,6 +131,11 @@ impl Folder {
     /// could vote twice, and node 1 would begin its cluster once more.
     pub fn had_log(&self) -> bool {
         self.dir.join(LOG_BEGUN).exists()
+    }
+
+    /// Whether a node has run on this folder without leaving a `peers` file, which releases write from level 7 on.
+    pub fn ran_without_peers_file(&self) -> bool {
+        self.dir.join("log").exists() && !self.dir.join("peers").exists()
     }
 
     /// Notes durably that this node has a log.
@@ -170,15 +185,7 @@ impl Folder {
             }
             Err(TryLockError::Error(e)) => return Err(fail(e.to_string())),
         }
-        let format = dir.join("FORMAT");
-        if format.exists() {
-            let found = read_text(&format).map_err(unsafe_data)?;
-            if found != FORMAT {
-                return Err(unsafe_data(format!(
-                    "its format is {found:?}, this version reads {FORMAT:?}; use the version that wrote it"
-                )));
-            }
-        } else {
+        if !dir.join("FORMAT").exists() {
             let others = fs::read_dir(dir)
                 .map_err(|e| fail(e.to_string()))?
                 .flatten()
@@ -195,6 +202,7 @@ impl Folder {
                 lock,
             }));
         }
+        let level = FolderLevel::read(dir).map_err(unsafe_data)?;
         let read = |name: &str| read_text(&dir.join(name)).map_err(unsafe_data);
         let id = read("node-id")?;
         let node = id.parse().ok().filter(|node| *node > 0);
@@ -214,6 +222,7 @@ impl Folder {
             dir: dir.to_owned(),
             cluster,
             node,
+            level: Arc::new(level),
             _lock: lock,
         }))
     }

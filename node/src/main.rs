@@ -4,13 +4,22 @@ mod memory;
 
 use clap::{CommandFactory, Parser};
 use sojourn_client::cli::{Command, GlobalOpts, Output};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_node::cli::{ServerCommand, backup, demo, repair, run};
 use std::io::IsTerminal;
 use std::process::ExitCode;
+use std::sync::LazyLock;
+
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "{} (feature level {NEWEST_LEVEL})",
+        env!("CARGO_PKG_VERSION")
+    )
+});
 
 /// Customers on their way, durably
 #[derive(Debug, Parser)]
-#[command(name = "sojourn", version, disable_help_subcommand = true)]
+#[command(name = "sojourn", version = VERSION.as_str(), disable_help_subcommand = true)]
 struct Sojourn {
     #[command(flatten)]
     global: GlobalOpts,

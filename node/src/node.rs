@@ -21,7 +21,7 @@ use crate::membership::replica_manager::ReplicaManager;
 use crate::membership::shards::Shards;
 use crate::membership::topology::Topology;
 use crate::membership::{
-    ClusterContext, auto_rebalance, catalog_members, executor, leader_balancer, peer_status,
+    ClusterContext, auto_rebalance, catalog_members, executor, leader_balancer, level, peer_status,
 };
 use crate::metrics::Metrics;
 pub use crate::node_error::NodeError;
@@ -141,6 +141,7 @@ impl Node {
             Found::New(new) => newcomer::settle(config, new, &me, &seeds, [&grpc, &peer]).await?,
         };
         pages.set_waiting(false);
+        let ran_without_peers_file = folder.ran_without_peers_file();
         let history = Arc::new(Store::open(&folder.dir.join("history"))?);
         let known = match history.shards()?.is_empty() {
             false => Some("history knows what stood in it"),
@@ -215,6 +216,12 @@ impl Node {
             catalog = catalog => catalog?,
         };
         folder.note_log()?;
+        catalog.level().raise(folder.level.reached());
+        // a restore leaves no `peers` file either
+        if ran_without_peers_file && catalog.state().cluster.restored.is_none() {
+            let noted = folder.level.note_predates_levels();
+            noted.map_err(|error| folder.not_written(&error))?;
+        }
         search.know(catalog.clone()).await?;
         let shards = Arc::new(Shards::new(bootstrap::shards_of(
             &catalog, &folder, config,
@@ -288,7 +295,9 @@ impl Node {
             search,
             backup_failure: Mutex::default(),
             may_own,
+            folder_level: folder.level.clone(),
         });
+        level::refresh(&membership).await;
         let metrics = Metrics::new().map_err(|e| NodeError::other(&e))?;
         let connections = Arc::new(Connections::new(topology.clone(), transport.clone()));
         let keeper = Keeper::new(queue.clone(), handed, topology.clone(), connections.clone());
@@ -342,10 +351,7 @@ impl Node {
         tasks.spawn(replicas.follow());
         tasks.spawn(membership.clone().tell_own_changes());
         tasks.spawn(peer_status::watch_clocks(topology.clone(), trusted));
-        tasks.spawn(peer_status::watch_versions(
-            topology.clone(),
-            catalog.level().clone(),
-        ));
+        tasks.spawn(level::follow(membership.clone()));
         if config.listen.public_url.is_some() && config.email.relay.is_some() {
             tasks.spawn(crate::api::keep_cluster_key(api.clone()));
         }

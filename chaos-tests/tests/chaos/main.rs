@@ -48,6 +48,7 @@ mod smtp;
 mod stopping;
 mod support;
 mod timers;
+mod upgrade;
 mod why;
 mod work;
 mod worlds;

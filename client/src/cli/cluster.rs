@@ -4,6 +4,7 @@ mod follow;
 mod health;
 mod json;
 mod text;
+mod upgrade;
 
 use super::args;
 use super::exit::{CliError, Exit};
@@ -46,6 +47,8 @@ pub enum ClusterCommand {
     Cancel(ControlArgs),
     /// Compare the states of all replicas at one position
     Verify(VerifyArgs),
+    /// Check that a rolling upgrade is safe, or finish one
+    Upgrade(upgrade::UpgradeArgs),
 }
 
 /// `sojourn cluster begin-restored`.
@@ -276,6 +279,7 @@ pub(super) async fn run(
             )
             .await;
         }
+        ClusterCommand::Upgrade(args) => return upgrade::run(&client, &args, output).await,
         ClusterCommand::Watch => return follow::watch(&client, output).await,
         ClusterCommand::Transfer(args) => {
             let answer = client

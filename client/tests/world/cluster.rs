@@ -243,6 +243,14 @@ impl cluster_server::Cluster for Node {
         self.world.hand_over(request)
     }
 
+    async fn finish_upgrade(
+        &self,
+        _: Request<v1::FinishUpgradeRequest>,
+    ) -> Result<Response<v1::FinishUpgradeResponse>, Status> {
+        // as a server of the previous release responds
+        Err(Status::unimplemented(""))
+    }
+
     async fn verify(
         &self,
         request: Request<v1::VerifyRequest>,

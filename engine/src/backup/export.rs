@@ -46,6 +46,7 @@ pub async fn mark_shard(
     let history = shard.machine.history.give(shard.number, history_after, 0)?;
     let export = held.export(mark.at.index)?;
     let answer = v1::MarkBackupResponse {
+        feature_level: 0,
         node: mark.at.node,
         position: mark.at.index,
         hash: hash_text(u128::from_be_bytes(hash)),
@@ -78,6 +79,7 @@ pub async fn mark_catalog(
         .map_err(|e| e.to_string())?;
     let mut bytes = Bytes::from(catalog.state().to_stored().encode_to_vec());
     let answer = v1::MarkBackupResponse {
+        feature_level: catalog.level().get(),
         node: confirmed.node,
         // read after the state: no revision in it is higher
         position: catalog

@@ -1,6 +1,7 @@
 //! The Cluster service: nodes, shards, changes.
 
 use super::control::control;
+use super::upgrade;
 use crate::api::context::ApiContext;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
@@ -231,6 +232,23 @@ impl ClusterService {
         }))
     }
 
+    async fn finish_upgrade(
+        &self,
+        request: Request<v1::FinishUpgradeRequest>,
+    ) -> Answered<v1::FinishUpgradeResponse> {
+        let call = CallContext::of(&request)?;
+        let request = request.into_inner();
+        let actor = super::journeys::actor(&request.actor)?;
+        // checked here too, because the owner of the catalog may be too old to know this call
+        upgrade::check_nodes(&self.api.membership)?;
+        let here = || upgrade::finish(&self.api, &call, actor);
+        let there = |channel, onward| async move { cluster(channel).finish_upgrade(onward).await };
+        self.api
+            .owners
+            .at_catalog_owner(&call, &request, here, there)
+            .await
+    }
+
     async fn verify(&self, request: Request<v1::VerifyRequest>) -> Answered<v1::VerifyResponse> {
         let membership = &self.api.membership;
         let within = CallContext::of(&request)?.left();
@@ -259,6 +277,7 @@ serve! {
         fn control(v1::ControlRequest) -> v1::ControlResponse;
         fn transfer(v1::TransferRequest) -> v1::TransferResponse;
         fn verify(v1::VerifyRequest) -> v1::VerifyResponse;
+        fn finish_upgrade(v1::FinishUpgradeRequest) -> v1::FinishUpgradeResponse;
     }
 }
 

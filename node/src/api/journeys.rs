@@ -253,7 +253,7 @@ impl JourneysService {
     ) -> Result<Response<v1::PublishResponse>, Status> {
         let call = CallContext::of(&request)?;
         let request = request.into_inner();
-        self.can_publish(&request)?;
+        self.can_publish(&request).await?;
         let here = || self.publish_here(&call, &request);
         let there = |channel, onward| async move { journeys(channel).publish(onward).await };
         self.api

@@ -40,6 +40,7 @@ pub mod timeline;
 mod titles;
 mod trial;
 pub mod unmatched;
+mod upgrade;
 mod views;
 pub mod watch;
 mod ways;

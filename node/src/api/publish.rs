@@ -11,6 +11,8 @@ use crate::limits;
 use sha2::Digest;
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::convert::signal::Violation;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::problem::Problem;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
@@ -20,8 +22,8 @@ impl JourneysService {
     /// Checks what this node can say before the owner of the catalog is asked.
     ///
     /// # Errors
-    /// Something is too long, or a node of an earlier version would ignore it.
-    pub(super) fn can_publish(&self, request: &v1::PublishRequest) -> Result<(), Status> {
+    /// Something is too long, or a node of an earlier version would ignore it or could not run the journey.
+    pub(super) async fn can_publish(&self, request: &v1::PublishRequest) -> Result<(), Status> {
         for (field, text, most) in [
             ("note", &request.note, limits::NOTE_BYTES),
             ("tests", &request.tests, limits::DRAFT_BYTES),
@@ -37,7 +39,19 @@ impl JourneysService {
         if request.expected_live.is_some() {
             drafts::owner_knows(&self.api)?;
         }
+        // During an upgrade the owner of the catalog may run a release that knows nothing of feature levels.
+        if self.api.catalog.level().get() < NEWEST_LEVEL {
+            let space = workspace(&request.workspace)?;
+            if let Ok(checked) = self.compile(space, request.text.clone()).await? {
+                self.require_features(&checked.compiled)?;
+            }
+        }
         Ok(())
+    }
+
+    fn require_features(&self, journey: &Compiled) -> Result<(), Status> {
+        let mut features = journey.features.iter();
+        features.try_for_each(|feature| self.api.require(*feature))
     }
 
     pub(super) async fn publish_here(
@@ -50,9 +64,7 @@ impl JourneysService {
             Ok(checked) => checked,
             Err(problems) => return Err(problems_status(&problems)),
         };
-        for feature in &checked.compiled.features {
-            self.api.require(*feature)?;
-        }
+        self.require_features(&checked.compiled)?;
         let name = checked.compiled.name.clone();
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());

@@ -196,6 +196,9 @@ impl Attempt<'_> {
                 .map(|(_, mark)| mark.at)
                 .fold(catalog.1.at, i64::min),
         );
+        // the mark of a server before level 8 has no level
+        let level = catalog.1.feature_level;
+        let level = level.max(sojourn_client::feature_level(status));
         let catalog = self.copy(catalog).await?;
         let mut by_node: BTreeMap<u64, Vec<Marked>> = BTreeMap::new();
         for marked in marks {
@@ -213,14 +216,9 @@ impl Attempt<'_> {
             .into_iter()
             .flatten()
             .collect();
-        // nothing is written that not all nodes read
-        let levels = status
-            .nodes
-            .iter()
-            .filter_map(|node| node.program.rsplit_once('+')?.1.parse().ok());
         Ok(Manifest {
             format: manifest::FORMAT,
-            level: levels.min().unwrap_or(0),
+            level,
             id: self.id.clone(),
             cluster: status.cluster.clone(),
             restored_from: status.restored.as_ref().map(|info| info.source.clone()),

@@ -11,7 +11,7 @@ const ID: &str = "%Y%m%dT%H%M%SZ";
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Manifest {
     pub format: u32,
-    /// The newest kinds of records that it may hold: `sojourn_engine::convert::event::NEWEST` of its nodes.
+    /// The cluster's feature level. Releases that do not support it refuse the backup.
     pub level: u32,
     pub id: String,
     pub cluster: String,

@@ -9,6 +9,7 @@ use sojourn_engine::backup::{hash_text, repeats};
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::history::Store;
 use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::path::Path;
@@ -27,6 +28,8 @@ pub struct Restored {
     pub at: jiff::Timestamp,
     pub shards: Vec<RestoredShard>,
     pub lacks: Vec<String>,
+    /// The feature level of the source, which the new cluster keeps.
+    pub feature_level: u32,
 }
 
 /// One of its shards.
@@ -61,7 +64,7 @@ pub async fn in_folder(
         }
     })?;
     let folder = new
-        .begin(Some(restored.cluster.clone()), NODE)
+        .begin(Some(restored.cluster.clone()), NODE, restored.feature_level)
         .map_err(BackupError::store)?;
     folder.note_log().map_err(BackupError::store)?;
     Ok(restored)
@@ -158,6 +161,8 @@ impl NewCluster {
             repeats: self.sent,
             ..catalog
         };
+        // a cluster of one node reaches the automatic levels at once
+        let feature_level = catalog.level.max(LAST_AUTOMATIC_LEVEL);
         let machine = CatalogMachine::with(self.history, catalog);
         self.host
             .begin_with(
@@ -177,6 +182,7 @@ impl NewCluster {
             at: super::timestamp(info.at),
             shards: self.shards,
             lacks: info.lacks,
+            feature_level,
         })
     }
 }

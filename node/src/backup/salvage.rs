@@ -9,6 +9,7 @@ use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::history::Store;
 use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
 use sojourn_proto::v1;
 use std::path::Path;
 use std::sync::Arc;
@@ -60,6 +61,10 @@ async fn take_over(
         .replay_all(GroupId::CATALOG, machine.clone())
         .map_err(Damaged)?;
     let mut catalog = machine.state().to_stored();
+    // the shards may hold data of a level that this replica of the catalog has not received
+    if old.level.required() > LAST_AUTOMATIC_LEVEL {
+        catalog.level = old.level.required();
+    }
     let Some((position, facts)) = position.zip(catalog.bootstrap.as_ref()) else {
         return Err(Damaged(format!(
             "node {} was never given the catalog of its cluster",

@@ -2,7 +2,7 @@
 
 use super::introductions::{Introductions, Process};
 use super::peers_file;
-use crate::folder::Folder;
+use crate::folder::{Folder, FolderLevel};
 use crate::node_error::NodeError;
 use futures::future::BoxFuture;
 use sojourn_cluster::NodeId;
@@ -39,6 +39,8 @@ pub trait Env: Send + Sync {
     fn set_address(&self, node: NodeId, address: Option<String>);
     /// Lets frames pass to and from this process of a node, and no other.
     fn admit(&self, node: NodeId, start: u64, address: String);
+    /// The feature level that other processes must support.
+    fn required_level(&self) -> u32;
 }
 
 /// What the catalog says of the cluster.
@@ -79,6 +81,7 @@ pub fn open(
     let env = Arc::new(Real {
         transport: transport.clone(),
         dir: folder.dir.clone(),
+        level: folder.level.clone(),
     });
     let process = Process {
         cluster: folder.cluster.clone(),
@@ -93,6 +96,7 @@ pub fn open(
 struct Real {
     transport: Arc<PeerTransport>,
     dir: PathBuf,
+    level: Arc<FolderLevel>,
 }
 
 impl Env for Real {
@@ -117,6 +121,10 @@ impl Env for Real {
 
     fn admit(&self, node: NodeId, start: u64, address: String) {
         self.transport.admit(node, start, address);
+    }
+
+    fn required_level(&self) -> u32 {
+        self.level.required()
     }
 }
 

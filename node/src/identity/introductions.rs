@@ -4,11 +4,13 @@
 
 use super::env::Env;
 use super::{address_of, peers_file, who_is};
+use crate::membership::level;
 use crate::node_error::NodeError;
 use crate::service::serve;
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::transport::admission::Admission;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster::{self as wire, Introduction, KnownNode, PeersFile, Start};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -122,6 +124,11 @@ impl Introductions {
         }
     }
 
+    /// Whether a process of this node has ever introduced itself to one on this data folder.
+    pub fn has_met(&self, node: NodeId) -> bool {
+        start_of(&self.file.lock().known, node).is_some()
+    }
+
     /// What this process says of itself.
     pub(super) fn own(&self) -> Introduction {
         let file = self.file.lock();
@@ -131,6 +138,7 @@ impl Introductions {
             starts: file.starts.clone(),
             known: file.known.clone(),
             uptime_ms: self.started.elapsed().as_millis() as u64,
+            level: NEWEST_LEVEL,
             ..Introduction::default()
         }
     }
@@ -148,6 +156,15 @@ impl Introductions {
                 self.refuse(runs_already(self.me, &start.peer), false).await;
             }
             return None;
+        }
+        if let Err(why) = level::admit(level::supported_by(other.level), self.env.required_level())
+        {
+            tracing::warn!(
+                node = other.node,
+                peer = start.peer,
+                "refused a node that does not support the cluster's feature level"
+            );
+            return Some(why);
         }
         let seen = start_of(&own.known, other.node);
         let twin = match seen {

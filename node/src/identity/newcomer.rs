@@ -10,6 +10,7 @@ use crate::membership::join;
 use crate::node_error::NodeError;
 use crate::service::serve;
 use sojourn_cluster::transport::peers::PeerTransport;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster::identity_server::IdentityServer;
 use sojourn_proto::cluster::{self as wire, Introduction};
 use sojourn_proto::v1;
@@ -58,7 +59,7 @@ pub(crate) async fn settle(
         )));
     }
     if seeds.is_empty() && !config.may_be_known() {
-        return Ok((new.begin(None, 1)?, None));
+        return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
     }
     let (inits, mut asked) = mpsc::channel(1);
     // tells real processes apart; worlds number theirs
@@ -74,7 +75,7 @@ pub(crate) async fn settle(
     loop {
         if config.cluster.bootstrap {
             match this.founder.may_begin(seeds).await {
-                Ok(()) => return Ok((new.begin(None, 1)?, None)),
+                Ok(()) => return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None)),
                 Err(Obstacle::Cluster(why)) if seeds.is_empty() => {
                     return Err(NodeError::Refused(format!(
                         "the data folder {dir} is new, and --bootstrap would begin a second cluster: {why}"
@@ -83,14 +84,14 @@ pub(crate) async fn settle(
                 // the first node is often started alone; what answers later is found by the search
                 Err(Obstacle::Unknown(why)) => {
                     tracing::warn!(why, "a cluster is begun all the same, as --bootstrap says");
-                    return Ok((new.begin(None, 1)?, None));
+                    return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
                 }
                 Err(Obstacle::Cluster(_)) => {}
             }
         }
         let why = match join::join(seeds, &request).await? {
             Ok(answer) => {
-                let folder = new.begin(Some(answer.cluster.clone()), answer.node)?;
+                let folder = new.begin(Some(answer.cluster.clone()), answer.node, answer.level)?;
                 tracing::info!(
                     node = answer.node,
                     cluster = answer.cluster,
@@ -120,7 +121,7 @@ pub(crate) async fn settle(
         };
         let refusal = match this.founder.may_begin(seeds).await {
             Ok(()) => {
-                let folder = new.begin(None, 1)?;
+                let folder = new.begin(None, 1, NEWEST_LEVEL)?;
                 let begun = v1::InitResponse {
                     cluster: folder.cluster.clone(),
                     shards: config.cluster.shards.into(),

@@ -13,6 +13,7 @@ use sojourn_cluster::{NodeId, ShardId};
 use sojourn_engine::catalog::ClusterState;
 use sojourn_engine::catalog::cluster::change_state;
 use sojourn_engine::clock;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::{stored, v1};
@@ -326,6 +327,7 @@ pub async fn groups_of(
         from: membership.me,
         seen: 0,
         within_ms: 0,
+        level: NEWEST_LEVEL,
     };
     let mut client = NodesClient::new(channel);
     let asked = tokio::time::timeout(LATE, client.status(request)).await;

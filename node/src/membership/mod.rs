@@ -12,6 +12,7 @@ pub mod disk;
 pub mod executor;
 pub mod join;
 pub mod leader_balancer;
+pub mod level;
 pub mod own_groups;
 pub mod peer_api;
 pub mod peer_status;
@@ -57,6 +58,8 @@ pub struct ClusterContext {
     pub search: Arc<crate::identity::search::Search>,
     /// Why the last planned backup of this node failed.
     pub backup_failure: parking_lot::Mutex<Option<String>>,
+    /// The feature level of its data folder, which every other node must support.
+    pub folder_level: Arc<crate::folder::FolderLevel>,
 }
 
 impl ClusterContext {

@@ -1,11 +1,12 @@
 //! What the nodes of a cluster ask one another, on the peer port.
 
-use super::{ClusterContext, join, own_groups};
+use super::{ClusterContext, join, level, own_groups};
 use crate::errors;
 use crate::service::serve;
 use prost::Message;
 use sojourn_cluster::Role;
 use sojourn_engine::catalog::cluster::state_of;
+use sojourn_journey::feature::NEWEST_LEVEL;
 
 use sojourn_engine::convert::tally::tally_to;
 use sojourn_proto::cluster as wire;
@@ -109,9 +110,12 @@ impl PeerApi {
             )));
         }
         let (token, peer) = (request.token.clone(), request.peer.clone());
+        let folder_level = membership.folder_level.clone();
         let changed = membership
             .catalog
             .change_cluster("", JOIN_WITHIN, move |cluster| {
+                let required = cluster.level.max(folder_level.required());
+                level::admit(level::supported_by(request.level), required)?;
                 if cluster.nodes.values().any(|n| n.token == request.token) {
                     return Ok(None);
                 }
@@ -156,6 +160,7 @@ impl PeerApi {
             node: node.id,
             members: members.collect(),
             catalog: at.index,
+            level: membership.catalog.level().get(),
         }))
     }
 
@@ -207,6 +212,8 @@ impl PeerApi {
         if asks.is_some_and(|n| state_of(n) == v1::NodeState::Removed) {
             return Err(Status::failed_precondition(join::removed(request.from)));
         }
+        level::admit_member(&membership, request.from, request.level)
+            .map_err(Status::failed_precondition)?;
         let mut version = membership.topology.own_version();
         let until = wait(request.within_ms);
         let news = version.wait_for(|version| *version != request.seen);
@@ -320,6 +327,20 @@ impl PeerApi {
         Ok(Response::new(answer))
     }
 
+    async fn mark_folder(
+        &self,
+        request: Request<wire::MarkFolderRequest>,
+    ) -> Answered<wire::MarkFolderResponse> {
+        let (membership, request) = (&self.membership, request.into_inner());
+        if request.cluster != membership.cluster || request.node != membership.me {
+            return Err(Status::invalid_argument("another node is at its address"));
+        }
+        level::admit(NEWEST_LEVEL, request.level).map_err(Status::failed_precondition)?;
+        let recorded = level::mark_folder(membership, request.level).await;
+        recorded.map_err(|error| Status::unavailable(error.to_string()))?;
+        Ok(Response::new(wire::MarkFolderResponse {}))
+    }
+
     async fn propose_verify(
         &self,
         request: Request<wire::ProposeVerifyRequest>,
@@ -339,6 +360,7 @@ serve! {
         fn step(wire::StepRequest) -> wire::StepResponse;
         fn members(wire::MembersRequest) -> wire::MembersResponse;
         fn counters(wire::CountersRequest) -> wire::CountersResponse;
+        fn mark_folder(wire::MarkFolderRequest) -> wire::MarkFolderResponse;
         fn hash_at(wire::HashAtRequest) -> wire::HashAtResponse;
         fn propose_verify(wire::ProposeVerifyRequest) -> wire::ProposeVerifyResponse;
     }

@@ -7,8 +7,7 @@ use crate::identity::introductions::Introductions;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_engine::clock;
-use sojourn_engine::level::ClusterLevel;
-use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use std::collections::HashMap;
@@ -95,6 +94,7 @@ async fn ask(
                     from: topology.me,
                     seen,
                     within_ms: WAIT.as_millis() as u32,
+                    level: NEWEST_LEVEL,
                 };
                 let mut client = NodesClient::new(channel);
                 match tokio::time::timeout(WAIT + LATE, client.status(request)).await {
@@ -124,21 +124,6 @@ async fn ask(
         topology.lost(node, why);
         introductions.lost(node);
         tokio::time::sleep(PAUSE).await;
-    }
-}
-
-/// Raises the feature level once every node has reported that it supports it.
-pub async fn watch_versions(topology: Arc<Topology>, level: ClusterLevel) {
-    let mut version = topology.version();
-    loop {
-        for next in [LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL] {
-            if topology.all_know(next) {
-                level.raise(next);
-            }
-        }
-        if version.changed().await.is_err() {
-            return;
-        }
     }
 }
 

@@ -6,6 +6,7 @@ use sojourn_cluster::planner::Wishes;
 use sojourn_cluster::{Group, GroupId, NodeId, ShardId};
 use sojourn_engine::catalog::cluster::{change_state, state_of};
 use sojourn_engine::clock;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::{cluster as wire, stored, v1};
 use std::collections::BTreeSet;
 
@@ -96,6 +97,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         };
         v1::NodeStatus {
             program: reported.map(|s| s.program.clone()).unwrap_or_default(),
+            max_feature_level: reported.map_or(0, |s| s.events),
             disk_free: reported.map_or(0, |s| s.disk_free),
             disk_short: reported.is_some_and(|s| s.disk_short),
             certificate_until: reported.map_or(0, |s| s.certificate_until),
@@ -151,7 +153,11 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             replicas: replicas.collect(),
         }
     });
+    let mut reports = heard.values().filter_map(|heard| heard.status.as_ref());
+    let all_upgraded = reports.all(|status| status.events >= NEWEST_LEVEL);
     v1::ClusterStatus {
+        feature_level: mine.cluster_level,
+        upgrade_pending: mine.cluster_level < NEWEST_LEVEL && all_upgraded,
         cluster: membership.cluster.clone(),
         node: membership.me,
         at,

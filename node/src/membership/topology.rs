@@ -133,17 +133,6 @@ impl Topology {
         earlier.map(|(node, _)| *node).collect()
     }
 
-    /// Whether every other node has reported that it knows these events. One that cannot be reached counts as it was.
-    pub fn all_know(&self, events: u32) -> bool {
-        let cluster = self.cluster();
-        let heard = self.heard.lock();
-        let mut others = cluster.present().filter(|n| n.id != self.me);
-        others.all(|n| {
-            let status = heard.get(&n.id).and_then(|h| h.status.as_ref());
-            status.is_some_and(|s| s.events >= events)
-        })
-    }
-
     /// Who owns a shard. What the own replica has heard counts, unless another node owns it in a later term: a replica that
     /// does not belong to its group any more, or not yet, hears of no other.
     pub fn owner(&self, number: u16) -> Owner {
@@ -273,6 +262,7 @@ fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     };
     old.node != new.node
         || old.stopping != new.stopping
+        || (old.events, old.cluster_level) != (new.events, new.cluster_level)
         || old.groups.len() != new.groups.len()
         || !old.groups.iter().zip(&new.groups).all(same)
 }

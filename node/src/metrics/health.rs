@@ -40,6 +40,16 @@ pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
             .map(|&kind| (format!("{{kind=\"{kind}\"}}"), count(kind)))
             .collect::<Vec<_>>(),
     );
+    gauge(
+        "sojourn_feature_level",
+        "The feature level of the cluster",
+        &one(status.feature_level.into()),
+    );
+    gauge(
+        "sojourn_upgrade_pending",
+        "1 while the nodes are upgraded but `sojourn cluster upgrade --finish` has not been run",
+        &one(status.upgrade_pending.into()),
+    );
     let under = problems::under_replicated(status).count() as i64;
     gauge(
         "sojourn_shards_under_replicated",

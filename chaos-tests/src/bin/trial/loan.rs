@@ -5,6 +5,7 @@ use anyhow::{Context, Result, ensure};
 use rand::RngExt;
 use sojourn_chaos_tests::chance;
 use sojourn_chaos_tests::cluster::Cluster;
+use sojourn_chaos_tests::data::find_loan_file;
 use sojourn_chaos_tests::incident::{Closeness, Incident, import_again, import_under};
 use sojourn_chaos_tests::loan::Part;
 use std::path::PathBuf;
@@ -22,6 +23,9 @@ pub struct Args {
     /// One application in so many; 1: all
     #[arg(long, default_value_t = 1, value_name = "N")]
     part: u64,
+    /// Use this many synthetic applications instead of the loan file [default without the file: 2000]
+    #[arg(long, value_name = "N", conflicts_with = "part", value_parser = clap::value_parser!(u32).range(50..))]
+    synthetic: Option<u32>,
     /// How long a killed node is away
     #[arg(long, default_value_t = 10, value_name = "SECONDS")]
     away: u64,
@@ -43,7 +47,10 @@ enum LoanScenario {
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
-    let part = Part::of_bank(args.part)?;
+    let (source, part) = match args.synthetic {
+        None if find_loan_file()?.is_some() => ("the loan file", Part::of_bank(args.part)?),
+        count => ("a synthetic log", Part::synthetic(count.unwrap_or(2_000))?),
+    };
     ensure!(
         args.from.is_some() || !args.only.contains(&LoanScenario::Upgrade),
         "--from is missing: the binary of the version that is upgraded"
@@ -59,7 +66,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         ))?;
     }
     say(format_args!(
-        "the loan file, {} rows of {} applications, into three nodes with {} shards",
+        "{source}, {} rows of {} applications, into three nodes with {} shards",
         part.rows.len(),
         part.expected.applications.len(),
         args.cluster.shards

@@ -33,7 +33,7 @@ pub(super) fn is_well(status: &v1::ClusterStatus) -> bool {
     verdict(status) == "well"
 }
 
-/// The problems with what to do, and the last backup; each begins with a new line.
+/// The problems with their advice, the last backup and the feature level. Each starts with a newline.
 pub(super) fn lines(status: &v1::ClusterStatus) -> String {
     let problems = status
         .problems
@@ -46,5 +46,13 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
             b.place.escape_debug()
         )
     });
-    problems.chain(backup).collect()
+    let level = match status.feature_level {
+        0 => None,
+        level if status.upgrade_pending => Some(format!(
+            "\nfeature level {level}: the upgrade is not finished, so the new features are unavailable\n  \
+             once you no longer need to roll back, run `sojourn cluster upgrade --finish`"
+        )),
+        level => Some(format!("\nfeature level {level}")),
+    };
+    problems.chain(backup).chain(level).collect()
 }

@@ -36,6 +36,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> Value {
             "position": status.catalog_position,
         },
         "layout": status.layout,
+        "feature_level": crate::feature_level(status), "upgrade_pending": status.upgrade_pending,
         "health": super::health::verdict(status),
         "problems": status.problems.iter().map(|p| json!({
             "kind": p.kind, "level": super::health::level(p.level()), "text": p.text, "advice": p.advice,
@@ -58,7 +59,7 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "joined_at": since(info.joined_at), "reachable": node.reachable, "why": word(&node.why),
         "unreachable_since": since(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
         "clock_offset_us": node.clock_offset_us, "version": word(&node.program), "disk_free": number(node.disk_free),
-        "certificate_until": since(node.certificate_until),
+        "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
     })
 }
 

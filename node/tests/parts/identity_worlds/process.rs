@@ -234,6 +234,10 @@ impl Process {
 }
 
 impl Env for Process {
+    fn required_level(&self) -> u32 {
+        sojourn_journey::feature::NEWEST_LEVEL
+    }
+
     fn connect(&self, address: &str) -> Option<Arc<dyn Connection>> {
         Some(Arc::new(Link(self.net.clone(), address.to_owned())))
     }

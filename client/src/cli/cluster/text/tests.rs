@@ -42,6 +42,8 @@ fn calm() -> v1::ClusterStatus {
         problems: Vec::new(),
         last_backup: None,
         restored: None,
+        feature_level: 0,
+        upgrade_pending: false,
         cluster: "c1".into(),
         node: 2,
         at: 1_795_348_803_000_000,

@@ -1,0 +1,144 @@
+//! The feature level recorded in a data folder.
+//!
+//! The file `level` holds the level that the cluster is known to have reached; earlier releases ignore it. A level in the
+//! file `FORMAT` locks them out. Level 7 normally does not go there, so that a node can be rolled back to the level 7 release.
+
+use super::{read_text, write_durably};
+use parking_lot::Mutex;
+use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The contents of `FORMAT` without a level. Every release opens such a folder.
+pub(super) const FORMAT: &str = "sojourn 1";
+const LEVEL_FILE: &str = "level";
+
+/// The contents of `FORMAT` that lock out the releases below `level`.
+fn format_at(level: u32) -> String {
+    format!("{FORMAT} level {level}")
+}
+
+/// The level in a `FORMAT` file; 0 if it has none.
+fn parse_format(found: &str) -> Result<u32, String> {
+    if found == FORMAT {
+        return Ok(0);
+    }
+    let level = found.rsplit(' ').next().and_then(|n| n.parse().ok());
+    match level.filter(|level| found == format_at(*level)) {
+        Some(level) if level <= NEWEST_LEVEL => Ok(level),
+        Some(level) => Err(format!(
+            "it is at feature level {level}, but this version of Sojourn supports levels up to {NEWEST_LEVEL}; \
+             use the version that wrote it"
+        )),
+        None => Err(format!(
+            "its format is {found:?}, this version reads {FORMAT:?}; use the version that wrote it"
+        )),
+    }
+}
+
+/// The levels recorded in a data folder. They never fall.
+pub struct FolderLevel {
+    dir: PathBuf,
+    recorded: Mutex<Recorded>,
+}
+
+#[derive(Default)]
+struct Recorded {
+    /// The level in `FORMAT`.
+    locked: u32,
+    /// The level in `level`.
+    reached: u32,
+    /// See [`FolderLevel::predates_levels`]. Stored as a `level` file that holds 0.
+    predates_levels: bool,
+}
+
+impl FolderLevel {
+    /// Writes the `FORMAT` file of a new folder, and its level.
+    pub(super) fn create(dir: &Path, level: u32) -> io::Result<FolderLevel> {
+        let folder = FolderLevel {
+            dir: dir.to_owned(),
+            recorded: Mutex::default(),
+        };
+        if level <= LAST_AUTOMATIC_LEVEL {
+            write_durably(dir, "FORMAT", FORMAT)?;
+        }
+        folder.record_reached(level)?;
+        Ok(folder)
+    }
+
+    /// Reads the levels of an existing folder.
+    pub(super) fn read(dir: &Path) -> Result<FolderLevel, String> {
+        let locked = parse_format(&read_text(&dir.join("FORMAT"))?)?;
+        // The node can learn the level again, so a missing or damaged file is harmless.
+        let reached = read_text(&dir.join(LEVEL_FILE)).ok();
+        let reached = reached.and_then(|text| text.parse::<u32>().ok());
+        let recorded = Recorded {
+            locked,
+            reached: reached.unwrap_or(0).min(locked.max(LAST_AUTOMATIC_LEVEL)),
+            predates_levels: reached == Some(0),
+        };
+        Ok(FolderLevel {
+            dir: dir.to_owned(),
+            recorded: Mutex::new(recorded),
+        })
+    }
+
+    /// The level that the cluster is known to have reached; 0 if none is recorded.
+    pub fn reached(&self) -> u32 {
+        self.recorded.lock().reached
+    }
+
+    /// The level that every node must support. It is ahead of [`FolderLevel::reached`] while an upgrade is being finished.
+    pub fn required(&self) -> u32 {
+        let recorded = self.recorded.lock();
+        recorded.locked.max(recorded.reached)
+    }
+
+    /// Whether the folder came straight from a release without levels.
+    pub fn predates_levels(&self) -> bool {
+        self.recorded.lock().predates_levels
+    }
+
+    /// Records that the folder came straight from a release without levels. That release would silently drop level 7 data,
+    /// so reaching level 7 will lock it out.
+    ///
+    /// # Errors
+    /// The folder cannot be written.
+    pub fn note_predates_levels(&self) -> io::Result<()> {
+        let mut recorded = self.recorded.lock();
+        if recorded.reached == 0 {
+            write_durably(&self.dir, LEVEL_FILE, "0")?;
+            recorded.predates_levels = true;
+        }
+        Ok(())
+    }
+
+    /// Makes the releases below `level` refuse the folder. Blocks.
+    ///
+    /// # Errors
+    /// The folder cannot be written.
+    pub fn lock_out_below(&self, level: u32) -> io::Result<()> {
+        let mut recorded = self.recorded.lock();
+        if level > recorded.locked {
+            write_durably(&self.dir, "FORMAT", &format_at(level))?;
+            recorded.locked = level;
+        }
+        Ok(())
+    }
+
+    /// Records that the cluster has reached `level`, after locking out the releases that this rules out. Blocks.
+    ///
+    /// # Errors
+    /// The folder cannot be written.
+    pub fn record_reached(&self, level: u32) -> io::Result<()> {
+        if level > LAST_AUTOMATIC_LEVEL || self.predates_levels() {
+            self.lock_out_below(level)?;
+        }
+        let mut recorded = self.recorded.lock();
+        if level > recorded.reached {
+            write_durably(&self.dir, LEVEL_FILE, &level.to_string())?;
+            recorded.reached = level;
+        }
+        Ok(())
+    }
+}
