@@ -40,9 +40,25 @@ pub struct WorkspaceView {
     looking_back: Vec<String>,
     /// Active path definitions.
     paths: Vec<Definition>,
+    /// Journeys that accept signals, but whose live version this build cannot compile.
+    unreadable: Vec<Arc<JourneyView>>,
 }
 
 impl WorkspaceView {
+    /// The journeys that accept signals, but whose live version this build cannot compile.
+    pub fn unreadable(&self) -> &[Arc<JourneyView>] {
+        &self.unreadable
+    }
+
+    /// An unreadable journey that may be waiting for a signal: one whose text mentions the signal's type or, if no other
+    /// journey has `matched` the signal, any.
+    pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
+        let mentions =
+            |journey: &JourneyView| journey.live().is_some_and(|v| v.text.contains(kind));
+        let mut journeys = self.unreadable.iter();
+        journeys.find(|journey| !matched || mentions(journey))
+    }
+
     /// Whether signals of this type are a touchpoint of an active path definition.
     pub fn is_touchpoint(&self, kind: &str) -> bool {
         self.paths.iter().any(|paths| paths.names(kind))
@@ -121,6 +137,18 @@ impl JourneyView {
     pub fn live(&self) -> Option<&Arc<VersionView>> {
         self.versions.get(&self.live)
     }
+
+    /// Explains that the live version cannot be compiled, and how to fix that.
+    pub fn unreadable_message(&self) -> String {
+        let why = self.live().and_then(|live| live.compiled.as_ref().err());
+        format!(
+            "this version of Sojourn cannot compile live version {} of journey {} ({}); upgrade the node, publish a \
+             corrected version, or deactivate the journey with `--mode drop`",
+            self.live,
+            self.name,
+            why.map_or("", String::as_str)
+        )
+    }
 }
 
 impl View {
@@ -139,8 +167,12 @@ impl View {
             let built = Arc::new(journey_view(name, journey, before));
             let to = view.workspaces.entry(workspace.clone()).or_default();
             let live = built.live().filter(|_| !built.deleted);
-            if let Some(Ok(compiled)) = live.map(|v| &v.compiled) {
-                to.add(compiled);
+            match live.map(|v| &v.compiled) {
+                Some(Ok(compiled)) => to.add(compiled),
+                Some(Err(_)) if built.state != JourneyState::Dropped => {
+                    to.unreadable.push(built.clone());
+                }
+                Some(Err(_)) | None => {}
             }
             to.journeys.insert(name.clone(), built);
         }

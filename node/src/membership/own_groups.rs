@@ -61,6 +61,12 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         .iter()
         .find_map(|shard| shard.group.figures().checkpoint_failed);
     warnings.extend(failed.map(|why| format!("checkpoints fail: {why}")));
+    for (name, workspace) in &membership.catalog.newest().workspaces {
+        warnings.extend(workspace.unreadable().iter().map(|journey| {
+            let why = journey.unreadable_message();
+            format!("it rejects signals in workspace {name}: {why}")
+        }));
+    }
     warnings.extend(membership.backup_failure.lock().clone());
     wire::StatusResponse {
         node: membership.me,

@@ -11,3 +11,4 @@ mod history;
 mod log;
 mod reopened;
 mod support;
+mod unreadable;

@@ -5,7 +5,7 @@ use super::CustomerActorState;
 use super::part::PartContext;
 use crate::actors::execution::Start as StartExecution;
 use crate::actors::{ExecutionKey, Input, Reply, Request};
-use crate::catalog::WorkspaceView;
+use crate::catalog::{JourneyView, WorkspaceView};
 use crate::convert::state::execution_to;
 use crate::shard::decision::DecisionPart;
 use crate::shard::read;
@@ -35,6 +35,18 @@ pub(super) struct Draft {
     pub(super) catalog: u64,
 }
 
+/// Rejects a signal that an unreadable journey may need. A receipt would tell the sender not to repeat it.
+fn try_again_later(journey: &JourneyView) -> Reply {
+    const GRPC_UNAVAILABLE: i32 = 14;
+    Reply::Error(v1::ItemError {
+        code: GRPC_UNAVAILABLE,
+        message: journey.unreadable_message(),
+        cause: "unreadable_journey".into(),
+        retry_after_ms: 1_000,
+        violations: Vec::new(),
+    })
+}
+
 impl CustomerActorState {
     pub(super) async fn signal(
         &mut self,
@@ -52,6 +64,9 @@ impl CustomerActorState {
         let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
         let record = self.known.as_ref().map(|k| &k.customer);
         let plan = plan::plan(workspace, record, &self.me.key, signal, at);
+        if let Some(journey) = workspace.unreadable_for(&signal.kind, !plan.parts.is_empty()) {
+            return Err(try_again_later(journey));
+        }
         // of somebody unknown what is reported of them is remembered, and what a journey would ask for: `why` names it; and what belongs
         // to a path
         if plan.parts.is_empty()
