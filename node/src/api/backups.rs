@@ -225,12 +225,17 @@ impl BackupsService {
             )
         });
         let hashes = futures::future::join_all(hashes).await;
-        if let Some(other) = hashes
-            .iter()
-            .find(|other| !other.hash.is_empty() && other.hash != mark.hash)
+        verify::record(&self.api.membership, shard.number, mark.position, &hashes);
+        let agreeing = hashes.iter().filter(|other| other.hash == mark.hash);
+        let is_majority = agreeing.count() * 2 > hashes.len();
+        let mut reported = hashes.iter().filter(|other| !other.hash.is_empty());
+        if let Some(other) = reported.find(|other| other.hash != mark.hash)
+            && !is_majority
         {
             return Err(refused(format!(
-                "the replicas of shard {} on nodes {} and {} differ; `sojourn cluster verify` shows which to replace",
+                "the replicas of shard {0} on nodes {1} and {2} differ, and no majority agrees with its owner, node {1}; \
+                 find the replicas that agree with `sojourn cluster verify`, then make one of them the owner with \
+                 `sojourn cluster transfer {0} --to NODE`",
                 shard.number, mark.node, other.node
             )));
         }

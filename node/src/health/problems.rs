@@ -17,6 +17,7 @@ enum Kind {
     NodeAway,
     UnderReplicated,
     LayoutDiffers,
+    ReplicasDiffer,
     DiskShort,
     Certificate,
     NodeWarning,
@@ -253,6 +254,14 @@ fn of_shards(status: &ClusterStatus, problems: &mut Problems) {
             Unavailable,
             format!("shards without an owner here: {unowned}"),
             advice,
+        );
+    }
+    if let Some(differing) = shards(&|shard| shard.replicas_differ) {
+        problems.add(
+            Kind::ReplicasDiffer,
+            Degraded,
+            format!("shards whose replicas differ: {differing}"),
+            "run `sojourn cluster verify` to see which node differs, replace it as docs/repair.md describes, and verify again",
         );
     }
     let lacks_room =

@@ -9,6 +9,7 @@ pub mod cancel;
 pub mod catalog_members;
 pub mod changes;
 pub mod disk;
+pub mod divergence;
 pub mod executor;
 pub mod join;
 pub mod leader_balancer;

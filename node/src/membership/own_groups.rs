@@ -77,6 +77,7 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         takes_calls: true,
         knows_drafts: true,
         events: NEWEST_LEVEL,
+        comparisons: membership.topology.divergence.all(),
         cluster_level: membership.catalog.level().get(),
         // builds between two releases have the same number, and differ in what they can read
         program: format!("{}+{NEWEST_LEVEL}", env!("CARGO_PKG_VERSION")),

@@ -151,6 +151,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             voters: best.map_or_else(Vec::new, |g| g.voters.clone()),
             learners: best.map_or_else(Vec::new, |g| g.learners.clone()),
             replicas: replicas.collect(),
+            replicas_differ: membership.topology.divergence.differs(number.into()),
         }
     });
     let mut reports = heard.values().filter_map(|heard| heard.status.as_ref());

@@ -1,6 +1,7 @@
 //! Who owns which shard, as far as this node knows: of its own replicas from their groups, of the others from what the
 //! nodes say. A hint for the API; the owner itself refuses what is not its.
 
+use super::divergence::Divergence;
 use super::shards::Shards;
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId, Role, ShardId};
@@ -40,6 +41,8 @@ pub struct Heard {
 pub struct Topology {
     /// This node.
     pub me: NodeId,
+    /// The shards whose replicas differ, as found by this node or reported by others.
+    pub divergence: Divergence,
     shards: Arc<Shards>,
     cluster: watch::Receiver<Arc<ClusterState>>,
     heard: Mutex<BTreeMap<NodeId, Heard>>,
@@ -58,6 +61,7 @@ impl Topology {
             me,
             shards,
             cluster,
+            divergence: Divergence::default(),
             heard: Mutex::default(),
             version: watch::channel(1).0,
             own: watch::channel(1).0,
@@ -182,6 +186,7 @@ impl Topology {
 
     /// A node has answered its status.
     pub fn hear(&self, node: NodeId, status: wire::StatusResponse, clock_offset: i64) {
+        self.divergence.merge(&status.comparisons);
         let mut heard = self.heard.lock();
         let old = heard.remove(&node);
         let news = old.as_ref().is_none_or(|old| {

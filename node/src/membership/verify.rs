@@ -95,6 +95,7 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
         .into_iter()
         .map(|node| hash_of(membership, node, shard, index, until));
     let replicas: Vec<v1::ReplicaHash> = futures::future::join_all(asking).await;
+    record(membership, shard, index, &replicas);
     let first = replicas.first().map(|r| r.hash.clone()).unwrap_or_default();
     v1::ShardVerdict {
         shard: shard.into(),
@@ -104,6 +105,14 @@ async fn one(membership: &Arc<ClusterContext>, shard: u16, until: Instant) -> v1
         }),
         equal: !first.is_empty() && replicas.iter().all(|r| r.hash == first),
         replicas,
+    }
+}
+
+/// Records a comparison, so that every node reports differing replicas until a later one finds them equal.
+pub fn record(membership: &ClusterContext, shard: u16, index: u64, replicas: &[v1::ReplicaHash]) {
+    let topology = &membership.topology;
+    if topology.divergence.record(shard.into(), index, replicas) {
+        topology.own_changed();
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod catalog;
 mod clients;
+mod divergence;
 mod find;
 mod http;
 mod killed;

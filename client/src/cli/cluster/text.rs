@@ -64,6 +64,9 @@ pub(super) fn troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> V
     if shard.owner == 0 {
         troubles.push("without owner".to_owned());
     }
+    if shard.replicas_differ {
+        troubles.push("replicas differ".to_owned());
+    }
     let set = |nodes: &[u64]| -> BTreeSet<u64> { nodes.iter().copied().collect() };
     let (layout, voters) = (set(&shard.layout), set(&shard.voters));
     if !voters.is_empty() && voters != layout {

@@ -1,0 +1,83 @@
+//! Replicas that differ: every node reports them, and backups go on from those that agree.
+
+use crate::support::*;
+use sojourn_proto::v1::{self, backups_client::BackupsClient};
+
+async fn status(member: &Member) -> v1::ClusterStatus {
+    let status = member
+        .cluster()
+        .get_status(v1::GetClusterStatusRequest {})
+        .await;
+    status.unwrap().into_inner()
+}
+
+async fn verify(member: &Member) -> bool {
+    let verdict = member.cluster().verify(v1::VerifyRequest::default()).await;
+    verdict.unwrap().into_inner().equal
+}
+
+/// Changes the state of one replica of shard 0 behind the log's back.
+fn tamper(member: &Member, ignored: u64) {
+    let shard = member.node.shards().local(0).expect("a replica");
+    shard.context.state.lock().ignored = ignored;
+}
+
+async fn until_all_report(members: &[Member], differ: bool) {
+    for member in members {
+        until("the result of the comparison", async || {
+            let problems = status(member).await.problems;
+            let mut found = problems.iter().filter(|p| p.kind == "replicas_differ");
+            let reported = found.any(|p| p.level() == v1::HealthLevel::Degraded);
+            (reported == differ).then_some(())
+        })
+        .await;
+    }
+}
+
+/// Marks shard 0 for a backup while the replica of its owner, or of a follower, differs from the other two.
+async fn mark_with_outlier(members: &[Member], on_owner: bool) -> Result<(), tonic::Status> {
+    until("a mark during which the owner stays", async || {
+        let before = status(&members[0]).await.shards.remove(0);
+        let outlier = members
+            .iter()
+            .find(|m| (m.node.id == before.owner) == on_owner)?;
+        tamper(outlier, 1);
+        let request = v1::MarkBackupRequest {
+            session: 1,
+            shard: Some(0),
+            history_after: 0,
+        };
+        let marked = BackupsClient::new(members[0].channel.clone())
+            .mark(request)
+            .await;
+        tamper(outlier, 0);
+        let after = status(&members[0]).await.shards.remove(0);
+        let stayed = (before.owner, before.term) == (after.owner, after.term);
+        stayed.then_some(marked.map(drop))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn differing_replicas_are_a_problem_until_a_comparison_succeeds() {
+    let members = spread(3).await;
+    tamper(&members[2], 1);
+    assert!(!verify(&members[0]).await);
+    until_all_report(&members, true).await;
+    tamper(&members[2], 0);
+    until("equal replicas", async || {
+        verify(&members[1]).await.then_some(())
+    })
+    .await;
+    until_all_report(&members, false).await;
+
+    let marked = mark_with_outlier(&members, false).await;
+    marked.expect("the majority is backed up");
+    until_all_report(&members, true).await;
+    let refusal = mark_with_outlier(&members, true).await.unwrap_err();
+    assert!(
+        refusal.message().contains("cluster transfer 0"),
+        "{refusal}"
+    );
+    stop(members).await;
+}
