@@ -24,11 +24,13 @@ mod cluster;
 mod completions;
 mod contact;
 mod customer;
+mod email;
 mod endpoint;
 mod execution;
 mod exit;
 mod hook;
 mod import;
+mod inbox;
 mod incidents;
 mod journey;
 mod json;
@@ -151,9 +153,12 @@ pub enum Command {
     Task(task::TaskCommand),
     /// Have a program do what journeys call for
     Worker(worker::WorkerArgs),
-    /// Templates: what e-mails say
+    /// Manage, preview and test email templates
     #[command(subcommand)]
     Template(template::TemplateCommand),
+    /// Read the mail that `dev` and `demo` collect when there is no relay
+    #[command(subcommand)]
+    Inbox(inbox::InboxCommand),
     /// Contact: how often customers are written to, and when not
     #[command(subcommand)]
     Contact(contact::ContactCommand),
@@ -230,6 +235,7 @@ async fn dispatch(
         Command::Contact(command) => contact::run(command, global, output).await,
         Command::Suppression(command) => suppression::run(command, global, output).await,
         Command::Template(command) => template::run(command, global, output).await,
+        Command::Inbox(command) => inbox::run(command, global, output).await,
         Command::View(command) => view::run(command, global, output).await,
         Command::Simulate(args) => simulate::run(&args, global, output),
         Command::Bench(command) => bench::run(command, global, output).await,

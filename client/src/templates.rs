@@ -1,4 +1,4 @@
-//! Email templates, their previews, and the contact policy: the `Templates` service.
+//! Email templates, their previews, the inbox, and the contact policy: the `Templates` service.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -90,6 +90,61 @@ impl Client {
         .await
     }
 
+    /// Sends a preview to one address. It is not tracked, creates no signals and does not count towards caps.
+    ///
+    /// # Errors
+    /// As [`Client::preview_template`]; or the server has no relay, the template cannot be rendered, or the relay did not
+    /// accept the message.
+    pub async fn send_test_email(
+        &self,
+        mut preview: v1::PreviewTemplateRequest,
+        to: &str,
+    ) -> Result<v1::SendTestEmailResponse, Error> {
+        preview.workspace = self.workspace.to_string();
+        let request = v1::SendTestEmailRequest {
+            preview: Some(preview),
+            to: to.to_owned(),
+        };
+        self.call_once(request, async |channel, request| {
+            TemplatesClient::new(channel).send_test(request).await
+        })
+        .await
+    }
+
+    /// The mail that `dev` and `demo` collect when there is no relay, newest first and without bodies. Only messages whose
+    /// recipient contains `to` are listed. A `limit` of 0 means 100.
+    ///
+    /// # Errors
+    /// When no server answers.
+    pub async fn inbox(&self, to: &str, limit: u32) -> Result<v1::ListInboxResponse, Error> {
+        let request = v1::ListInboxRequest {
+            workspace: self.workspace.to_string(),
+            limit,
+            to: to.to_owned(),
+        };
+        self.call(request, async |channel, request| {
+            TemplatesClient::new(channel).list_inbox(request).await
+        })
+        .await
+    }
+
+    /// One whole message from the inbox.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if there is no such message.
+    pub async fn inbox_message(&self, id: &str) -> Result<v1::InboxMessage, Error> {
+        let request = v1::GetInboxMessageRequest {
+            workspace: self.workspace.to_string(),
+            id: id.to_owned(),
+        };
+        let answer = self.call(request, async |channel, request| {
+            TemplatesClient::new(channel)
+                .get_inbox_message(request)
+                .await
+        });
+        Ok(answer.await?.message.unwrap_or_default())
+    }
+
     /// Sets how often customers are written to, over all journeys, and when not: YAML with `caps` and `quiet`. An empty text: as
     /// often as journeys say.
     ///
@@ -100,17 +155,30 @@ impl Client {
         text: &str,
         actor: &str,
     ) -> Result<Option<v1::ContactPolicy>, Error> {
+        let saved = self.put_contact_policy_with_warnings(text, actor).await?;
+        Ok(saved.policy)
+    }
+
+    /// As [`Client::put_contact_policy`], and also returns warnings about channel names that limit nothing.
+    ///
+    /// # Errors
+    /// As [`Client::put_contact_policy`].
+    pub async fn put_contact_policy_with_warnings(
+        &self,
+        text: &str,
+        actor: &str,
+    ) -> Result<v1::PutContactPolicyResponse, Error> {
         let request = v1::PutContactPolicyRequest {
             workspace: self.workspace.to_string(),
             text: text.to_owned(),
             actor: actor.to_owned(),
         };
-        let answer = self.call_patiently(request, async |channel, request| {
+        self.call_patiently(request, async |channel, request| {
             TemplatesClient::new(channel)
                 .put_contact_policy(request)
                 .await
-        });
-        Ok(answer.await?.policy)
+        })
+        .await
     }
 
     /// How often customers are written to; `None`: as often as journeys say.

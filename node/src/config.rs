@@ -189,6 +189,9 @@ pub struct Email {
     pub timeout_seconds: Option<NonZeroU32>,
     /// Whether it is learnt who opens e-mails and follows their links; needs `listen.public_url`. Default: false. Since 0.1.
     pub tracking: bool,
+    /// Without a relay, collect mail in an inbox instead of skipping it. Set by `dev` and `demo`.
+    #[serde(skip)]
+    pub inbox: bool,
 }
 
 impl Email {
@@ -197,12 +200,14 @@ impl Email {
     /// # Errors
     /// As [`Config::load`].
     pub fn relay(&self, public_url: Option<&str>) -> Result<Option<Relay>, String> {
-        let Some(relay) = &self.relay else {
-            return Ok(None);
+        let create = match (&self.relay, self.inbox) {
+            (Some(_), _) => Relay::new,
+            (None, true) => Relay::with_inbox,
+            (None, false) => return Ok(None),
         };
         let file = self.password_file.as_ref();
-        Relay::new(RelayConfig {
-            relay: relay.clone(),
+        create(RelayConfig {
+            relay: self.relay.clone().unwrap_or_default(),
             from: self.from.clone(),
             user: self.user.clone().unwrap_or_default(),
             password_env: self.password_env.clone().unwrap_or_default(),
@@ -345,6 +350,7 @@ impl Config {
     /// Makes it that of `dev` or `demo`, which begin a cluster at once.
     pub fn for_trying(&mut self) {
         (self.cluster.bootstrap, self.is_trial) = (true, true);
+        self.email.inbox = true;
     }
 
     /// Whether a cluster may know this node's peer address from before the loss of its disk.

@@ -22,6 +22,7 @@ use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use sojourn_cluster::Host;
+use sojourn_engine::actions::email::links::PREVIEW_PATH;
 use std::sync::Arc;
 use tonic_web::GrpcWebLayer;
 
@@ -52,6 +53,7 @@ pub fn routes(api: Arc<ApiContext>, host: Arc<Host>, pages: OwnPages) -> Router 
     let mail = Router::new()
         .route("/mail/o/{token}", get(mail::opened))
         .route("/mail/c/{token}", get(mail::clicked))
+        .route(PREVIEW_PATH, get(mail::preview).post(mail::preview))
         .route(
             "/mail/u/{token}",
             get(unsubscribe::ask).post(unsubscribe::confirm),

@@ -289,7 +289,7 @@ async fn the_example_with_email_a_program_and_a_person_runs_with_one_command() -
     let printed = String::from_utf8_lossy(&run.stdout).into_owned();
     ensure!(run.status.success(), "{run:?}");
     for part in [
-        "e-mail to ann@example.org: Yes!",
+        "e-mail to ann@example.org: Your credit is approved",
         "Bob asks for 9000",
         "ended completed as converted",
     ] {

@@ -43,8 +43,11 @@ pub(super) async fn run(
         ContactCommand::Put(args) => {
             let text = crate::input::read_text(&args.file)
                 .map_err(|e| CliError::no(format!("{}: {e}", args.file.display())))?;
-            client.put_contact_policy(&text, args.actor.name()).await?;
-            output.talk("journeys keep to it from now on");
+            let saved = client.put_contact_policy_with_warnings(&text, args.actor.name());
+            for warning in saved.await?.warnings {
+                output.talk(format_args!("warning: {warning}"));
+            }
+            output.talk("contact policy saved");
         }
         ContactCommand::Show => {
             let policy = client.contact_policy().await.map_err(CliError::reading)?;

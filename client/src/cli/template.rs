@@ -1,10 +1,8 @@
 //! `template`: manage, preview and test email templates.
 
-pub(super) mod email;
-
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
-use super::{ActorArgs, GlobalOpts, Output, args, json, show};
+use super::{ActorArgs, GlobalOpts, Output, args, email, json, show};
 use crate::signal::Identifier;
 use crate::wire::{PreviewTemplateRequest, Template};
 use serde_json::Value;
@@ -21,6 +19,8 @@ pub enum TemplateCommand {
     Show(ShowArgs),
     /// Render a template as a customer would get it; exits with code 1 if sending would fail
     Preview(Box<PreviewArgs>),
+    /// Send a template to one address, without tracking, signals or caps
+    Test(Box<TestArgs>),
     /// Delete a template
     Delete(DeleteArgs),
 }
@@ -106,6 +106,16 @@ pub struct PreviewArgs {
     html: bool,
 }
 
+/// `sojourn template test`.
+#[derive(Debug, clap::Args)]
+pub struct TestArgs {
+    #[command(flatten)]
+    render: RenderArgs,
+    /// The address that gets the message instead of the customer
+    #[arg(long, value_name = "ADDRESS")]
+    to: String,
+}
+
 /// Which template, and who deletes it.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
@@ -178,6 +188,22 @@ pub(super) async fn run(
             }
         }
         TemplateCommand::Preview(args) => return preview(*args, global, output).await,
+        TemplateCommand::Test(args) => {
+            let request = args.render.request()?;
+            let client = global.client().await?;
+            let sent = client.send_test_email(request, &args.to).await?;
+            if output.json() {
+                output.value(&serde_json::json!({
+                    "email": email::to_json(sent.email.as_ref()),
+                    "reply": sent.reply,
+                    "inbox_id": Some(&sent.inbox_id).filter(|id| !id.is_empty()),
+                    "warnings": sent.warnings,
+                }));
+            } else {
+                output.talk(format_args!("sent to {}: {}", args.to, sent.reply));
+                email::warn(&sent.warnings, output);
+            }
+        }
         TemplateCommand::Delete(args) => {
             let client = global.client().await?;
             if !client

@@ -4,12 +4,16 @@
 //! customer now, so correcting a template fixes every message that has not been sent yet.
 
 mod compose;
+mod entities;
+mod inbox;
 pub mod links;
+pub mod preview;
 mod relay;
 mod reply;
 mod smtp;
 pub mod template;
 
+pub use inbox::Inbox;
 pub use relay::{Relay, RelayConfig, is_host_name};
 
 use super::attempt::{ActionContext, Attempt, retry};
@@ -17,16 +21,43 @@ use super::backoff::Backoff;
 use super::gate::{self, Audience};
 use super::signal;
 use crate::catalog::TextKind;
+use crate::clock;
+use crate::convert::value::identifier_to;
 use compose::EmailAction;
 use lettre::Message;
 use links::Links;
 use reply::Fault;
 use smtp::SendError;
 use sojourn_journey::decide::AttemptResult;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::time::Span;
 use sojourn_journey::value::Value;
-use sojourn_proto::v1::{Suppression, SuppressionReason};
+use sojourn_proto::v1::{Email, InboxMessage, Suppression, SuppressionReason};
 use std::collections::BTreeMap;
 use std::time::Duration;
+
+/// How long a message waits for the key that signs its links.
+const KEY_WAIT: Span = Span::from_seconds(1);
+
+/// A message that is ready to be sent.
+struct Composed {
+    email: Email,
+    /// The local part of its `Message-ID`.
+    id: String,
+    mime: Message,
+    /// Warnings about links that had to be left out.
+    omitted: Vec<String>,
+}
+
+impl Composed {
+    /// The timeline's text for the message once it has been accepted.
+    fn detail(&self, reply: String) -> String {
+        match self.omitted.first() {
+            Some(warning) => format!("{reply}; {warning}"),
+            None => reply,
+        }
+    }
+}
 
 /// Sends the email, and tells the customer's journeys what became of it.
 pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptResult {
@@ -76,19 +107,47 @@ async fn deliver(
     relay: &Relay,
     action: EmailAction,
 ) -> Result<Result<String, AttemptResult>, SendError> {
+    let prepare = async {
+        let audience = gate::admit(context, attempt).await?;
+        compose(context, attempt, relay, action, audience)
+    };
+    if let Some(inbox) = relay.inbox() {
+        return Ok(prepare.await.map(|message| {
+            let reply = inbox.add(&attempt.customer.workspace, collected(attempt, &message));
+            message.detail(reply)
+        }));
+    }
     // Connecting can be slow, so it comes before the check.
     let connection = relay.connection().await?;
-    let admitted = gate::admit(context, attempt).await;
-    match admitted.and_then(|audience| compose(context, attempt, relay, action, audience)) {
+    match prepare.await {
         Ok(message) => {
-            relay
-                .transfer(connection, &message, gate::confirm(context, attempt))
-                .await
+            let proceed = gate::confirm(context, attempt);
+            let reply = relay.transfer(connection, &message.mime, proceed).await?;
+            Ok(reply.map(|reply| message.detail(reply)))
         }
         Err(not_sent) => {
             relay.keep(connection);
             Ok(Err(not_sent))
         }
+    }
+}
+
+/// A message as the inbox keeps it.
+fn collected(attempt: &Attempt, message: &Composed) -> InboxMessage {
+    let (customer, key) = (&attempt.customer, &attempt.key);
+    let instance = key.instance.as_deref();
+    let execution = ExecutionId::new(
+        &customer.workspace,
+        &customer.key,
+        &key.journey,
+        instance,
+        key.run,
+    );
+    InboxMessage {
+        customer: Some(identifier_to(&customer.key)),
+        journey: key.journey.clone(),
+        execution: execution.to_string(),
+        ..inbox::message(&message.id, message.email.clone())
     }
 }
 
@@ -98,7 +157,7 @@ fn compose(
     relay: &Relay,
     action: EmailAction,
     audience: Audience,
-) -> Result<Message, AttemptResult> {
+) -> Result<Composed, AttemptResult> {
     let template = |name: &str| {
         let texts = context.endpoints.texts(TextKind::Template);
         let text = texts.get(&attempt.customer.workspace, name);
@@ -107,16 +166,33 @@ fn compose(
     let hooks = context.endpoints.hooks();
     // Links act in the customer's name, so staff get none.
     let links = match (relay.public_url(), hooks.key()) {
-        (Some(url), Some(cluster_key)) if audience != Audience::Staff => Some(Links {
+        _ if audience == Audience::Staff => None,
+        (None, _) => None,
+        // A new cluster creates the key just after it starts. Mail sent sooner would have no unsubscribe link.
+        (Some(_), None) => {
+            return Err(AttemptResult::Deferred {
+                error: "waiting for the key that signs links, which the cluster creates if every node has `listen.public_url` and a relay".into(),
+                next: clock::wall().plus(KEY_WAIT),
+            });
+        }
+        (Some(url), Some(cluster_key)) => Some(Links {
             url,
             cluster_key,
             tracking: relay.tracks(),
             link: links::link_of(attempt, about(attempt)),
         }),
-        _ => None,
     };
     action
         .message(relay, attempt, template, links.as_ref())
+        .and_then(|(email, omitted)| {
+            let id = compose::message_id(&attempt.idempotency_key());
+            Ok(Composed {
+                mime: compose::encode(email.clone(), &id)?,
+                email,
+                id,
+                omitted,
+            })
+        })
         .map_err(|error| {
             // Someone has to fix the template or the data, so this fails within minutes rather than days.
             retry(
@@ -185,6 +261,11 @@ fn about(attempt: &Attempt) -> BTreeMap<String, Value> {
     let text = |text: &str| Value::String(text.to_owned());
     let mut about = BTreeMap::from([
         ("journey".to_owned(), text(&attempt.key.journey)),
+        (
+            "instance".to_owned(),
+            attempt.key.instance.as_deref().map_or(Value::Null, text),
+        ),
+        ("run".to_owned(), Value::Int(attempt.key.run.into())),
         ("place".to_owned(), text(&attempt.action.place)),
         ("to".to_owned(), text(&attempt.action.to)),
     ]);

@@ -1,5 +1,6 @@
 //! The Templates service. Templates and contact policies are stored in the catalog, so every node has them.
 
+mod inbox;
 mod preview;
 
 use super::drafts::{self, Saving};
@@ -13,10 +14,13 @@ use crate::service::serve;
 use sojourn_engine::actions::contact::POLICY;
 use sojourn_engine::actions::email::template::Template;
 use sojourn_engine::catalog::TextKind;
+use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::compiled::Compiled;
 use sojourn_journey::contact::ContactPolicy;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
@@ -121,6 +125,28 @@ impl TemplatesService {
         Ok(v1::DeleteTemplateResponse { deleted })
     }
 
+    /// Checks that every node can read a contact policy, and returns warnings about names that limit nothing.
+    fn validate_policy(&self, space: &str, text: &str) -> Result<Vec<String>, Status> {
+        if text.trim().is_empty() {
+            return Ok(Vec::new());
+        }
+        let policy = ContactPolicy::read(text).map_err(|why| errors::invalid_field("text", why))?;
+        if policy.channels.is_some() {
+            self.api.require(Feature::MessageOptions)?;
+        }
+        let view = self.api.catalog.newest();
+        let mut known = BTreeSet::new();
+        if let Some(space) = view.workspace(space) {
+            let live = space.journeys.values().filter_map(|journey| journey.live());
+            let compiled = live.filter_map(|version| version.compiled.as_deref().ok());
+            let actions = compiled.flat_map(Compiled::actions);
+            let calls = actions.filter(|action| action.kind == ActionKind::Call);
+            known.extend(calls.filter_map(|call| Some(call.to.as_ref()?.source.as_str())));
+            known.extend(space.endpoints.keys().map(String::as_str));
+        }
+        Ok(policy.unknown_names(&known))
+    }
+
     async fn save_policy(
         &self,
         call: &CallContext,
@@ -130,10 +156,7 @@ impl TemplatesService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let none = request.text.trim().is_empty();
-        if !none {
-            let read = ContactPolicy::read(&request.text);
-            read.map_err(|why| errors::invalid_field("text", why))?;
-        }
+        let warnings = self.validate_policy(space, &request.text)?;
         let save = |all: &_| {
             let now = sojourn_engine::catalog::Texts::get(all, space, POLICY);
             let expected = now.map_or(0, |now| now.revision);
@@ -153,7 +176,7 @@ impl TemplatesService {
         let all = changed.await.map_err(errors::not_changed)?;
         Ok(v1::PutContactPolicyResponse {
             policy: all.get(space, POLICY).map(|policy| policy_to(policy)),
-            warnings: Vec::new(),
+            warnings,
         })
     }
 
@@ -163,6 +186,10 @@ impl TemplatesService {
     ) -> Result<Response<v1::PutContactPolicyResponse>, Status> {
         let call = CallContext::of(&request)?;
         let r = request.into_inner();
+        // The catalog's owner may run an earlier version, which would not name the missing feature.
+        if !call.forwarded {
+            self.validate_policy(workspace(&r.workspace)?, &r.text)?;
+        }
         let here = || self.save_policy(&call, &r);
         let there =
             |channel, onward| async move { templates(channel).put_contact_policy(onward).await };
@@ -227,6 +254,33 @@ impl TemplatesService {
         rendered.await.map(Response::new)
     }
 
+    async fn send_test(
+        &self,
+        request: Request<v1::SendTestEmailRequest>,
+    ) -> Result<Response<v1::SendTestEmailResponse>, Status> {
+        let call = CallContext::of(&request)?;
+        let sent = preview::send_test(&self.api, &call, request.get_ref());
+        sent.await.map(Response::new)
+    }
+
+    async fn list_inbox(
+        &self,
+        request: Request<v1::ListInboxRequest>,
+    ) -> Result<Response<v1::ListInboxResponse>, Status> {
+        let call = CallContext::of(&request)?;
+        let listed = inbox::list(&self.api, &call, request.get_ref());
+        listed.await.map(Response::new)
+    }
+
+    async fn get_inbox_message(
+        &self,
+        request: Request<v1::GetInboxMessageRequest>,
+    ) -> Result<Response<v1::GetInboxMessageResponse>, Status> {
+        let call = CallContext::of(&request)?;
+        let found = inbox::get(&self.api, &call, request.get_ref());
+        found.await.map(Response::new)
+    }
+
     async fn delete(
         &self,
         request: Request<v1::DeleteTemplateRequest>,
@@ -246,6 +300,9 @@ serve! {
         fn list(v1::ListTemplatesRequest) -> v1::ListTemplatesResponse;
         fn delete(v1::DeleteTemplateRequest) -> v1::DeleteTemplateResponse;
         fn preview(v1::PreviewTemplateRequest) -> v1::PreviewTemplateResponse;
+        fn send_test(v1::SendTestEmailRequest) -> v1::SendTestEmailResponse;
+        fn list_inbox(v1::ListInboxRequest) -> v1::ListInboxResponse;
+        fn get_inbox_message(v1::GetInboxMessageRequest) -> v1::GetInboxMessageResponse;
         fn put_contact_policy(v1::PutContactPolicyRequest) -> v1::PutContactPolicyResponse;
         fn get_contact_policy(v1::GetContactPolicyRequest) -> v1::GetContactPolicyResponse;
     }

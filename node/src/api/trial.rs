@@ -6,12 +6,14 @@ use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use crate::limits;
 use prost::Message;
-use sojourn_engine::actions::email::template::preview;
+use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::convert::trial::{next_to, step_to};
 use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::contact::{consent, message};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::simulate::{ActionCheck, Recorded};
@@ -68,6 +70,7 @@ type Rehearsal = Result<(String, Vec<String>), String>;
 /// Renders the emails of a trial, and keeps each result until its step is shown.
 struct Emails {
     workspace: String,
+    journey: Arc<Compiled>,
     templates: Texts,
     /// By execution id and action number.
     rendered: RefCell<HashMap<(String, u64), Rehearsal>>,
@@ -84,8 +87,15 @@ impl Emails {
             return Ok(());
         }
         let template = |name: &str| Some(self.templates.get(&self.workspace, name)?.text.clone());
-        let rendered =
-            preview::rehearse(&recorded.action, template, customer, execution, recorded.at);
+        let action = &recorded.action;
+        let mut rendered = preview::rehearse(action, template, customer, execution, recorded.at);
+        let needs_consent = message::action_at(&self.journey, &action.place)
+            .is_some_and(|a| !a.options.required && !message::is_internal(a, customer));
+        if needs_consent && consent::unsubscribed_at(customer).is_some() {
+            // Production skips this message before it renders it, so it cannot fail.
+            let (subject, _) = rendered.unwrap_or_default();
+            rendered = Ok((subject, vec![preview::UNSUBSCRIBED.to_owned()]));
+        }
         let id = recorded.execution.id(&self.workspace).to_string();
         let mut all = self.rendered.borrow_mut();
         all.insert((id, recorded.number), rendered.clone());
@@ -128,6 +138,7 @@ fn run(
     let compiled = Arc::new(checked.compiled);
     let emails = Rc::new(Emails {
         workspace: workspace.to_owned(),
+        journey: compiled.clone(),
         templates,
         rendered: RefCell::default(),
     });

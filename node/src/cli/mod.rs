@@ -49,6 +49,9 @@ pub struct ServeArgs {
     /// Stop when the standard input ends: for who starts nodes and may die
     #[arg(long, hide = true)]
     end_with_stdin: bool,
+    /// Without a relay, collect mail in an inbox: for the nodes that `dev` and `demo` start
+    #[arg(long, hide = true)]
+    inbox: bool,
     /// Check the configuration, print it, and stop
     #[arg(long)]
     check: bool,

@@ -21,9 +21,11 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         name,
         zone,
         end_with_stdin,
+        inbox,
         check,
     } = args;
     let config = load_with(config.as_deref(), &flags, |config| {
+        config.email.inbox = inbox;
         config.cluster.bootstrap |= bootstrap;
         if !join.is_empty() {
             config.cluster.bootstrap = bootstrap;

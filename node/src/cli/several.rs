@@ -91,7 +91,7 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
         std::env::current_exe().map_err(|e| format!("this program cannot be found: {e}"))?;
     let mut command = Command::new(program);
     command
-        .arg("serve")
+        .args(["serve", "--inbox"])
         .arg("--data")
         .arg(folder(config, number))
         .args([

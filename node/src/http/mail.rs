@@ -1,15 +1,25 @@
-//! `/mail/…`: what readers of e-mails do with them becomes signals of theirs.
+//! `/mail/o/…` and `/mail/c/…`: opens and clicks become signals of the customer who got the email.
 
 use super::answer::Answered;
 use crate::api::context::ApiContext;
+use crate::api::executions::ExecutionsService;
 use axum::extract::{Path, State};
-use axum::http::{HeaderName, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use sojourn_engine::actions::email::links::{LinkKind, MailLink};
-use sojourn_journey::template::escape_html;
+use sojourn_engine::clock;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::template::{escape_html, url};
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
+use sojourn_proto::v1::executions_server::Executions;
 use std::sync::Arc;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The maximum number of characters that are kept of a user agent.
+const USER_AGENT_CHARS: usize = 512;
+/// Link scanners visit within this many seconds of a message's arrival.
+const SCANNER_SECONDS: i64 = 60;
 
 /// A transparent image of one pixel.
 const PIXEL: &[u8] = &[
@@ -30,47 +40,95 @@ pub(super) fn read(api: &ApiContext, kind: LinkKind, token: &str) -> Option<Mail
     MailLink::read(api.catalog.hooks().key()?, kind, token)
 }
 
-/// Sends what somebody did. `what`: which of several such things it is; the same one again changes nothing.
-async fn tell(api: &Arc<ApiContext>, link: &MailLink, kind: &str, what: &str) -> StatusCode {
-    let mut data = link.about.clone();
-    if !link.url.is_empty() {
-        data.insert("url".to_owned(), Value::String(link.url.clone()));
-    }
-    let signal = v1::Signal {
-        id: format!("{}.{kind}{what}", link.key),
-        source: "sojourn".to_owned(),
-        r#type: kind.to_owned(),
-        identifiers: vec![v1::Identifier {
-            name: link.customer.name.clone(),
-            value: link.customer.value.clone(),
-        }],
-        data: Value::Map(data).to_json().into_bytes().into(),
-        ..v1::Signal::default()
-    };
-    match Answered::of(api, &link.workspace, vec![Ok(signal)]).await {
-        Ok(answered) => answered.one().status(),
-        Err(refused) => refused.status(),
-    }
-}
-
-/// The image of an e-mail is loaded.
-pub async fn opened(State(api): State<Arc<ApiContext>>, Path(token): Path<String>) -> Response {
-    if let Some(link) = read(&api, LinkKind::Opened, &token) {
-        // whatever comes of it, the reader gets the image
-        tell(&api, &link, "email.opened", "").await;
+/// The image in an email is loaded.
+pub async fn opened(
+    State(api): State<Arc<ApiContext>>,
+    Path(token): Path<String>,
+    method: Method,
+    headers: HeaderMap,
+) -> Response {
+    if let Some(link) = read(&api, LinkKind::Opened, &token)
+        && method == Method::GET
+    {
+        report(&api, link, "email.opened", &headers).await;
     }
     (HEADERS, [(header::CONTENT_TYPE, "image/gif")], PIXEL).into_response()
 }
 
-/// A link of an e-mail is followed.
-pub async fn clicked(State(api): State<Arc<ApiContext>>, Path(token): Path<String>) -> Response {
+/// A tracked link is followed. Mail filters check links with HEAD, which is redirected but not counted.
+pub async fn clicked(
+    State(api): State<Arc<ApiContext>>,
+    Path(token): Path<String>,
+    method: Method,
+    headers: HeaderMap,
+) -> Response {
     let Some(link) = read(&api, LinkKind::Clicked, &token) else {
-        return page(StatusCode::NOT_FOUND, "This link is not complete", "");
+        return page(StatusCode::NOT_FOUND, "This link is incomplete", "");
     };
-    let which = xxhash_rust::xxh3::xxh3_64(link.url.as_bytes());
-    tell(&api, &link, "email.clicked", &format!(".{which:016x}")).await;
-    let to = [(header::LOCATION, link.url)];
+    let to = [(header::LOCATION, url::normalize(&link.destination()))];
+    if method == Method::GET {
+        report(&api, link, "email.clicked", &headers).await;
+    }
     (StatusCode::FOUND, HEADERS, to).into_response()
+}
+
+/// The unsubscribe link of a preview or a test message.
+pub async fn preview() -> Response {
+    let body =
+        "<p>In a real email, this link unsubscribes the reader. Nobody was unsubscribed.</p>";
+    page(StatusCode::OK, "This was a test email", body)
+}
+
+/// Sends the signal for an open or a click. The reader gets their answer even if that fails.
+async fn report(api: &Arc<ApiContext>, link: MailLink, kind: &str, headers: &HeaderMap) {
+    let agent = headers.get(header::USER_AGENT);
+    let agent = String::from_utf8_lossy(agent.map_or(&[][..], |agent| agent.as_bytes()));
+    let agent: String = agent.chars().take(USER_AGENT_CHARS).collect();
+    let mut data = link.about.clone();
+    // Repeats have the same id and count once. A scanner must not use up the id of the reader's own visit, so the id also
+    // depends on who visits, and on whether the message has only just arrived.
+    let mut visit = link.url.clone();
+    if let Some(sent_at) = link.sent_at() {
+        let seconds = clock::wall().since(sent_at).0.max(0) / 1_000_000;
+        data.insert("seconds_since_sent".to_owned(), Value::Int(seconds));
+        visit = format!("{visit}\n{agent}\n{}", seconds < SCANNER_SECONDS);
+    } else if let Some(sender) = sender(api, &link).await {
+        let instance = sender.instance.map_or(Value::Null, Value::String);
+        data.insert("instance".to_owned(), instance);
+        data.insert("run".to_owned(), Value::Int(sender.run.into()));
+    }
+    data.insert("user_agent".to_owned(), Value::String(agent));
+    if !link.url.is_empty() {
+        data.insert("url".to_owned(), Value::String(link.destination()));
+    }
+    let signal = v1::Signal {
+        id: match visit.as_str() {
+            "" => format!("{}.{kind}", link.key),
+            visit => format!("{}.{kind}.{:016x}", link.key, xxh3_64(visit.as_bytes())),
+        },
+        source: "sojourn".to_owned(),
+        r#type: kind.to_owned(),
+        identifiers: vec![identifier_to(&link.customer)],
+        data: Value::Map(data).to_json().into_bytes().into(),
+        ..v1::Signal::default()
+    };
+    drop(Answered::of(api, &link.workspace, vec![Ok(signal)]).await);
+}
+
+/// The execution that sent an email. Links from earlier versions name it only in their idempotency key.
+async fn sender(api: &Arc<ApiContext>, link: &MailLink) -> Option<v1::Execution> {
+    let (id, _) = link.key.split_once('.')?;
+    let request = tonic::Request::new(v1::GetExecutionRequest {
+        execution: Some(v1::ExecutionRef {
+            workspace: link.workspace.clone(),
+            id: id.to_owned(),
+            ..Default::default()
+        }),
+        options: None,
+    });
+    let service = ExecutionsService { api: api.clone() };
+    let found = Executions::get(&service, request).await.ok()?;
+    found.into_inner().execution
 }
 
 pub(super) fn page(status: StatusCode, title: &str, body: &str) -> Response {

@@ -26,8 +26,6 @@ pub(super) struct EmailAction {
     html: Option<String>,
     template: Option<String>,
     with: BTreeMap<String, Value>,
-    /// Also sent to customers who have unsubscribed.
-    pub required: bool,
 }
 
 /// What a message says, before its links are finished.
@@ -87,7 +85,6 @@ impl EmailAction {
                 Some(Value::Map(with)) => with,
                 Some(other) => return Err(format!("`with` is a map, found {}", other.kind())),
             },
-            required: body.remove("required") == Some(Value::Bool(true)),
         })
     }
 
@@ -129,7 +126,7 @@ impl EmailAction {
         })
     }
 
-    /// The message to send.
+    /// The message to send, and warnings about what had to be left out of it.
     ///
     /// # Errors
     /// As [`EmailAction::content`].
@@ -139,7 +136,7 @@ impl EmailAction {
         attempt: &Attempt,
         template: impl Fn(&str) -> Option<String>,
         links: Option<&Links<'_>>,
-    ) -> Result<Message, String> {
+    ) -> Result<(v1::Email, Vec<String>), String> {
         let known = attempt.snapshot();
         let known = known.as_ref().map(|k| (&*k.customer, &*k.execution));
         let content = self.content(template, known, crate::clock::wall())?;
@@ -149,8 +146,9 @@ impl EmailAction {
             reply_to: self.reply_to,
             unsubscribe: links.map(Links::unsubscribe),
         };
-        let email = content.into_email(header, links.filter(|links| links.tracking));
-        encode(email, &message_id(&attempt.idempotency_key()))
+        let omitted = content.omitted.clone();
+        let tracking = links.filter(|links| links.tracking);
+        Ok((content.into_email(header, tracking), omitted))
     }
 }
 

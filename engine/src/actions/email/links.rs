@@ -1,7 +1,7 @@
 //! Links in emails that lead back to this cluster, for opens, clicks and unsubscribing. Nothing is stored for them: a link
 //! carries its own data, signed with the cluster's key.
 
-use super::template::entities::decode;
+use super::entities::decode;
 use crate::actions::attempt::Attempt;
 use crate::catalog::hooks::keyed;
 use base64::Engine as _;

@@ -1,6 +1,7 @@
 //! The SMTP relay that takes all of this node's email: its settings, its queue, its idle connections and its health.
 
 use super::compose::mailbox;
+use super::inbox::Inbox;
 use super::reply::Fault;
 use super::smtp::{Connection, Security, SendError, Target};
 use crate::actions::backoff::Backoff;
@@ -33,6 +34,9 @@ const IDLE: Span = Span::from_seconds(60);
 /// A failure is no longer reported after this long, which exceeds the longest pause between two attempts.
 const FAILURE_REPORTED: Span = Span::from_seconds(2 * 3_600);
 
+/// The sender of messages to the inbox, unless one is configured.
+const INBOX_SENDER: &str = "Sojourn <sojourn@example.org>";
+
 /// `[email]` of the configuration.
 #[derive(Clone, Debug, Default)]
 pub struct RelayConfig {
@@ -63,7 +67,7 @@ pub struct RelayConfig {
 /// The relay, as this node reaches it.
 pub struct Relay {
     config: RelayConfig,
-    target: Target,
+    destination: Destination,
     from: Mailbox,
     tls: OnceLock<TlsParameters>,
     /// Connections that are ready for a message, with the time they were last used.
@@ -72,6 +76,12 @@ pub struct Relay {
     /// The relay's limits, in the form that the limiter takes.
     limits: v1::Endpoint,
     health: Mutex<Health>,
+}
+
+enum Destination {
+    Smtp(Target),
+    /// Stands in for a relay in `dev` and `demo`.
+    Inbox(Inbox),
 }
 
 #[derive(Default)]
@@ -143,9 +153,37 @@ impl Relay {
             hello: ClientId::Domain(hello.to_owned()),
             timeout: Duration::from_secs(or(config.timeout_seconds, TIMEOUT_SECONDS).into()),
         };
+        let url = url.to_string();
+        Ok(Relay::assemble(
+            config,
+            url,
+            from,
+            Destination::Smtp(target),
+        ))
+    }
+
+    /// A relay that keeps all mail in an [`Inbox`] instead of sending it.
+    ///
+    /// # Errors
+    /// The configured sender is not a valid address.
+    pub fn with_inbox(config: RelayConfig) -> Result<Relay, String> {
+        let from = match config.from.as_str() {
+            "" => mailbox("email.from", INBOX_SENDER)?,
+            from => mailbox("email.from", from)?,
+        };
+        let inbox = Destination::Inbox(Inbox::default());
+        Ok(Relay::assemble(config, "inbox".to_owned(), from, inbox))
+    }
+
+    fn assemble(
+        config: RelayConfig,
+        url: String,
+        from: Mailbox,
+        destination: Destination,
+    ) -> Relay {
         let limits = v1::Endpoint {
             name: "email relay".into(),
-            url: url.to_string(),
+            url,
             secret_env: config.password_env.clone(),
             secret_file: config.password_file.clone(),
             concurrency: or(config.connections, CONNECTIONS),
@@ -153,16 +191,24 @@ impl Relay {
             breaker_pause_ms: BREAKER_PAUSE_MS,
             ..v1::Endpoint::default()
         };
-        Ok(Relay {
+        Relay {
             config,
-            target,
+            destination,
             from,
             tls: OnceLock::new(),
             idle: Mutex::default(),
             limiter: Arc::default(),
             limits,
             health: Mutex::default(),
-        })
+        }
+    }
+
+    /// The inbox, if mail is collected instead of sent.
+    pub fn inbox(&self) -> Option<&Inbox> {
+        match &self.destination {
+            Destination::Smtp(_) => None,
+            Destination::Inbox(inbox) => Some(inbox),
+        }
     }
 
     /// The sender of all messages.
@@ -229,6 +275,11 @@ impl Relay {
 
     /// An idle connection that still works, or a new one. The password is read for each new one, so it can be rotated.
     pub(super) async fn connection(&self) -> Result<Connection, SendError> {
+        let Destination::Smtp(target) = &self.destination else {
+            return Err(SendError::down(
+                "the inbox takes no SMTP connections".to_owned(),
+            ));
+        };
         loop {
             let Some((idle, since)) = self.idle.lock().pop() else {
                 break;
@@ -249,15 +300,15 @@ impl Relay {
                 password.trim_end_matches(['\r', '\n']).to_owned(),
             )
         });
-        Connection::open(&self.target, || self.tls(), login).await
+        Connection::open(target, || self.tls(target), login).await
     }
 
     /// Loading the machine's CA certificates is slow, so the first success is kept.
-    fn tls(&self) -> Result<TlsParameters, String> {
+    fn tls(&self, target: &Target) -> Result<TlsParameters, String> {
         if let Some(tls) = self.tls.get() {
             return Ok(tls.clone());
         }
-        let tls = TlsParameters::new(self.target.host.clone()).map_err(|error| chain(&error))?;
+        let tls = TlsParameters::new(target.host.clone()).map_err(|error| chain(&error))?;
         Ok(self.tls.get_or_init(|| tls).clone())
     }
 
@@ -329,7 +380,7 @@ impl Relay {
     ///
     /// # Errors
     /// The relay cannot be reached, or refused the message.
-    pub async fn send_now(&self, message: Message) -> Result<String, String> {
+    pub(super) async fn send_now(&self, message: Message) -> Result<String, String> {
         let sending = async {
             let proceed = std::future::ready(Ok::<(), std::convert::Infallible>(()));
             let Ok(reply) = self

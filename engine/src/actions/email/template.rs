@@ -2,10 +2,8 @@
 //! Markdown, and the text part from that HTML, so both have the same words and links. Values are always text: what a
 //! customer typed is neither Markdown nor HTML.
 
-pub(super) mod entities;
 mod markdown;
 mod plain_text;
-pub mod preview;
 #[cfg(test)]
 mod tests;
 

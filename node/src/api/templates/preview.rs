@@ -1,4 +1,4 @@
-//! `Templates.Preview`: a template as one customer would get it. A real customer's preview is rendered where that
+//! `Templates.Preview` and `SendTest`: a template as one customer would get it. A real customer's preview is rendered where that
 //! customer is, so it sees the same state as a send.
 
 use crate::api::context::{ApiContext, identifier, workspace};
@@ -8,7 +8,7 @@ use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
 use crate::forward::to_owner::{ReadFreshness, templates};
 use crate::limits;
-use sojourn_engine::actions::email::template::preview;
+use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::clock;
 use sojourn_engine::shard::owner::Shard;
@@ -69,6 +69,46 @@ pub(super) async fn render(
     let shard = api.shards.of(target.hash);
     let rendered = api.owners.read(call, shard, request, None, here, there);
     Ok(rendered.await?.into_inner())
+}
+
+/// Sends a preview to one address, through this node's relay.
+///
+/// # Errors
+/// As [`render`]; or there is no relay, the template cannot be rendered, or the relay did not accept the message.
+pub(super) async fn send_test(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
+    request: &v1::SendTestEmailRequest,
+) -> Result<v1::SendTestEmailResponse, Status> {
+    let not_sent = |reason: &str, why: &str| {
+        let text = format!("the test email was not sent: {why}");
+        with_reason(Code::FailedPrecondition, reason, text)
+    };
+    let to =
+        preview::test_recipient(&request.to).map_err(|why| errors::invalid_field("to", why))?;
+    let Some(wanted) = &request.preview else {
+        return Err(errors::invalid_field("preview", "name a template to send"));
+    };
+    let Some(relay) = &api.actions.relay else {
+        return Err(not_sent(
+            "no_relay",
+            "the server has no relay; set `email.relay`",
+        ));
+    };
+    let rendered = render(api, call, wanted).await?;
+    let Some(email) = rendered.email.filter(|_| rendered.error.is_empty()) else {
+        return Err(not_sent("not_rendered", &rendered.error));
+    };
+    let email = v1::Email { to, ..email };
+    let sending = preview::send_test(relay, workspace(&wanted.workspace)?, email);
+    match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
+        Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse {
+            warnings: rendered.warnings,
+            ..sent
+        }),
+        Ok(Err(error)) => Err(not_sent("relay_failed", &error)),
+        Err(_) => Err(errors::unknown("the relay did not answer in time")),
+    }
 }
 
 impl Preview {

@@ -1,6 +1,6 @@
 //! The text part of a message, generated from its HTML: the same words, lines and links, without markup.
 
-use super::entities::decode;
+use crate::actions::email::entities::decode;
 use crate::actions::email::links::UNSUBSCRIBE;
 use sojourn_journey::template::html::{self, Tag, Token};
 use sojourn_journey::template::url;

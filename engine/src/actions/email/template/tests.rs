@@ -1,5 +1,6 @@
 use super::*;
-use crate::actions::email::template::entities::decode;
+use crate::actions::email::entities::decode;
+use crate::actions::email::preview;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::template::html::{self, Token};
 

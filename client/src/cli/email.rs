@@ -1,11 +1,11 @@
 //! How a rendered email is printed.
 
-use crate::cli::Output;
+use super::Output;
 use crate::wire::Email;
 use serde_json::{Value, json};
 
 /// Prints the headers and the text part, or only the HTML part.
-pub fn print(email: &Email, html: bool, output: &mut Output) {
+pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
     if html {
         match &email.html {
             Some(html) => output.data(printable(html.trim_end())),
@@ -30,13 +30,13 @@ pub fn print(email: &Email, html: bool, output: &mut Output) {
     ));
 }
 
-pub fn warn(warnings: &[String], output: &mut Output) {
+pub(super) fn warn(warnings: &[String], output: &mut Output) {
     for warning in warnings {
         output.talk(format_args!("warning: {}", printable(warning)));
     }
 }
 
-pub fn to_json(email: Option<&Email>) -> Value {
+pub(super) fn to_json(email: Option<&Email>) -> Value {
     email.map_or(Value::Null, |email| {
         json!({
             "from": email.from,

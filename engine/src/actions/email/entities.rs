@@ -6,7 +6,7 @@ use pulldown_cmark::{Event, Parser};
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
 /// Decodes a text or an attribute's value. As in browsers, `&copy=1` in a URL is not a reference.
-pub(crate) fn decode(text: &str) -> String {
+pub(super) fn decode(text: &str) -> String {
     let mut pieces = text.split('&');
     let mut decoded = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {

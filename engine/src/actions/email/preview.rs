@@ -1,10 +1,12 @@
 //! Renders messages without sending them, for previews, test sends and Try. Every step is the one that a real send takes;
 //! only the links differ, so that a click in a preview never counts as the customer's.
 
-use super::Template;
-use crate::actions::email::Relay;
-use crate::actions::email::compose::{Content, EmailAction, Header, mailbox};
-use crate::actions::email::links::{PREVIEW_PATH, UNSUBSCRIBE};
+use super::Relay;
+use super::compose::{self, Content, EmailAction, Header, mailbox};
+use super::inbox;
+use super::links::{PREVIEW_PATH, UNSUBSCRIBE};
+use super::template::Template;
+use sojourn_journey::contact::consent;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{Action, Event, EventKind};
 use sojourn_journey::execution::Execution;
@@ -12,6 +14,10 @@ use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+
+/// The warning about a customer who gets no email.
+pub const UNSUBSCRIBED: &str =
+    "the customer has unsubscribed, so this message is skipped unless it is `required`";
 
 /// Renders a template for a customer.
 pub fn render(
@@ -34,6 +40,9 @@ pub fn render(
     };
     let mut warnings = content.warnings();
     warnings.extend(delivery_warning(relay, &content));
+    if consent::unsubscribed_at(customer).is_some() {
+        warnings.push(UNSUBSCRIBED.to_owned());
+    }
     let public_url = relay.and_then(Relay::public_url);
     let header = Header {
         from: relay.map(|relay| relay.from().clone()),
@@ -48,6 +57,44 @@ pub fn render(
         warnings,
         execution: String::new(),
     }
+}
+
+/// Validates the recipient of a test message, and returns it as it appears in the header.
+///
+/// # Errors
+/// The text is not exactly one address.
+pub fn test_recipient(to: &str) -> Result<String, String> {
+    mailbox("to", to).map(|to| to.to_string())
+}
+
+/// Sends a preview at once, outside any journey.
+///
+/// # Errors
+/// The relay cannot be reached, or refused the message.
+pub async fn send_test(
+    relay: &Relay,
+    workspace: &str,
+    email: v1::Email,
+) -> Result<v1::SendTestEmailResponse, String> {
+    let now = crate::clock::wall();
+    let id = compose::message_id(&format!("test {} {}", now.0, email.to));
+    let message = compose::encode(email.clone(), &id)?;
+    let mut response = v1::SendTestEmailResponse {
+        email: Some(email),
+        ..Default::default()
+    };
+    response.reply = match relay.inbox() {
+        None => relay.send_now(message).await?,
+        Some(inbox) => {
+            let message = v1::InboxMessage {
+                test: true,
+                ..inbox::message(&id, response.email.clone().unwrap_or_default())
+            };
+            response.inbox_id.clone_from(&message.id);
+            inbox.add(workspace, message)
+        }
+    };
+    Ok(response)
 }
 
 /// Renders an `email` action as it would be sent at `now`, and returns its subject and warnings.

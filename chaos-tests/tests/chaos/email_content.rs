@@ -1,0 +1,318 @@
+//! What an email says and how to see it first: previews, test sends, Try, tracked links and the inbox.
+
+use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::binary;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::mail::{Mail, MailRelay};
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::PreviewTemplateRequest;
+use sojourn_client::{Client, ExecutionRef, Read};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+const PUBLIC_URL: &str = "http://localhost";
+const PATIENCE: Duration = Duration::from_secs(120);
+
+const ORDER: &str = r#"
+journey: order
+entry: [{ on: shop.ordered }]
+instance_key: signal.data.order
+variables:
+  path: { type: text, from: signal.data.path }
+stages:
+  - stage: placed
+    enter: [{ email: { to: "{{ customer.name | default: '' }} <{{ customer.email }}>", template: thanks } }]
+    transitions: [{ to: mailed, on: email.sent }]
+  - stage: mailed
+    transitions: [{ to: opened, on: email.opened }]
+  - stage: opened
+    transitions:
+      - to: clicked
+        on: email.clicked
+        where: 'signal.data.user_agent != "Scanner" && signal.data.seconds_since_sent < 600'
+  - { stage: clicked, end: converted }
+"#;
+
+const THANKS: &str = r#"Subject: Thanks, {{ customer.name | default: "friend" }}
+
+Dear **{{ customer.name | default: "there" }}**,
+
+<a href="https://example.org{{ vars.path }}?e={{ customer.email }}" style="color: red">Your order</a>
+
+Best wishes,
+The shop
+
+[Unsubscribe](unsubscribe:)
+"#;
+
+const LINK: &str = "https://example.org/men's/a?e=ann%2Bx%40example.org";
+
+async fn start(tracking: bool) -> Result<(Server, MailRelay, Client)> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = Setup::default()
+        .env("SOJOURN_EMAIL__RELAY", &relay.url())
+        .env("SOJOURN_EMAIL__FROM", "shop@example.org")
+        .env("SOJOURN_EMAIL__TRACKING", &tracking.to_string())
+        .env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    client.put_template("thanks", THANKS, None, "test").await?;
+    publish(&client, ORDER).await?;
+    Ok((server, relay, client))
+}
+
+/// Places an order and waits until its email has been sent.
+async fn order(client: &Client, who: &str, order: &str) -> Result<()> {
+    let known = json!({ "name": "Smith, Ann (Sales)", "email": format!("{who}+x@example.org") });
+    let data = json!({ "order": order, "path": format!("/men's/{order}") });
+    let ordered = signal("shop.ordered", &customer(who), order);
+    send(client, ordered.data(&data)?.attributes(&known)?).await?;
+    until_execution(client, &customer(who), "order", "is mailed", |e| {
+        e.instance.as_deref() == Some(order) && e.stage == "mailed" && e.owed.is_empty()
+    })
+    .await
+    .map(drop)
+}
+
+/// Both parts of a message, with the unsubscribe link of a preview.
+fn parts(mail: &Mail) -> [String; 2] {
+    let header = mail.header("List-Unsubscribe");
+    let link = header.trim().trim_matches(['<', '>']);
+    ["text/plain", "text/html"].map(|media| {
+        let part = mail.part(media);
+        let part = part.replace(link, &format!("{PUBLIC_URL}/mail/preview"));
+        part.trim_end().to_owned()
+    })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_preview_is_what_the_relay_receives() -> Result<()> {
+    let (server, relay, client) = start(false).await?;
+    order(&client, "ann", "a").await?;
+    let mail = relay.got().remove(0);
+    ensure!(mail.to == "ann+x@example.org", "{mail:?}");
+    ensure!(mail.header("To") == "\"Smith, Ann (Sales)\" <ann+x@example.org>");
+    ensure!(mail.header("List-Unsubscribe").contains("/mail/u/"));
+
+    let cli = server.commands();
+    let preview = ["template", "preview", "thanks", "--customer", "id=ann"];
+    let preview = cli.json(&preview).await?;
+    let field = |name: &str| preview["email"][name].as_str().unwrap_or_default().trim_end();
+    ensure!(field("subject") == mail.header("Subject"), "{preview}");
+    ensure!([field("text"), field("html")] == parts(&mail), "{preview}\n{mail:?}");
+    ensure!(preview["warnings"] == json!([]), "{preview}");
+    let expected = format!(
+        "Dear Smith, Ann (Sales),\n\nYour order ({LINK})\n\nBest wishes,\nThe shop\n\nUnsubscribe ({PUBLIC_URL}/mail/preview)"
+    );
+    ensure!(field("text") == expected, "{preview}");
+    says(&server.http("/mail/preview").await?.1, "Nobody was unsubscribed")?;
+
+    // A sample customer gets the fallback, and a value without one is an error.
+    let sample = PreviewTemplateRequest {
+        name: "thanks".into(),
+        attributes: json!({ "name": null, "email": "a@example.org" }).to_string(),
+        ..Default::default()
+    };
+    let sample = client.preview_template(sample).await?;
+    ensure!(sample.missing == ["vars.path"], "{sample:?}");
+    ensure!(sample.email.is_some_and(|email| email.subject == "Thanks, friend"));
+    cli.ends(1, &["template", "preview", "thanks"]).await?;
+    cli.ends(1, &["template", "preview", "thanks", "--customer", "id=nobody"]).await?;
+    cli.ends(1, &["template", "test", "thanks", "--to", "me@example.org"]).await?;
+    cli.ends(1, &["inbox", "list"]).await?;
+    ensure!(relay.got().len() == 1, "{:?}", relay.got());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
+    let (_server, relay, client) = start(true).await?;
+    let cap = "caps: [{ of: email, at_most: 2, within: 7d }]";
+    client.put_contact_policy(cap, "test").await?;
+    order(&client, "ann", "a").await?;
+    let request = PreviewTemplateRequest {
+        name: "thanks".into(),
+        customer: execution(&client, &customer("ann"), "order").await?.customer,
+        journey: "order".into(),
+        ..Default::default()
+    };
+    let preview = client.preview_template(request.clone()).await?;
+    let preview = preview.email.unwrap_or_default();
+    for _ in 0..3 {
+        client.send_test_email(request.clone(), "me@example.org").await?;
+    }
+    let test = relay.got().remove(3);
+    ensure!(test.to == "me@example.org", "{test:?}");
+    ensure!(test.part("text/html").trim_end() == preview.html().trim_end(), "{test:?}");
+    ensure!(!preview.html().contains("/mail/c/") && !preview.html().contains("/mail/o/"));
+    // The customer's second message is still within the cap.
+    order(&client, "ann", "b").await?;
+
+    let two = client.send_test_email(request.clone(), "a@example.org, b@example.org").await;
+    ensure!(two.is_err_and(|error| error.is_invalid()));
+    relay.refuse("gone", "550 5.1.1 no such user");
+    let refused = client.send_test_email(request, "gone@example.org").await;
+    says(&refused.err().context("it was sent")?.to_string(), "no such user")?;
+    ensure!(relay.got().len() == 5, "{:?}", relay.got());
+    Ok(())
+}
+
+/// Visits the first link of a kind in a message, and returns the response's header.
+async fn visit(server: &Server, mail: &Mail, method: &str, kind: &str, agent: &str) -> Result<String> {
+    let html = mail.part("text/html");
+    let path = &html[html.find(&format!("/mail/{kind}/")).context("no link")?..];
+    let path = path.split('"').next().unwrap_or_default();
+    let request = format!(
+        "{method} {path} HTTP/1.1\r\nhost: localhost\r\nuser-agent: {agent}\r\nconnection: close\r\n\r\n"
+    );
+    let mut stream = TcpStream::connect(server.http_address()).await?;
+    stream.write_all(request.as_bytes()).await?;
+    let mut response = Vec::new();
+    tokio::time::timeout(PATIENCE, stream.read_to_end(&mut response)).await??;
+    Ok(String::from_utf8_lossy(&response).into_owned())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
+    let (server, relay, client) = start(true).await?;
+    order(&client, "ann", "a").await?;
+    order(&client, "ann", "b").await?;
+    let mail = relay.got().remove(0);
+    let stages = async || -> Result<Vec<String>> {
+        let mut stages = Vec::new();
+        for instance in ["a", "b"] {
+            let which = ExecutionRef::Latest {
+                customer: customer("ann"),
+                journey: "order".into(),
+                instance: Some(instance.into()),
+            };
+            let found = client.get(&which, Read::default()).await?;
+            stages.push(found.execution.unwrap_or_default().stage);
+        }
+        Ok(stages)
+    };
+    // Each response is sent after its signal has been applied.
+    for (method, kind, agent, stage) in [
+        ("HEAD", "o", "Mail", "mailed"),
+        ("GET", "o", "Mail", "opened"),
+        ("HEAD", "c", "Browser", "opened"),
+        ("GET", "c", "Scanner", "opened"),
+        ("GET", "c", "Browser", "clicked"),
+    ] {
+        let response = visit(&server, &mail, method, kind, agent).await?;
+        if kind == "c" {
+            says(&response, &format!("location: {LINK}\r\n"))?;
+        }
+        let found = stages().await?;
+        ensure!(found == [stage, "mailed"], "{method} {kind} {agent}: {found:?}");
+    }
+    Ok(())
+}
+
+const WELCOME: &str = r#"
+journey: welcome
+entry: [{ on: web.signup }]
+stages:
+  - stage: greeted
+    enter: [{ email: { to: "{{ customer.id }}@example.org", template: hello } }]
+    transitions: [{ to: lost, on: action.failed }]
+  - { stage: lost, end: lost }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    let attempt = async |attributes: &str| -> Result<_> {
+        let tests = format!(
+            "tests: [{{ test: t, customer: {{ id: ann }}, steps: [{{ signal: web.signup, attributes: {attributes} }}] }}]"
+        );
+        let mut tried = client.try_journey(WELCOME, &tests).await?;
+        let mut step = tried.tests.remove(0).steps.remove(0);
+        let stage = step.why.and_then(|why| why.execution).unwrap_or_default().stage;
+        Ok((tried.passed, step.actions.remove(0), stage))
+    };
+    let (passed, email, _) = attempt("{}").await?;
+    ensure!(!passed && email.error.contains("`hello` does not exist"), "{email:?}");
+
+    let hello = "Subject: Hello {{ customer.name }}\n\nWelcome!";
+    client.put_template("hello", hello, None, "test").await?;
+    let (passed, email, stage) = attempt("{}").await?;
+    ensure!(!passed && stage == "lost", "{stage}");
+    says(&email.error, "customer.name has never arrived")?;
+    let (passed, email, stage) = attempt("{ name: Ann }").await?;
+    ensure!(passed && stage == "greeted" && email.subject == "Hello Ann", "{email:?}");
+    let (passed, email, _) = attempt("{ name: null }").await?;
+    ensure!(passed && email.warnings[0].contains("is empty"), "{email:?}");
+    let (passed, email, _) = attempt("{ unsubscribed: true }").await?;
+    ensure!(passed && email.warnings[0].contains("unsubscribed"), "{email:?}");
+    Ok(())
+}
+
+/// `sojourn dev`. Its nodes stop when it is killed.
+struct Dev(Child);
+
+impl Drop for Dev {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+async fn collects_mail(nodes: &str) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let log = folder.path().join("log");
+    let mut command = Command::new(binary::sojourn()?);
+    command
+        .args(["dev", "--nodes", nodes, "--shards", "4", "--data"])
+        .arg(folder.path().join("data"))
+        .args(["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+        .stdin(Stdio::null())
+        .stderr(std::fs::File::create(&log)?);
+    let _dev = Dev(command.spawn()?);
+    let url = until("dev has started", PATIENCE, async || {
+        let log = std::fs::read_to_string(&log)?;
+        let rest = log.split_once(" --server ").map(|(_, rest)| rest);
+        Ok(rest.and_then(|rest| Some(rest.split_once(' ')?.0.to_owned())))
+    });
+    let url = url.await?;
+    let (client, cli) = (Client::connect(&url).await?, Cli::of(&url));
+    client.put_template("thanks", THANKS, None, "test").await?;
+    let published = client.publish(ORDER, "test").await?;
+    ensure!(published.problems.is_empty(), "{:?}", published.problems);
+    for n in 0..8 {
+        order(&client, &format!("c{n}"), "a").await?;
+    }
+    let listed = cli.json(&["inbox", "list"]).await?;
+    let listed = listed.as_array().context("not a list")?;
+    ensure!(listed.len() == 8 && listed[0]["customer"] == "id=c7", "{listed:?}");
+    for summary in listed {
+        let id = summary["id"].as_str().unwrap_or_default();
+        let message = client.inbox_message(id).await?;
+        says(message.email.unwrap_or_default().text(), "Dear Smith")?;
+    }
+    ensure!(client.inbox("C3+", 0).await?.messages.len() == 1);
+
+    let test = ["template", "test", "thanks", "--customer", "id=c1", "--to", "me@example.org"];
+    let sent = cli.json(&test).await?;
+    says(&sent["warnings"].to_string(), "listen.public_url")?;
+    let newest = cli.json(&["inbox", "show"]).await?;
+    ensure!(newest["id"] == sent["inbox_id"] && newest["test"] == true, "{newest}");
+    ensure!(newest["email"] == sent["email"], "{newest}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dev_collects_mail_in_an_inbox() -> Result<()> {
+    collects_mail("1").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_inbox_shows_the_mail_of_all_nodes() -> Result<()> {
+    collects_mail("3").await
+}

@@ -1,0 +1,112 @@
+//! The inbox that `dev` and `demo` deliver to when there is no relay. It holds one node's newest messages, in memory.
+
+use parking_lot::Mutex;
+use prost::Message as _;
+use sojourn_proto::v1::{Email, InboxMessage};
+use std::collections::VecDeque;
+
+/// The maximum number of messages.
+const MESSAGES: usize = 1_000;
+/// The maximum total size of the messages in bytes.
+const BYTES: usize = 32 << 20;
+
+/// The newest messages of all workspaces.
+#[derive(Default)]
+pub struct Inbox {
+    contents: Mutex<Contents>,
+}
+
+#[derive(Default)]
+struct Contents {
+    /// Each message with its workspace, oldest first.
+    messages: VecDeque<(String, InboxMessage)>,
+    bytes: usize,
+}
+
+/// A message that arrives now. Its id is the start of its `Message-ID`.
+pub(super) fn message(message_id: &str, email: Email) -> InboxMessage {
+    InboxMessage {
+        id: message_id.chars().take(12).collect(),
+        received_at: crate::clock::wall().0,
+        email: Some(email),
+        ..InboxMessage::default()
+    }
+}
+
+impl Inbox {
+    /// Adds a message, drops the oldest ones beyond the limits, and returns what a relay would reply.
+    pub(super) fn add(&self, workspace: &str, message: InboxMessage) -> String {
+        let reply = format!("delivered to the inbox as {}", message.id);
+        let mut contents = self.contents.lock();
+        contents.bytes += message.encoded_len();
+        contents.messages.push_back((workspace.to_owned(), message));
+        while (contents.messages.len() > MESSAGES || contents.bytes > BYTES)
+            && let Some((_, oldest)) = contents.messages.pop_front()
+        {
+            contents.bytes -= oldest.encoded_len();
+        }
+        reply
+    }
+
+    /// The messages whose recipient contains `to` in any letter case, newest first and without their bodies.
+    pub fn list(&self, workspace: &str, to: &str) -> Vec<InboxMessage> {
+        let to = to.trim().to_lowercase();
+        let contents = self.contents.lock();
+        let ours = contents.messages.iter().rev().filter(|m| m.0 == workspace);
+        let summaries = ours.filter_map(|(_, message)| {
+            let mut message = message.clone();
+            let email = message.email.as_mut()?;
+            (email.text, email.html) = (None, None);
+            email.to.to_lowercase().contains(&to).then_some(message)
+        });
+        summaries.collect()
+    }
+
+    /// One whole message.
+    pub fn get(&self, workspace: &str, id: &str) -> Option<InboxMessage> {
+        let contents = self.contents.lock();
+        let mut messages = contents.messages.iter().rev();
+        let found = messages.find(|(space, message)| space == workspace && message.id == id);
+        found.map(|(_, message)| message.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn message(id: usize, bytes: usize) -> InboxMessage {
+        InboxMessage {
+            id: id.to_string(),
+            email: Some(Email {
+                to: "Ann <ann@example.org>".into(),
+                text: Some("x".repeat(bytes)),
+                ..Email::default()
+            }),
+            ..InboxMessage::default()
+        }
+    }
+
+    #[test]
+    fn the_oldest_messages_make_room() {
+        for (added, bytes, kept) in [(MESSAGES + 5, 1, MESSAGES), (6, BYTES / 4, 3)] {
+            let inbox = Inbox::default();
+            for id in 0..added {
+                inbox.add("shop", message(id, bytes));
+            }
+            let listed = inbox.list("shop", "ANN@");
+            assert_eq!(listed.len(), kept);
+            assert_eq!(listed[0].id, (added - 1).to_string());
+            assert_eq!(inbox.get("shop", "0"), None);
+        }
+    }
+
+    #[test]
+    fn workspaces_are_separate() {
+        let inbox = Inbox::default();
+        inbox.add("shop", message(1, 1));
+        assert_eq!(inbox.get("shop", "1"), Some(message(1, 1)));
+        assert_eq!(inbox.get("bank", "1"), None);
+        assert!(inbox.list("bank", "").is_empty() && inbox.list("shop", "bob").is_empty());
+    }
+}

@@ -1,0 +1,95 @@
+//! Reads the inbox of `dev` and `demo`. Each node keeps the mail that it sent, so a request goes to all of them.
+
+use crate::api::context::{ApiContext, workspace};
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use crate::forward::to_owner::templates;
+use futures::future::join_all;
+use sojourn_engine::actions::email::Inbox;
+use sojourn_proto::v1;
+use std::cmp::Reverse;
+use tonic::transport::Channel;
+use tonic::{Code, Request, Response, Status};
+
+/// The default number of messages in a list.
+const LISTED: usize = 100;
+/// The maximum number of messages in a list.
+const LISTED_MAX: usize = 1_000;
+
+pub(super) async fn list(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ListInboxRequest,
+) -> Result<v1::ListInboxResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let limit = match request.limit as usize {
+        0 => LISTED,
+        limit if limit <= LISTED_MAX => limit,
+        limit => {
+            let why = format!("{limit} is too large: the maximum is {LISTED_MAX}");
+            return Err(errors::invalid_field("limit", why));
+        }
+    };
+    let Some(inbox) = inbox(api) else {
+        return Ok(v1::ListInboxResponse::default());
+    };
+    let mut messages = inbox.list(space, &request.to);
+    let mut more = false;
+    let there = |channel, onward| async move { templates(channel).list_inbox(onward).await };
+    for answer in ask_others(api, call, request, there).await {
+        messages.extend(answer.messages);
+        more |= answer.more;
+    }
+    messages.sort_by_key(|message| Reverse(message.received_at));
+    more |= messages.len() > limit;
+    messages.truncate(limit);
+    Ok(v1::ListInboxResponse {
+        enabled: true,
+        messages,
+        more,
+    })
+}
+
+pub(super) async fn get(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::GetInboxMessageRequest,
+) -> Result<v1::GetInboxMessageResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    if let Some(message) = inbox(api).and_then(|inbox| inbox.get(space, &request.id)) {
+        return Ok(v1::GetInboxMessageResponse {
+            message: Some(message),
+        });
+    }
+    let there = |channel, onward| async move { templates(channel).get_inbox_message(onward).await };
+    let found = ask_others(api, call, request, there).await.pop();
+    found.ok_or_else(|| {
+        let why = format!("the inbox has no message {:?}", request.id);
+        with_reason(Code::NotFound, "not_found", why)
+    })
+}
+
+fn inbox(api: &ApiContext) -> Option<&Inbox> {
+    api.actions.relay.as_ref()?.inbox()
+}
+
+/// The successful answers of the other nodes. A node that is down has lost its mail.
+async fn ask_others<R: Clone, A, F>(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &R,
+    there: impl Fn(Channel, Request<R>) -> F,
+) -> Vec<A>
+where
+    F: Future<Output = Result<Response<A>, Status>>,
+{
+    if call.forwarded {
+        return Vec::new();
+    }
+    let mut calls = Vec::new();
+    for node in api.owners.others() {
+        calls.push(api.owners.forward(node, call, request, &there));
+    }
+    let answers = join_all(calls).await.into_iter().flatten();
+    answers.map(Response::into_inner).collect()
+}
