@@ -224,6 +224,10 @@ fn rows(text: &str) -> impl Iterator<Item = Result<Row, String>> {
 /// A cell without padding and without the quoting that keeps spreadsheets from reading it as a formula.
 fn plain(cell: &str) -> String {
     let cell = cell.trim();
+    let cell = cell
+        .strip_prefix('\'')
+        .filter(|rest| rest.starts_with('+'))
+        .unwrap_or(cell);
     match cell
         .strip_prefix('=')
         .unwrap_or(cell)

@@ -40,19 +40,7 @@ fn stage_of<'a, 'p>(compiled: &'a Compiled, place: &'p str) -> Option<(&'a Stage
 
 /// The action at a place.
 pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
-    let is_it = |action: &&Action| action.place == place;
-    let Some((stage, _)) = stage_of(compiled, place) else {
-        return compiled
-            .deadlines
-            .iter()
-            .flat_map(|d| &d.escalate)
-            .find(is_it);
-    };
-    (stage.enter.iter().chain(&stage.leave))
-        .chain(stage.repeats.iter().flat_map(|r| &r.actions))
-        .chain(stage.deadlines.iter().flat_map(|d| &d.escalate))
-        .chain(stage.transitions.iter().flat_map(|t| &t.actions))
-        .find(is_it)
+    compiled.actions().find(|action| action.place == place)
 }
 
 /// Whether an email goes to staff rather than to the customer.

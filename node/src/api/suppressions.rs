@@ -18,7 +18,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::transport::Channel;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 use v1::suppressions_client::SuppressionsClient;
 
 /// The most rejected rows that an import reports one by one.
@@ -35,12 +35,30 @@ fn peer(channel: Channel) -> SuppressionsClient<Channel> {
     SuppressionsClient::new(channel)
 }
 
+/// Only the catalog's owner decides whether the list exists yet, because this node's copy of the feature level may be behind.
+/// An owner that has not been upgraded lacks the whole service.
+fn explain(api: &ApiContext, status: Status) -> Status {
+    match api.require(Feature::Suppressions) {
+        Err(refusal) if status.code() == Code::Unimplemented => refusal,
+        _ => status,
+    }
+}
+
+/// Takes a cluster that has no list yet for one with an empty list.
+fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
+    match result {
+        Err(status) if errors::reason(&status).as_deref() == Some("earlier_version") => {
+            Ok(T::default())
+        }
+        result => result,
+    }
+}
+
 async fn add(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,
 ) -> Result<v1::AddSuppressionsResponse, Status> {
-    api.require(Feature::Suppressions)?;
     if request.suppressions.len() > limits::SUPPRESSIONS_AT_ONCE {
         let text = format!("expected at most {} entries", limits::SUPPRESSIONS_AT_ONCE);
         return Err(errors::invalid_field("suppressions", text));
@@ -51,7 +69,9 @@ async fn add(
         .owners
         .at_catalog_owner(call, request, here, there)
         .await;
-    answer.map(Response::into_inner)
+    answer
+        .map(Response::into_inner)
+        .map_err(|status| explain(api, status))
 }
 
 async fn remove(
@@ -59,14 +79,16 @@ async fn remove(
     call: &CallContext,
     request: &v1::RemoveSuppressionRequest,
 ) -> Result<u32, Status> {
-    api.require(Feature::Suppressions)?;
     let here = || entries::remove(api, call, request);
     let there = |channel, onward| async move { peer(channel).remove(onward).await };
     let answer = api
         .owners
         .at_catalog_owner(call, request, here, there)
-        .await?;
-    Ok(answer.into_inner().removed)
+        .await;
+    Ok(answer
+        .map_err(|status| explain(api, status))?
+        .into_inner()
+        .removed)
 }
 
 async fn list(
@@ -74,17 +96,17 @@ async fn list(
     call: &CallContext,
     request: &v1::ListSuppressionsRequest,
 ) -> Result<v1::ListSuppressionsResponse, Status> {
-    // Until the upgrade is finished the list is empty, and the catalog's owner may not have this service.
-    if api.require(Feature::Suppressions).is_err() {
-        return Ok(v1::ListSuppressionsResponse::default());
-    }
     let here = || entries::list(api, call, request);
     let there = |channel, onward| async move { peer(channel).list(onward).await };
     let answer = api
         .owners
         .at_catalog_owner(call, request, here, there)
         .await;
-    answer.map(Response::into_inner)
+    or_empty(
+        answer
+            .map(Response::into_inner)
+            .map_err(|status| explain(api, status)),
+    )
 }
 
 impl SuppressionsService {
@@ -133,7 +155,6 @@ impl SuppressionsService {
     ) -> Result<Response<v1::ImportSuppressionsResponse>, Status> {
         let call = CallContext::of(&request)?;
         let request = request.into_inner();
-        self.api.require(Feature::Suppressions)?;
         workspace(&request.workspace)?;
         if request.file.len() > limits::SUPPRESSION_FILE_BYTES {
             let text =

@@ -11,7 +11,6 @@ use sojourn_engine::catalog::suppressions::normalize;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
-use sojourn_journey::feature::Feature;
 use sojourn_proto::v1::customers_server::Customers;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
@@ -29,9 +28,6 @@ pub async fn opt_out_address(
     address: &str,
     by: &str,
 ) -> Result<(), Status> {
-    if api.require(Feature::Suppressions).is_err() {
-        return Ok(());
-    }
     let request = v1::AddSuppressionsRequest {
         workspace: space.to_owned(),
         suppressions: vec![Suppression {
@@ -41,7 +37,7 @@ pub async fn opt_out_address(
         }],
         actor: by.to_owned(),
     };
-    super::add(api, call, &request).await.map(drop)
+    super::or_empty(super::add(api, call, &request).await).map(drop)
 }
 
 pub(super) async fn set(
@@ -78,7 +74,7 @@ pub(super) async fn set(
     for address in email_addresses(api, space, key).await? {
         if !request.subscribed {
             opt_out_address(api, call, space, &address, by).await?;
-        } else if api.require(Feature::Suppressions).is_ok() {
+        } else {
             let removal = v1::RemoveSuppressionRequest {
                 workspace: space.to_owned(),
                 address: address.clone(),
@@ -86,7 +82,7 @@ pub(super) async fn set(
                 actor: by.to_owned(),
                 not_after: Some(receipt.at),
             };
-            super::remove(api, call, &removal).await?;
+            super::or_empty(super::remove(api, call, &removal).await)?;
         }
         response
             .suppressions

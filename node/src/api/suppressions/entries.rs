@@ -8,6 +8,7 @@ use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::suppressions::{EntryKey, normalize};
 use sojourn_engine::clock;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::SuppressionChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
@@ -37,6 +38,7 @@ pub(super) async fn add(
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,
 ) -> Result<v1::AddSuppressionsResponse, Status> {
+    api.require(Feature::Suppressions)?;
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let now = clock::wall().0;
     let mut response = v1::AddSuppressionsResponse::default();
@@ -89,6 +91,7 @@ pub(super) async fn remove(
     call: &CallContext,
     request: &v1::RemoveSuppressionRequest,
 ) -> Result<v1::RemoveSuppressionResponse, Status> {
+    api.require(Feature::Suppressions)?;
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let address =
         normalize(&request.address).map_err(|why| errors::invalid_field("address", why))?;
