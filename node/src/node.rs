@@ -293,6 +293,7 @@ impl Node {
             stopping: CancellationToken::new(),
             disk,
             search,
+            actions: actions.clone(),
             backup_failure: Mutex::default(),
             may_own,
             folder_level: folder.level.clone(),

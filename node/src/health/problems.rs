@@ -20,6 +20,7 @@ enum Kind {
     ReplicasDiffer,
     DiskShort,
     Certificate,
+    RelayFailing,
     NodeWarning,
     ChangePaused,
     VersionsDiffer,
@@ -185,6 +186,21 @@ fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {
             Degraded,
             text,
             "replace its files; the node reads them without a restart",
+        );
+    }
+    if let Some(relay) = &node.relay
+        && let Some(since) = relay.failing_since
+    {
+        problems.add(
+            Kind::RelayFailing,
+            Degraded,
+            format!(
+                "node {id} has failed to send email through {} since {}: {}",
+                relay.url,
+                date(since),
+                relay.error
+            ),
+            "check the relay and the `[email]` settings; the messages are retried for three days",
         );
     }
     for warning in &node.warnings {

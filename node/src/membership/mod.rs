@@ -27,6 +27,7 @@ pub mod verify;
 use shards::Shards;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_cluster::{GroupId, Host, NodeId, Role};
+use sojourn_engine::actions::attempt::ActionContext;
 use sojourn_engine::catalog::Catalog;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -53,6 +54,8 @@ pub struct ClusterContext {
     pub stopping: CancellationToken,
     /// Whether this node may own anything now: not while its clock cannot be trusted.
     pub may_own: watch::Receiver<bool>,
+    /// Where its actions go, which its status reports on.
+    pub actions: Arc<ActionContext>,
     /// The room on its disk.
     pub disk: disk::Disk,
     /// Which processes are the other nodes, and where.

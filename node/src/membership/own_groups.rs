@@ -87,6 +87,7 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
             .expires
             .map_or(0, |seconds| seconds.cast_signed().saturating_mul(1_000_000)),
         warnings,
+        relay: membership.actions.relay.as_ref().map(|relay| relay.state()),
     }
 }
 

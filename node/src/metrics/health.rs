@@ -1,7 +1,7 @@
 //! What `cluster status` says, as metrics.
 
 use crate::health::problems;
-use sojourn_proto::v1::{ClusterStatus, HealthLevel};
+use sojourn_proto::v1::{ClusterStatus, HealthLevel, RelayState};
 
 /// In Prometheus' text format.
 pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
@@ -70,6 +70,7 @@ pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
         "Disk that history takes",
         &one(history_bytes.cast_signed()),
     );
+    let mut relay = None;
     if let Some(own) = status.nodes.iter().find(|node| {
         node.info
             .as_ref()
@@ -85,6 +86,7 @@ pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
             "Room on the disk of the data folder",
             &one(own.disk_free.cast_signed()),
         );
+        relay = own.relay.as_ref();
         if own.certificate_until != 0 {
             gauge(
                 "sojourn_tls_expiry_timestamp_seconds",
@@ -93,5 +95,52 @@ pub fn text(status: &ClusterStatus, history_bytes: u64) -> String {
             );
         }
     }
+    text.extend(relay.map(relay_text));
     text
+}
+
+fn relay_text(relay: &RelayState) -> String {
+    let failing = u64::from(relay.failing_since.is_some());
+    let metrics = [
+        (
+            "sojourn_email_relay_failing",
+            "gauge",
+            "1 while the email relay is failing",
+            failing,
+        ),
+        (
+            "sojourn_email_waiting",
+            "gauge",
+            "Emails that wait for their turn",
+            relay.waiting,
+        ),
+        (
+            "sojourn_email_sending",
+            "gauge",
+            "Emails being transferred",
+            relay.sending,
+        ),
+        (
+            "sojourn_email_sent_total",
+            "counter",
+            "Emails that the relay accepted",
+            relay.sent,
+        ),
+        (
+            "sojourn_email_bounced_total",
+            "counter",
+            "Emails refused because of their recipient",
+            relay.bounced,
+        ),
+        (
+            "sojourn_email_relay_errors_total",
+            "counter",
+            "Attempts that failed because of the relay",
+            relay.errors,
+        ),
+    ];
+    let lines = metrics.map(|(name, kind, help, value)| {
+        format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n")
+    });
+    lines.concat()
 }

@@ -54,5 +54,24 @@ pub(super) fn lines(status: &v1::ClusterStatus) -> String {
         )),
         level => Some(format!("\nfeature level {level}")),
     };
-    problems.chain(backup).chain(level).collect()
+    problems
+        .chain(relay(status))
+        .chain(backup)
+        .chain(level)
+        .collect()
+}
+
+/// The email totals of the reachable nodes since they started.
+fn relay(status: &v1::ClusterStatus) -> Option<String> {
+    let reachable = status.nodes.iter().filter(|node| node.reachable);
+    let relays: Vec<_> = reachable.filter_map(|node| node.relay.as_ref()).collect();
+    let sum =
+        |count: fn(&v1::RelayState) -> u64| relays.iter().map(|relay| count(relay)).sum::<u64>();
+    Some(format!(
+        "\nemail relay {}: {} sent, {} bounced, {} waiting",
+        relays.first()?.url.escape_debug(),
+        sum(|relay| relay.sent),
+        sum(|relay| relay.bounced),
+        sum(|relay| relay.waiting + relay.sending)
+    ))
 }

@@ -59,7 +59,15 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "joined_at": since(info.joined_at), "reachable": node.reachable, "why": word(&node.why),
         "unreachable_since": since(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
         "clock_offset_us": node.clock_offset_us, "version": word(&node.program), "disk_free": number(node.disk_free),
+        "relay": node.relay.as_ref().map(relay),
         "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
+    })
+}
+
+fn relay(relay: &v1::RelayState) -> Value {
+    json!({
+        "url": relay.url, "sending": relay.sending, "waiting": relay.waiting, "sent": relay.sent, "bounced": relay.bounced,
+        "errors": relay.errors, "failing_since": since(relay.failing_since.unwrap_or(0)), "error": word(&relay.error),
     })
 }
 
