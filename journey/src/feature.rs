@@ -45,7 +45,7 @@ pub enum Feature {
     ZoneAndLookback,
     /// The suppression list.
     Suppressions,
-    /// The level 8 keys of `email`, `webhook` and `call` actions and of the contact policy.
+    /// The level 8 keys of `email`, `webhook` and `call` actions.
     MessageOptions,
     /// Fallback values in templates.
     TemplateFallback,
