@@ -19,6 +19,7 @@ use prost::Message as _;
 use sojourn_proto::v1;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -45,6 +46,8 @@ pub struct Client {
     /// Bytes of signals without a final answer.
     room: Arc<Semaphore>,
     trouble: LinkError,
+    /// Whether the cluster is known to import history.
+    pub(crate) imports_history: Arc<AtomicBool>,
 }
 
 impl Client {
@@ -130,6 +133,9 @@ impl Client {
         signal: Signal,
         deadline: Instant,
     ) -> Result<Pending, Error> {
+        if signal.wire.history() != v1::History::Unspecified {
+            self.require_history().await?;
+        }
         let (reply, answer) = oneshot::channel();
         // one that is larger than all of it waits until it is alone
         let bytes = signal.wire.encoded_len().clamp(1, QUEUE_BYTES);

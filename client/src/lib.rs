@@ -30,6 +30,7 @@ mod cluster;
 mod customers;
 mod error;
 mod executions;
+mod history;
 mod hooks;
 #[cfg(feature = "commands")]
 pub mod input;
@@ -55,6 +56,7 @@ pub use client::{Builder, Client, DEADLINE, DEADLINE_MAX, Pending};
 pub use cluster::{ClusterChange, Control};
 pub use error::{Code, Error, Violation};
 pub use executions::{Command, ExecutionRef, Filter, Read, Watched};
+pub use history::History;
 pub use journeys::Deactivation;
 pub use paths::Paths;
 pub use receipt::{FATES, Fate, Outcome, Part, Position, Receipt};

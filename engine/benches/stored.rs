@@ -32,6 +32,7 @@ fn signal(kind: &str) -> Signal {
         identifiers: vec![Identifier::new("application_id", "173688").expect("a good identifier")],
         data: [("AMOUNT_REQ".to_owned(), amount)].into(),
         attributes: BTreeMap::new(),
+        history: false,
     }
 }
 

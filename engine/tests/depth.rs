@@ -70,6 +70,7 @@ fn new_signal(id: &str, kind: &str, data: BTreeMap<String, Value>) -> Signal {
         identifiers: vec![key()],
         data,
         attributes: BTreeMap::new(),
+        history: false,
     }
 }
 

@@ -71,6 +71,7 @@ pub fn language(data: &[u8]) {
                     identifiers: customer().identifiers,
                     data: BTreeMap::from([("n".to_owned(), Value::Int(n as i64))]),
                     attributes: BTreeMap::new(),
+                    history: false,
                 });
             }
         }

@@ -38,6 +38,7 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
         identifiers: vec![Identifier::new("id", "c1").expect("a good identifier")],
         data: data.iter().map(text).collect(),
         attributes: BTreeMap::new(),
+        history: false,
     }
 }
 

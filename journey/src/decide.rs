@@ -6,6 +6,7 @@ mod action;
 mod command;
 mod facts;
 mod failed;
+mod history;
 mod incident;
 mod moves;
 mod release;
@@ -23,6 +24,7 @@ use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
+use history::Replay;
 use std::fmt;
 
 /// What comes in.
@@ -202,6 +204,8 @@ pub struct Moment {
     pub gate: Gate,
     /// The cluster's feature level. Events that need a higher one are not decided.
     pub level: u32,
+    /// Whether the input is imported history, which is decided as of `occurred` and causes no actions.
+    pub history: bool,
 }
 
 impl Moment {
@@ -212,6 +216,7 @@ impl Moment {
             occurred: at,
             gate: Gate::Open,
             level: NEWEST_LEVEL,
+            history: false,
         }
     }
 
@@ -220,7 +225,26 @@ impl Moment {
         Moment {
             at,
             occurred: signal.time.map_or(at, |t| t.min(at)),
+            history: signal.history,
             ..Moment::now(at)
+        }
+    }
+
+    /// The moment for firing a timer that [`crate::owed::next_replay`] found due by `until`.
+    pub fn replay(until: Time, at: Time) -> Moment {
+        Moment {
+            occurred: until.min(at),
+            history: true,
+            ..Moment::now(at)
+        }
+    }
+
+    /// The time that the rules take for the present: the owner's clock, or for history the input's own time.
+    pub fn clock(&self) -> Time {
+        if self.history {
+            self.occurred.min(self.at)
+        } else {
+            self.at
         }
     }
 }
@@ -282,11 +306,7 @@ pub fn decide(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
-    // what gives no events changes nothing at all
-    if !deciding.events.is_empty() {
-        deciding.clear_outlived();
-    }
-    Ok(deciding.events)
+    Ok(deciding.finish())
 }
 
 /// A decision being made: the state as it becomes with every event.
@@ -299,6 +319,8 @@ pub(crate) struct Deciding<'a> {
     pub occurred: Time,
     gate: Gate,
     level: u32,
+    /// Set while the past is replayed; `at` is then the time in the past.
+    replay: Option<Replay>,
     /// A fact or a variable changed, or a move was made, since conditions were tried.
     unsettled: bool,
     /// The value of a fact or variable changed in this decision.
@@ -327,7 +349,7 @@ impl<'a> Deciding<'a> {
         state: Execution,
         moment: Moment,
     ) -> Self {
-        Deciding {
+        let mut deciding = Deciding {
             compiled,
             customer,
             state,
@@ -336,11 +358,37 @@ impl<'a> Deciding<'a> {
             occurred: moment.occurred.min(moment.at),
             gate: moment.gate,
             level: moment.level,
+            replay: None,
             unsettled: false,
             changed: false,
             customer_new: false,
             due_stays: false,
+        };
+        if moment.history {
+            let replay = Replay {
+                now: moment.at,
+                until: moment.clock(),
+                releasing: false,
+            };
+            deciding.rewind(replay.until, replay);
         }
+        deciding
+    }
+
+    /// Completes the decision and returns its events.
+    pub(crate) fn finish(mut self) -> Vec<Event> {
+        // An input without events changes nothing at all.
+        if self.events.is_empty() {
+            return self.events;
+        }
+        if self.replay.is_some() {
+            self.skip_actions();
+            self.clear_outlived();
+            self.report_missing_result();
+        } else {
+            self.clear_outlived();
+        }
+        self.events
     }
 
     /// Adds an event, and the state is what it makes of it.

@@ -25,7 +25,7 @@ pub fn enter(
     };
     let started = Event {
         number: 0,
-        at: moment.at,
+        at: moment.clock(),
         occurred: moment.occurred.min(moment.at),
         what: EventKind::Started {
             journey: compiled.name.clone(),
@@ -42,6 +42,5 @@ pub fn enter(
     let mut deciding = Deciding::new(compiled, customer, state, moment);
     deciding.events.push(started);
     deciding.begin(signal);
-    deciding.clear_outlived();
-    deciding.events
+    deciding.finish()
 }

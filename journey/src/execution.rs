@@ -172,6 +172,9 @@ pub struct Timer {
     pub waits: bool,
     /// How many signals waited when this timer began to wait and still do: they go first. 0 unless `waits`.
     pub behind: u32,
+    /// Set if imported history armed it and it was already overdue: the past time at which it fires, without actions.
+    /// The scheduler never fires such a timer; see [`crate::owed::next_replay`].
+    pub replay_at: Option<Time>,
 }
 
 /// An action not yet settled.

@@ -58,6 +58,7 @@
 //!     identifiers: vec![ann.clone()],
 //!     data: BTreeMap::new(),
 //!     attributes: BTreeMap::new(),
+//!     history: false,
 //! };
 //! let customer = Customer::new(ann.clone());
 //!

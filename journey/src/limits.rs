@@ -6,6 +6,13 @@ use crate::time::Span;
 /// Automatic moves that may follow one another before the execution is left where it is, with an incident.
 pub const MOVES_IN_A_ROW: u32 = 64;
 
+/// Visits of one execution up to which a history import replays every overdue timer. Beyond it the import skips ahead,
+/// with an incident.
+pub const HISTORY_VISITS: u32 = 5_000;
+
+/// Missed rounds of a repeat that a history import counts towards `at_most` between two signals.
+pub const HISTORY_ROUNDS: u32 = 10_000;
+
 /// Signals that may wait while an execution is held.
 pub const WAITING_SIGNALS: usize = 1_000;
 

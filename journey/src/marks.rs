@@ -142,6 +142,7 @@ mod tests {
                 other => panic!("{other:?}"),
             },
             attributes: BTreeMap::new(),
+            history: false,
         };
         let fulfilled = |json: &str| [2, 5, 7].map(|number| conditions.hold(number, &signal(json)));
         assert_eq!(fulfilled(r#"{"amount": 11}"#), [true, true, false]);

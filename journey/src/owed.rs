@@ -18,7 +18,7 @@ pub enum Effect<'a> {
 
 /// Everything that is owed (an action that failed is not: it waits for a user to retry or skip it): timers in the order of due time, then arming; actions in order; then the release.
 pub fn owed(state: &Execution) -> Vec<Effect<'_>> {
-    let mut timers: Vec<&Timer> = state.timers.iter().filter(|t| !t.waits).collect();
+    let mut timers: Vec<&Timer> = scheduled(state).collect();
     timers.sort_by_key(|t| t.due);
     let mut effects: Vec<Effect<'_>> = timers.into_iter().map(Effect::Timer).collect();
     effects.extend(state.owed.iter().map(Effect::Action));
@@ -33,12 +33,27 @@ pub fn owes_release(state: &Execution) -> bool {
     state.status == Status::Active && state.has_waiting()
 }
 
-/// The next timer that does not wait for a hold to end: the first due, of several the one that was armed first.
+/// The timers that the scheduler fires: those that wait neither for a hold to end nor for a history import.
+fn scheduled(state: &Execution) -> impl Iterator<Item = &Timer> {
+    let timers = state.timers.iter();
+    timers.filter(|t| !t.waits && t.replay_at.is_none())
+}
+
+/// The scheduler's next timer: the first one due, or of several the one that was armed first.
 pub fn next_timer(state: &Execution) -> Option<&Timer> {
-    state
-        .timers
-        .iter()
-        .filter(|t| !t.waits)
+    scheduled(state).min_by_key(|t| t.due)
+}
+
+/// The first `wanted` timer that imported history left overdue and that was due by `until`. Fire it with
+/// [`crate::decide::Moment::replay`].
+pub fn next_replay(
+    state: &Execution,
+    until: Time,
+    wanted: impl Fn(&Timer) -> bool,
+) -> Option<&Timer> {
+    let timers = state.timers.iter();
+    timers
+        .filter(|t| t.replay_at.is_some() && t.due <= until && wanted(t))
         .min_by_key(|t| t.due)
 }
 

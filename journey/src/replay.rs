@@ -173,6 +173,7 @@ pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> 
             identifiers: vec![customer.clone()],
             data: BTreeMap::new(),
             attributes: BTreeMap::new(),
+            history: false,
         });
     }
     drop(simulation);

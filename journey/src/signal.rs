@@ -30,4 +30,6 @@ pub struct Signal {
     pub data: BTreeMap<String, Value>,
     /// What it says of the customer, merged into the customer record.
     pub attributes: BTreeMap<String, Value>,
+    /// Whether it is imported history, which is decided as of its own time and causes no actions.
+    pub history: bool,
 }

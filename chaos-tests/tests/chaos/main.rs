@@ -17,6 +17,7 @@ mod endpoints;
 mod event_logs;
 mod failed;
 mod health;
+mod history_import;
 mod hooks;
 mod hostile_cases;
 mod hostile_journeys;

@@ -32,7 +32,7 @@ stages:
 ";
 
 /// Starts this version on a folder from `chaos-tests/kept`.
-async fn start_on_kept(name: &str) -> Result<Server> {
+pub async fn start_on_kept(name: &str) -> Result<Server> {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("kept")
         .join(name);

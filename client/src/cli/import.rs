@@ -4,10 +4,12 @@
 //! this one has its answer" is one number. The SDK keeps the order of each customer and repeats what a broken
 //! connection left open.
 
+mod old_rows;
 mod paths;
 mod plan;
 mod progress;
 mod resume;
+mod rows;
 mod source;
 pub(super) mod summary;
 mod titles;
@@ -16,28 +18,18 @@ use super::exit::{CliError, Exit};
 use super::incidents::{Incidents, Touched};
 use super::mapping::MappingArgs;
 use super::{GlobalOpts, Output, args, show};
-use crate::client::{Client, DEADLINE_MAX, Pending};
-use crate::error::Code;
-use crate::input::{Mapping, RowError};
-use crate::receipt::Outcome;
-use crate::signal::Signal;
+use crate::client::{Client, DEADLINE_MAX};
+use crate::input::Mapping;
+use old_rows::OldRows;
 use plan::{Batch, Order, plan};
 use progress::Progress;
 use resume::Resume;
-use source::{Next, Source};
-use std::collections::VecDeque;
+use rows::Rows;
+use source::Source;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use summary::{Failed, Summary};
+use summary::Summary;
 use titles::Titles;
-
-/// Rows read ahead of the answers: more than the stream's window, so that it is full although of each customer only one
-/// signal is under way.
-const AHEAD: usize = 8_192;
-/// Bytes of them: less than the SDK holds, so that handing over never waits.
-const AHEAD_BYTES: usize = 32 << 20;
-/// How often the progress of the import is saved.
-const SAVE_EVERY: Duration = Duration::from_secs(1);
 
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
@@ -47,6 +39,12 @@ pub struct ImportArgs {
     files: Vec<PathBuf>,
     #[command(flatten)]
     mapping: MappingArgs,
+    /// Rebuild state and paths as of each row's time, and run no actions for the past, not even those of overdue timers
+    #[arg(long)]
+    history: bool,
+    /// Send rows more than a day old without asking or warning, even if they trigger actions
+    #[arg(long, short)]
+    yes: bool,
     /// In which order rows are sent [default: as in the file, and by time where rows of a customer run backwards]
     #[arg(long)]
     order: Option<Order>,
@@ -87,6 +85,11 @@ pub(super) async fn run(
             "--resume names one state file; import several files one by one, or leave it out",
         ));
     }
+    if args.history && args.order == Some(Order::File) {
+        return Err(CliError::usage(
+            "--history sends each customer's rows in time order; leave out --order file",
+        ));
+    }
     let mapping = args.mapping.mapping()?;
     if args.patience.is_zero() || args.patience > DEADLINE_MAX {
         return Err(CliError::usage(
@@ -95,15 +98,22 @@ pub(super) async fn run(
     }
     // connects once to report at once when no server is there; later breaks are waited for
     let client = global.client().await?;
-    if let Some(name) = &args.paths {
-        paths::keep(&client, name, &args.files, &mapping, output).await?;
+    if args.history {
+        client.require_history().await.map_err(CliError::reading)?;
     }
     let mut total = Summary::default();
     let mut files = Vec::new();
     let mut exit = Exit::Done;
-    let mut touched = Touched::default();
     let mut titles = Titles::default();
-    let batches = plan(&args.files, &mapping, args.order, &mut titles, output)?;
+    let mut seen = Seen {
+        touched: Touched::default(),
+        old: OldRows::new(args.history || args.yes),
+    };
+    let batches = plan(args, &mapping, &mut titles, &mut seen.old, output)?;
+    seen.old.confirm(&client, output).await?;
+    if let Some(name) = &args.paths {
+        paths::keep(&client, name, &args.files, &mapping, output).await?;
+    }
     titles.tell(&client, output).await;
     for batch in batches {
         let mut source = batch.open(&mapping, &mut titles)?;
@@ -113,7 +123,7 @@ pub(super) async fn run(
             &mut source,
             args,
             &mapping,
-            &mut touched,
+            &mut seen,
             output,
         )
         .await;
@@ -143,7 +153,7 @@ pub(super) async fn run(
         }
     }
     let incidents = if exit == Exit::Done {
-        touched.incidents(&client, output).await
+        seen.touched.incidents(&client, output).await
     } else {
         Incidents::default()
     };
@@ -165,19 +175,10 @@ pub(super) async fn run(
     Ok(exit)
 }
 
-/// A row on its way.
-struct Row {
-    file: usize,
-    place: u64,
-    number: u64,
-    line: u64,
-    bytes: usize,
-    answer: Answer,
-}
-
-enum Answer {
-    Pending(Pending),
-    Bad(RowError),
+/// What the import has seen so far, across all files.
+struct Seen {
+    touched: Touched,
+    old: OldRows,
 }
 
 /// Sends the rows of one or more files as one sequence; gives a summary of each.
@@ -187,7 +188,7 @@ async fn send(
     source: &mut Source,
     args: &ImportArgs,
     mapping: &Mapping,
-    touched: &mut Touched,
+    seen: &mut Seen,
     output: &mut Output,
 ) -> Result<(Vec<Summary>, End), CliError> {
     let mut summaries = vec![Summary::default(); batch.files.len()];
@@ -202,7 +203,7 @@ async fn send(
                 .cluster_status()
                 .await
                 .map_or_else(|_| String::new(), |s| s.cluster),
-            batch.by_time,
+            batch,
         )?),
         _ => None,
     };
@@ -219,11 +220,11 @@ async fn send(
         client,
         args,
         summaries,
-        touched,
+        seen,
         resume: resume.as_mut(),
         saved: Instant::now(),
     };
-    let end = rows.all(source, &mut progress).await;
+    let end = rows.all(source, &mut progress, output).await;
     progress.end();
     for note in source.notes() {
         output.talk(format_args!("warning: {name}: {note}"));
@@ -238,6 +239,12 @@ async fn send(
         show::count(progress.rows()),
         show::count((progress.rows() as f64 / seconds.max(0.001)) as u64)
     ));
+    if batch.history && !matches!(end, End::Complete) {
+        output.talk(
+            "warning: the history import is unfinished; until you run it again, the overdue timers of partly imported \
+             customers do not fire",
+        );
+    }
     let end = match (end, &mut resume) {
         (End::Complete, Some(resume)) => resume
             .forget()
@@ -279,168 +286,4 @@ fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Su
         )));
     }
     Ok(resume.state.summary.clone())
-}
-
-/// No deadline for the single signal: the import has a patience of its own, and a signal given up while the next of its
-/// customer still goes would turn their order round.
-fn far() -> Instant {
-    Instant::now() + Duration::from_secs(365 * 86_400)
-}
-
-struct Rows<'a> {
-    client: &'a Client,
-    args: &'a ImportArgs,
-    /// One for each file.
-    summaries: Vec<Summary>,
-    touched: &'a mut Touched,
-    resume: Option<&'a mut Resume>,
-    saved: Instant,
-}
-
-impl Rows<'_> {
-    async fn all(&mut self, source: &mut Source, progress: &mut Progress) -> End {
-        let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
-        let mut ahead: VecDeque<Row> = VecDeque::new();
-        let mut more = true;
-        let mut bytes = 0;
-        loop {
-            while more && ahead.len() < AHEAD && bytes < AHEAD_BYTES {
-                match source.next_row() {
-                    Ok(None) => more = false,
-                    Err(e) => {
-                        // what is under way is still waited for below; the file itself cannot be read on
-                        let end = self.drain(&mut ahead, progress).await;
-                        return match end {
-                            End::Complete => End::Stopped(CliError::no(e)),
-                            other => other,
-                        };
-                    }
-                    Ok(Some(Next { file, place, row })) => {
-                        let size = row.signal.as_ref().map_or(0, Signal::size);
-                        let answer = match row.signal {
-                            Err(e) => Answer::Bad(e),
-                            Ok(signal) => match self.client.enqueue_until(signal, far()).await {
-                                Ok(pending) => Answer::Pending(pending),
-                                Err(e) => return End::Stopped(CliError::from(e)),
-                            },
-                        };
-                        bytes += size;
-                        ahead.push_back(Row {
-                            file,
-                            place,
-                            number: row.number,
-                            line: row.line,
-                            bytes: size,
-                            answer,
-                        });
-                    }
-                }
-                // a server that answers is read from as soon as it does, not when 8,192 rows have been read
-                if ahead.len().is_multiple_of(256) {
-                    tokio::task::yield_now().await;
-                }
-            }
-            let Some(row) = ahead.pop_front() else {
-                return End::Complete;
-            };
-            bytes -= row.bytes;
-            let taken = tokio::select! {
-                biased;
-                _ = &mut interrupt => return End::Interrupted,
-                taken = self.take(row) => taken,
-            };
-            if let Err(trouble) = taken {
-                return End::Stopped(trouble);
-            }
-            progress.row();
-        }
-    }
-
-    async fn drain(&mut self, ahead: &mut VecDeque<Row>, progress: &mut Progress) -> End {
-        while let Some(row) = ahead.pop_front() {
-            if let Err(trouble) = self.take(row).await {
-                return End::Stopped(trouble);
-            }
-            progress.row();
-        }
-        End::Complete
-    }
-
-    fn out_of_patience(&self, row: u64) -> CliError {
-        let why = self.client.trouble().map_or_else(
-            || "the server does not answer".to_owned(),
-            |e| e.to_string(),
-        );
-        let seconds = self.args.patience.as_secs_f64();
-        CliError::new(
-            Exit::Unreachable,
-            format!("row {row}: no answer within {seconds} s: {why}"),
-        )
-    }
-
-    /// Waits for the answer of the next row in the order of the file, and counts it.
-    async fn take(&mut self, row: Row) -> Result<(), CliError> {
-        let failed = |error: RowError| Failed {
-            row: row.number,
-            line: row.line,
-            column: error.column,
-            message: error.message,
-        };
-        let bad = match row.answer {
-            Answer::Bad(error) => Some(failed(error)),
-            Answer::Pending(pending) => {
-                let Ok(answer) = tokio::time::timeout(self.args.patience, pending).await else {
-                    return Err(self.out_of_patience(row.number));
-                };
-                match answer {
-                    Ok(Outcome::Done(receipt)) => {
-                        self.touched.see(&receipt);
-                        let summary = &mut self.summaries[row.file];
-                        summary.done(receipt.word(), receipt.first_word());
-                        if receipt.duplicate && receipt.content_differs {
-                            summary.differs();
-                        }
-                        None
-                    }
-                    Ok(Outcome::Refused(error)) if error.code() == Code::Denied => {
-                        return Err(CliError::from(error));
-                    }
-                    Ok(Outcome::Refused(error)) => Some(failed(RowError {
-                        column: String::new(),
-                        message: error.to_string(),
-                    })),
-                    // the import stops in order: this row and those behind it are sent again next time
-                    Ok(Outcome::Unknown(error)) | Err(error) => {
-                        let mut trouble = CliError::from(error);
-                        trouble.text = format!("row {}: {}", row.number, trouble.text);
-                        return Err(trouble);
-                    }
-                }
-            }
-        };
-        if let Some(failed) = bad {
-            if self.args.strict {
-                let place = if failed.column.is_empty() {
-                    String::new()
-                } else {
-                    format!(", column {}", failed.column)
-                };
-                let text = format!(
-                    "row {} (line {}{place}): {}",
-                    failed.row, failed.line, failed.message
-                );
-                return Err(CliError::no(text));
-            }
-            self.summaries[row.file].failed(failed);
-        }
-        if let Some(resume) = &mut self.resume {
-            resume.state.rows = row.place;
-            if self.saved.elapsed() >= SAVE_EVERY {
-                resume.state.summary.clone_from(&self.summaries[row.file]);
-                resume.save()?;
-                self.saved = Instant::now();
-            }
-        }
-        Ok(())
-    }
 }

@@ -82,6 +82,20 @@ impl Output {
         }
     }
 
+    /// Asks a yes-or-no question; anything but yes is no. `None` if there is no terminal to ask on, or output is for programs.
+    pub(super) fn confirm(&mut self, question: &str) -> Option<bool> {
+        let stdin = std::io::stdin();
+        if !self.terminal || self.json || !stdin.is_terminal() {
+            return None;
+        }
+        // a question that cannot be shown or read gets no yes
+        let _ = write!(self.talk, "{question} [y/N] ");
+        let _ = self.talk.flush();
+        let mut answer = String::new();
+        let _ = stdin.read_line(&mut answer);
+        Some(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    }
+
     /// Something for the person at the keyboard.
     pub fn talk(&mut self, text: impl std::fmt::Display) {
         // when this fails there is nowhere left to report it

@@ -226,6 +226,7 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
             .collect::<Result<Vec<_>, _>>()?,
         data: object("data", &wire.data)?,
         attributes: object("attributes", &wire.attributes)?,
+        history: false,
     })
 }
 

@@ -117,6 +117,7 @@ impl Builder {
             sender,
             room: Arc::new(Semaphore::new(QUEUE_BYTES)),
             trouble,
+            imports_history: Arc::default(),
         }
     }
 }

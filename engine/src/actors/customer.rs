@@ -3,6 +3,7 @@
 //! decided on the pending state.
 
 mod draft;
+mod history;
 mod part;
 
 use self::draft::Draft;
@@ -22,6 +23,7 @@ use crate::shard::state::Look;
 use bytes::Bytes;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::Execution;
 use sojourn_proto::{stored, v1};
 use std::collections::HashMap;
@@ -155,16 +157,72 @@ impl CustomerActorState {
             request.reply(Reply::Internal(error.to_string()));
             return Err(error);
         }
+        let history = match &*request.input {
+            Input::Signal { sent, .. } => sent.history(),
+            _ => v1::History::Unspecified,
+        };
+        // History's futures are boxed so that they do not enlarge that of every live request.
+        match history {
+            v1::History::Unspecified | v1::History::More => {
+                self.decide(myself, request).await.map(drop)
+            }
+            v1::History::Last => Box::pin(self.last_of_history(myself, request)).await,
+            v1::History::End => Box::pin(self.end_history(myself, request)).await,
+        }
+    }
+
+    /// Decides a request and proposes the decision, or answers it if nothing changes. Returns whether it was accepted.
+    async fn decide(
+        &mut self,
+        myself: &ActorRef<Request>,
+        request: Request,
+    ) -> Result<bool, ActorProcessingErr> {
         let Some(request) = self.unless_repeated(request)? else {
-            return Ok(());
+            return Ok(true);
         };
         let input = request.input.clone();
-        let drafted = match &*input {
+        if self.has_replay_timers() {
+            Box::pin(self.catch_up(myself, &input)).await?;
+        }
+        let now = Moment::now(self.session.at());
+        match self.draft(myself, &input, now).await {
+            Ok(draft) => self.propose(request, draft).map(|()| true),
+            Err(Reply::Internal(why)) => {
+                // some executions may have gone ahead of what was decided: begin again from what is committed
+                request.reply(Reply::Internal(why.clone()));
+                Err(why.into())
+            }
+            Err(reply) => {
+                let accepted = matches!(reply, Reply::Receipt(_));
+                if matches!(reply, Reply::NotOwner | Reply::Refused(_)) {
+                    self.let_executions_go();
+                }
+                // it depends on what is pending: not answered before that is committed
+                let last = self.known.as_ref().and_then(|k| k.last);
+                let confirm = &self.session.confirm;
+                let pending = &self.context.pending;
+                pending.answer_after(last, request, reply, confirm);
+                Ok(accepted)
+            }
+        }
+    }
+
+    /// Drafts the decision on an input.
+    async fn draft(
+        &mut self,
+        myself: &ActorRef<Request>,
+        input: &Arc<Input>,
+        moment: Moment,
+    ) -> Result<Draft, Reply> {
+        match &**input {
             Input::Signal {
                 signal,
                 sent,
                 content,
-            } => self.signal(myself, &input, signal, sent, *content).await,
+            } => {
+                self.signal(myself, input, signal, sent, *content, moment.at)
+                    .await
+            }
             Input::Command {
                 execution,
                 command,
@@ -185,7 +243,8 @@ impl CustomerActorState {
                         left: None,
                     })
                 };
-                self.one(myself, &input, execution, cause, *content).await
+                self.one(myself, input, execution, cause, *content, moment)
+                    .await
             }
             Input::Timer {
                 execution,
@@ -204,7 +263,7 @@ impl CustomerActorState {
                         timer: Some(timer.clone()),
                     })
                 };
-                self.one(myself, &input, execution, cause, 0).await
+                self.one(myself, input, execution, cause, 0, moment).await
             }
             Input::ActionResult {
                 execution,
@@ -219,34 +278,15 @@ impl CustomerActorState {
                         attempt: *attempt,
                     })
                 };
-                self.one(myself, &input, execution, cause, 0).await
+                self.one(myself, input, execution, cause, 0, moment).await
             }
             Input::Release { execution } => {
                 let cause =
                     |execution| stored::cause::Cause::Release(stored::ReleaseCause { execution });
-                self.one(myself, &input, execution, cause, 0).await
+                self.one(myself, input, execution, cause, 0, moment).await
             }
-            Input::Evict => self.leave(),
-        };
-        match drafted {
-            Ok(draft) => return self.propose(request, draft),
-            Err(Reply::Internal(why)) => {
-                // some executions may have gone ahead of what was decided: begin again from what is committed
-                request.reply(Reply::Internal(why.clone()));
-                return Err(why.into());
-            }
-            Err(reply) => {
-                if matches!(reply, Reply::NotOwner | Reply::Refused(_)) {
-                    self.let_executions_go();
-                }
-                // it depends on what is pending: not answered before that is committed
-                let last = self.known.as_ref().and_then(|k| k.last);
-                let confirm = &self.session.confirm;
-                let pending = &self.context.pending;
-                pending.answer_after(last, request, reply, confirm);
-            }
+            Input::Evict => self.leave(moment),
         }
-        Ok(())
     }
 
     /// Some may have decided their part of what was not proposed: the next input wakes them from what is pending.

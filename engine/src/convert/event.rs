@@ -424,6 +424,7 @@ pub fn timer_to(timer: &Timer) -> v1::Timer {
         round: timer.round,
         waits: timer.waits,
         behind: timer.behind,
+        replay_at: timer.replay_at.map(|at| at.0),
     }
 }
 
@@ -446,6 +447,7 @@ pub fn timer_from(timer: v1::Timer) -> Result<Timer, Unreadable> {
         round: timer.round,
         waits: timer.waits,
         behind: timer.behind,
+        replay_at: timer.replay_at.map(Time),
     })
 }
 

@@ -111,6 +111,9 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
             add(field, format!("{} bytes: expected at most 128", text.len()));
         }
     }
+    if v1::History::try_from(sent.history).is_err() {
+        add("history", format!("{} is not a known value", sent.history));
+    }
     let signal = Signal {
         id: sent.id.clone(),
         source: sent.source.clone(),
@@ -119,6 +122,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         identifiers,
         data: data.unwrap_or_default(),
         attributes: attributes.unwrap_or_default(),
+        history: sent.history() != v1::History::Unspecified,
     };
     if let Err(more) = signal.check() {
         for (field, why) in more {
@@ -200,6 +204,10 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         attributes: json(&signal.attributes),
         traceparent: String::new(),
         schema_version: String::new(),
+        history: match signal.history {
+            true => v1::History::More.into(),
+            false => v1::History::Unspecified.into(),
+        },
     }
 }
 
@@ -214,6 +222,7 @@ pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
     Ok(Signal {
         data: object(&sent.data)?,
         attributes: object(&sent.attributes)?,
+        history: sent.history() != v1::History::Unspecified,
         id: sent.id,
         source: sent.source,
         kind: sent.r#type,

@@ -141,6 +141,11 @@ impl Decision {
                     first: p.events.first().map_or(0, |e| e.number),
                     events: p.events.iter().map(event_to_stored).collect(),
                     fate: p.fate.clone(),
+                    at: p
+                        .events
+                        .first()
+                        .map(|e| e.at.0)
+                        .filter(|at| *at != self.at.0),
                 })
                 .collect(),
             catalog: self.catalog,
@@ -172,6 +177,7 @@ impl Decision {
         )?;
         let mut parts = Vec::with_capacity(message.parts.len());
         for p in message.parts {
+            let at = p.at.map_or(at, Time);
             let mut events = Vec::with_capacity(p.events.len());
             for (number, event) in (p.first..).zip(p.events) {
                 events.push(event_from_stored(event, number, at, occurred)?);

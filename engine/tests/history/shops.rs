@@ -336,6 +336,7 @@ impl Shop {
             identifiers: vec![key.clone()],
             data: BTreeMap::new(),
             attributes: BTreeMap::new(),
+            history: false,
         };
         let cause = match kind {
             "leaves" => stored::cause::Cause::Leave(stored::LeaveCause::default()),

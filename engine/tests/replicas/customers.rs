@@ -199,6 +199,7 @@ fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be()
         identifiers: vec![owner.customer.key.clone()],
         data: BTreeMap::new(),
         attributes: BTreeMap::new(),
+        history: false,
     }));
     let timer = EventKind::TimerArmed(Timer {
         visit: 1,
@@ -208,6 +209,7 @@ fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be()
         round: 1,
         waits: false,
         behind: 0,
+        replay_at: None,
     });
     let at_once = Some(Time(i64::MIN));
     let cases = [
@@ -261,6 +263,7 @@ fn a_signal_that_waited_and_then_moved_nothing_is_listed_as_what_it_was() {
         identifiers: vec![owner.customer.key.clone()],
         data: BTreeMap::new(),
         attributes: BTreeMap::new(),
+        history: false,
     };
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(waited.clone()));

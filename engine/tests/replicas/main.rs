@@ -71,6 +71,7 @@ impl Owner {
             identifiers: vec![self.customer.key.clone()],
             data: BTreeMap::new(),
             attributes: BTreeMap::new(),
+            history: false,
         };
         let moment = Moment::of(&signal, at);
         let events = match &self.state {

@@ -109,6 +109,7 @@ impl Deciding<'_> {
                 .map(|(k, v)| (k.to_owned(), text(v)))
                 .collect(),
             attributes: BTreeMap::new(),
+            history: false,
         };
         if self.must_wait() {
             self.queue(&signal);

@@ -315,7 +315,19 @@ impl Deciding<'_> {
     }
 
     pub(super) fn arm(&mut self, visit: u32, kind: TimerKind, place: &str, due: Time, round: u32) {
-        self.emit(EventKind::TimerArmed(Timer {
+        let timer = self.new_timer(visit, kind, place, due, round);
+        self.emit(EventKind::TimerArmed(timer));
+    }
+
+    pub(super) fn new_timer(
+        &self,
+        visit: u32,
+        kind: TimerKind,
+        place: &str,
+        due: Time,
+        round: u32,
+    ) -> Timer {
+        self.mark_overdue(Timer {
             visit,
             kind,
             place: place.to_owned(),
@@ -323,7 +335,8 @@ impl Deciding<'_> {
             round,
             waits: false,
             behind: 0,
-        }));
+            replay_at: None,
+        })
     }
 
     /// After a change of facts or of the customer, timers whose time comes from them are armed again where that time

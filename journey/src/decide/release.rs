@@ -1,32 +1,58 @@
-//! What waited for a hold to end is taken one by one, in the order in which it came.
+//! After a hold ends, the signals and timers that waited are taken one at a time, in the order in which they arrived.
 
+use super::history::Replay;
 use super::{Deciding, Moment};
 use crate::event::EventKind;
+use crate::execution::Timer;
+use crate::owed::next_replay;
+use crate::time::Time;
 
 impl Deciding<'_> {
-    /// Takes the first that waits; when nothing waits any more, conditions are tried.
+    /// Takes the first waiting signal or timer. Once nothing waits, conditions are tried.
     pub(super) fn release(&mut self) {
         if self.is_still() {
             return;
         }
-        // A timer that came due before the first waiting signal did goes first; timers among themselves by due time.
-        let none = self.state.waiting.is_empty();
-        let timer = self
-            .state
-            .timers
-            .iter()
-            .filter(|t| t.waits && (none || t.behind == 0))
-            .min_by_key(|t| t.due);
-        if let Some(timer) = timer.cloned() {
+        let now = self.at;
+        let signal = self.state.waiting.first().cloned();
+        let imported = signal.as_ref().filter(|signal| signal.history);
+        let imported_at = imported.map(|signal| Moment::of(signal, now).occurred);
+        let timer = self.first_waiting_timer(imported_at);
+        let until = imported_at.filter(|_| timer.is_none()).unwrap_or(now);
+        let replay = Replay {
+            now,
+            until,
+            releasing: true,
+        };
+        // If nothing waits, replay timers belong to an import that is still running.
+        let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
+        if let Some(overdue) = overdue.cloned() {
+            self.replay_timer(&overdue, replay);
+        } else if let Some(timer) = timer {
             self.fire(&timer);
-        } else if let Some(signal) = self.state.waiting.first().cloned() {
-            // It is decided now, and it occurred when it did.
-            self.occurred = Moment::of(&signal, self.at).occurred;
+        } else if let Some(signal) = signal {
+            // The signal is decided now, but keeps its own time.
+            self.occurred = Moment::of(&signal, now).occurred;
+            if signal.history {
+                self.rewind(self.occurred, replay);
+            }
             self.emit(EventKind::SignalTaken);
             self.apply_signal(&signal, true);
         }
         if !self.state.is_ended() {
             self.go_on();
         }
+    }
+
+    /// The earliest live timer that came due before the first waiting signal. If that signal was imported, `imported_at`
+    /// is its time, which counts instead of its arrival.
+    fn first_waiting_timer(&self, imported_at: Option<Time>) -> Option<Timer> {
+        let none = self.state.waiting.is_empty();
+        let waiting = self.state.timers.iter();
+        waiting
+            .filter(|t| t.waits && t.replay_at.is_none() && (none || t.behind == 0))
+            .filter(|t| imported_at.is_none_or(|at| t.due <= at))
+            .min_by_key(|t| t.due)
+            .cloned()
     }
 }

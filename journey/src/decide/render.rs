@@ -62,15 +62,24 @@ impl Deciding<'_> {
 
     /// The action as it is to be done, or why it cannot be.
     fn rendered(&self, action: &Action, signal: Option<&Signal>) -> Result<event::Action, String> {
-        let (to, body) = render(action, &self.compiled.base, &self.scope(signal)).map_err(
-            |miss| match miss {
+        let (base, scope) = (&self.compiled.base, self.scope(signal));
+        let (to, body) = if self.replay.is_some() {
+            // History skips the action, so it needs no body, and a missing value is not an incident.
+            let to = action
+                .to
+                .as_ref()
+                .and_then(|to| to.render(base, &scope).ok());
+            (to.unwrap_or_default(), b"{}".to_vec())
+        } else {
+            let (to, body) = render(action, base, &scope).map_err(|miss| match miss {
                 Miss::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
                 Miss::Error(error) => error,
-            },
-        )?;
-        if let Some(full) = self.owes_too_much(body.len()) {
-            return Err(full);
-        }
+            })?;
+            if let Some(full) = self.owes_too_much(body.len()) {
+                return Err(full);
+            }
+            (to, body)
+        };
         Ok(event::Action {
             place: action.place.clone(),
             kind: action.kind,

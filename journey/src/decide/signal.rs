@@ -4,7 +4,7 @@ use super::moves::Why;
 use super::{Broken, Deciding};
 use crate::compiled::{Exit, Transition, Trigger};
 use crate::event::{Cause, EventKind};
-use crate::execution::{Status, Timer, TimerKind};
+use crate::execution::{Status, TimerKind};
 use crate::limits;
 use crate::signal::Signal;
 
@@ -22,6 +22,13 @@ impl Deciding<'_> {
     /// One signal on this execution.
     pub(super) fn signal(&mut self, signal: &Signal) {
         if self.state.is_ended() {
+            return;
+        }
+        if self.refuse_if_before_start(signal) {
+            // The customer record has taken the signal's attributes regardless.
+            if tells_of_customer(signal) {
+                self.customer_changed();
+            }
             return;
         }
         if self.must_wait() {
@@ -286,15 +293,9 @@ impl Deciding<'_> {
                         .patterns
                         .get(place)
                         .map_or(0, |s| s.iter().filter(|s| s.step == 0).count());
-                    let timer = Timer {
-                        visit: self.state.visit.number,
-                        kind: TimerKind::Absent,
-                        place: place.clone(),
-                        due,
-                        round: u32::try_from(rounds).unwrap_or(u32::MAX).saturating_add(1),
-                        waits: false,
-                        behind: 0,
-                    };
+                    let round = u32::try_from(rounds).unwrap_or(u32::MAX).saturating_add(1);
+                    let visit = self.state.visit.number;
+                    let timer = self.new_timer(visit, TimerKind::Absent, place, due, round);
                     let Match::Saw(mut events) = self.saw_step(place, 0) else {
                         return Ok(Match::No);
                     };

@@ -6,6 +6,7 @@ use crate::compiled::{Repeat, Stage, Trigger};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
 use crate::expr::Miss;
+use crate::limits;
 use crate::satisfied::STAYED_AWAY;
 use crate::time::Time;
 use crate::wait::Wait;
@@ -21,7 +22,9 @@ impl Deciding<'_> {
             return;
         };
         let stale = visit != 0 && visit != self.state.visit.number;
-        if stale || timer.waits || self.at < timer.due {
+        // History fires only replay timers, and nothing else fires those.
+        let foreign = timer.replay_at.is_some() != self.replay.is_some();
+        if stale || foreign || timer.waits || self.at < timer.due {
             return;
         }
         if self.must_wait() {
@@ -32,7 +35,10 @@ impl Deciding<'_> {
             });
             return;
         }
-        self.fire(&timer);
+        match self.replay {
+            Some(replay) => self.replay_timer(&timer, replay),
+            None => self.fire(&timer),
+        }
     }
 
     /// What a due timer does.
@@ -117,25 +123,31 @@ impl Deciding<'_> {
             return;
         };
         self.owe(&repeat.actions, None);
-        if repeat.at_most.is_some_and(|most| timer.round >= most) {
-            return;
-        }
-        if let Some(due) = self.next_round(repeat, timer.due) {
-            self.arm(
-                timer.visit,
-                TimerKind::Repeat,
-                &timer.place,
-                due,
-                timer.round.saturating_add(1),
-            );
+        // History would skip the actions of every further round up to `until`, so those rounds are only counted.
+        let until = self
+            .replay
+            .map_or(self.at, |replay| replay.until.max(self.at));
+        let (mut round, mut last) = (timer.round, timer.due);
+        while repeat.at_most.is_none_or(|most| round < most) {
+            let counts = repeat.at_most.is_some() && round - timer.round < limits::HISTORY_ROUNDS;
+            let from = if counts { self.at } else { until };
+            let Some(due) = self.next_round(repeat, last, from) else {
+                return;
+            };
+            round = round.saturating_add(1);
+            if self.replay.is_none() || due > until {
+                self.arm(timer.visit, TimerKind::Repeat, &timer.place, due, round);
+                return;
+            }
+            last = due;
         }
     }
 
-    /// The first point of the rhythm that is still to come: one that missed several fires once and goes on in step.
-    fn next_round(&mut self, repeat: &Repeat, last: Time) -> Option<Time> {
+    /// The first point of the rhythm after `from`. A repeat that missed several rounds fires once and stays in step.
+    fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
         let begin = self.state.visit.began.at;
-        match every.next_in_rhythm(begin, last, self.at) {
+        match every.next_in_rhythm(begin, last, from) {
             Ok(due) => Some(due),
             Err(Miss::Unknown(_)) => None,
             Err(Miss::Error(error)) => {

@@ -63,6 +63,7 @@ fn signal() -> Signal {
             r#"{"amount":100,"rate":1.5,"kind":"kyc","lines":[{"n":1},{"n":2},{"m":3}],"none":null,"when":"2026-03-01T09:00:00Z"}"#,
         ),
         attributes: BTreeMap::new(),
+        history: false,
     }
 }
 

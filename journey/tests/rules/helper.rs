@@ -73,6 +73,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
         identifiers: vec![key()],
         data: BTreeMap::new(),
         attributes: BTreeMap::new(),
+        history: false,
     };
     if rest.starts_with('{') {
         let end = rest.find("} ").map_or(rest.len(), |i| i + 1);

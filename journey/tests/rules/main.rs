@@ -12,6 +12,7 @@ mod entry;
 mod expressions;
 mod failed;
 mod helper;
+mod history;
 mod incidents;
 mod newest;
 mod properties;

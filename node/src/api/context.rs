@@ -156,6 +156,16 @@ impl ApiContext {
         responder: Responder,
         call: &CallContext,
     ) -> Result<(), Undelivered> {
+        if matches!(&*input, Input::Signal { signal, .. } if signal.history)
+            && let Err(status) = self.require(Feature::HistoryImport)
+        {
+            return Err(Undelivered {
+                customer,
+                input,
+                responder,
+                reply: Reply::Error(errors::item_error(&status)),
+            });
+        }
         if !call.forwarded {
             if self.topology.is_suspended() {
                 return Err(Undelivered {

@@ -66,6 +66,8 @@ pub(super) fn recorded(
         match decision.cause {
             Cause::Signal(mut signal) => {
                 signal.time = Some(decision.occurred.0);
+                // A replay has a clock of its own, on which imported history is live.
+                signal.set_history(sojourn_proto::v1::History::Unspecified);
                 match signal_from(signal) {
                     Ok(checked) => found.steps.push(Step::Signal(checked.signal)),
                     Err(_) => found.leave("a signal that this version does not accept any more"),

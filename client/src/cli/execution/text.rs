@@ -107,8 +107,12 @@ pub(super) fn one(e: &v1::Execution) -> String {
         lines.push(format!("kept       {name} = {}", show::value(Some(value))));
     }
     for timer in &e.timers {
+        let note = match timer.replay_at {
+            Some(_) => " (waits for the history import to continue)",
+            None => "",
+        };
         lines.push(format!(
-            "timer      {} {}",
+            "timer      {} {}{note}",
             show::time(Some(timer.due)),
             timer.place
         ));

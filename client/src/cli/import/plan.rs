@@ -1,12 +1,15 @@
 //! Looks through the files before the first row is sent: what is sent cannot be taken back, and a server takes signals in
 //! the order in which they arrive.
 
+use super::ImportArgs;
+use super::old_rows::OldRows;
 use super::progress::Progress;
 use super::source::Source;
 use super::titles::Titles;
 use crate::cli::exit::CliError;
 use crate::cli::{Output, show};
 use crate::input::{Course, Mapping, Reader, Spool};
+use crate::signal::Signal;
 use std::path::{Path, PathBuf};
 
 /// In which order rows are sent.
@@ -22,6 +25,8 @@ pub(super) enum Order {
 pub(super) struct Batch {
     pub files: Vec<PathBuf>,
     pub by_time: bool,
+    /// Whether the rows are sent as history, customer by customer.
+    pub history: bool,
     /// Whether the notes on its rows were printed.
     pub seen: bool,
 }
@@ -36,27 +41,49 @@ struct FileSurvey {
 
 /// Which files are sent together, in which order, and what is to be reported of it.
 pub(super) fn plan(
-    files: &[PathBuf],
+    args: &ImportArgs,
     mapping: &Mapping,
-    order: Option<Order>,
     titles: &mut Titles,
+    old: &mut OldRows,
     output: &mut Output,
 ) -> Result<Vec<Batch>, CliError> {
+    let (files, order) = (&args.files, args.order);
+    if args.history {
+        for path in files.iter().filter(|path| path.is_file()) {
+            look(path, mapping, titles, old, output)?;
+        }
+        // A customer's history may continue in any of the files.
+        return Ok(vec![Batch {
+            files: files.clone(),
+            by_time: true,
+            history: true,
+            seen: true,
+        }]);
+    }
     let each = |by_time: bool| {
         let batch = |path: &PathBuf| Batch {
             files: vec![path.clone()],
             by_time,
+            history: false,
             seen: false,
         };
         files.iter().map(batch).collect::<Vec<_>>()
     };
     // the standard input can be read only once
     if order == Some(Order::File) || !files.iter().all(|path| path.is_file()) {
+        if old.is_watching() {
+            for path in files.iter().filter(|path| path.is_file()) {
+                // A file that cannot be opened is reported when its turn comes.
+                let _ = follow(path, mapping, |signal| {
+                    old.see(signal);
+                });
+            }
+        }
         return Ok(each(order == Some(Order::Time)));
     }
     let mut seen = Vec::new();
     for path in files {
-        seen.push(look(path, mapping, titles, output)?);
+        seen.push(look(path, mapping, titles, old, output)?);
     }
     // files go by their first rows, also when the shell has put april before march
     seen.sort_by_key(|file| file.earliest);
@@ -66,7 +93,7 @@ pub(super) fn plan(
         .any(|pair| pair[0].latest > pair[1].earliest)
     {
         for file in &seen {
-            follow(&file.path, mapping, &mut across)?;
+            follow(&file.path, mapping, |signal| across.see(signal))?;
         }
     }
     let within: u64 = seen.iter().map(|file| file.backward).sum();
@@ -84,6 +111,7 @@ pub(super) fn plan(
         return Ok(vec![Batch {
             files: seen.into_iter().map(|file| file.path).collect(),
             by_time: true,
+            history: false,
             seen: true,
         }]);
     }
@@ -96,6 +124,7 @@ pub(super) fn plan(
         batches.push(Batch {
             by_time: file.backward > 0 || order == Some(Order::Time),
             files: vec![file.path],
+            history: false,
             seen: true,
         });
     }
@@ -107,6 +136,7 @@ fn look(
     path: &Path,
     mapping: &Mapping,
     titles: &mut Titles,
+    old: &mut OldRows,
     output: &mut Output,
 ) -> Result<FileSurvey, CliError> {
     let mut reader = Reader::open(path, mapping)?;
@@ -118,6 +148,7 @@ fn look(
         progress.row();
         if let Ok(signal) = &row.signal {
             course.see(signal);
+            old.see(signal);
             let time = signal.happened().map(|time| time.as_microsecond());
             earliest = earliest.into_iter().chain(time).min();
             latest = latest.max(time);
@@ -143,11 +174,11 @@ fn look(
     })
 }
 
-fn follow(path: &Path, mapping: &Mapping, course: &mut Course) -> Result<(), CliError> {
+fn follow(path: &Path, mapping: &Mapping, mut see: impl FnMut(&Signal)) -> Result<(), CliError> {
     let mut reader = Reader::open(path, mapping)?;
     while let Ok(Some(row)) = reader.next_row() {
         if let Ok(signal) = &row.signal {
-            course.see(signal);
+            see(signal);
         }
     }
     Ok(())
@@ -162,6 +193,9 @@ impl Batch {
             return Ok(Source::File(reader, course));
         }
         let mut spool = Spool::new(self.by_time);
+        if self.history {
+            spool = spool.by_customer();
+        }
         let mut broken = None;
         for (file, path) in (0..).zip(&self.files) {
             let failed =
@@ -171,6 +205,10 @@ impl Batch {
                 match reader.next_row() {
                     Ok(Some(row)) => spool.push(file, &row).map_err(|e| failed(&e))?,
                     Ok(None) => break,
+                    // Without the rest of a customer's history, timers would fire that those rows prevent.
+                    Err(e) if self.history => {
+                        return Err(failed(&format_args!("{e}; nothing was imported")));
+                    }
                     Err(e) => {
                         broken.get_or_insert(format!("{}: {e}", path.display()));
                         break;
@@ -180,6 +218,6 @@ impl Batch {
             titles.of(&reader);
         }
         let rows = spool.rows().map_err(|e| CliError::no(e.to_string()))?;
-        Ok(Source::of_rows(rows, broken))
+        Ok(Source::of_rows(rows, broken, self.history))
     }
 }

@@ -1,6 +1,7 @@
 //! The progress of an import, beside the data, so that it can go on after it was broken off. Losing the file costs time
 //! and nothing else: importing again from the start is safe.
 
+use super::plan::Batch;
 use super::summary::Summary;
 use crate::cli::exit::CliError;
 use sha2::Digest as _;
@@ -28,6 +29,9 @@ pub(super) struct State {
     /// Whether rows are sent in the order of their times, and counted so.
     #[serde(default)]
     pub by_time: bool,
+    /// Whether this is a history import, which sends the rows customer by customer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub history: bool,
     /// Every row up to this one has its answer.
     pub rows: u64,
     /// What became of them.
@@ -51,7 +55,7 @@ impl Resume {
         mapping: &str,
         workspace: &str,
         cluster: &str,
-        by_time: bool,
+        batch: &Batch,
     ) -> Result<Resume, CliError> {
         let path = given.map_or_else(|| beside(data), Path::to_path_buf);
         let data = data.to_path_buf();
@@ -64,7 +68,8 @@ impl Resume {
             mapping: mapping.to_owned(),
             workspace: workspace.to_owned(),
             cluster: cluster.to_owned(),
-            by_time,
+            by_time: batch.by_time,
+            history: batch.history,
             rows: 0,
             summary: Summary::default(),
         };
@@ -104,7 +109,14 @@ impl Resume {
             Some("belongs to another workspace")
         } else if !state.cluster.is_empty() && !cluster.is_empty() && state.cluster != cluster {
             Some("is of an import into another cluster")
-        } else if state.by_time != by_time {
+        } else if state.history && !fresh.history {
+            return Err(CliError::no(format!(
+                "the state file {} belongs to an unfinished history import; add --history to continue it",
+                path.display()
+            )));
+        } else if fresh.history && !state.history {
+            Some("belongs to an import without --history")
+        } else if state.by_time != fresh.by_time {
             Some(
                 "is of an import in another order, which --order file or --order time goes on with",
             )

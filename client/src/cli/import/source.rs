@@ -1,14 +1,15 @@
 //! Where the rows of an import come from: a file as it is read, or rows that were put in order before.
 
 use crate::cli::show;
-use crate::input::{Course, Reader, Row, Spooled};
+use crate::history::History;
+use crate::input::{self, Course, Reader, Row, Spooled};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 pub(super) enum Source {
     /// With what is seen of the order of its rows, where nobody has looked at them before.
     File(Box<Reader>, Option<Course>),
-    Rows(Rows),
+    Rows(Box<Rows>),
 }
 
 /// Rows in the order of their times.
@@ -18,6 +19,37 @@ pub(super) struct Rows {
     taken: Arc<AtomicU64>,
     /// What ended the reading of a file before its end.
     broken: Option<String>,
+    /// Whether the rows are history. They are then grouped by customer.
+    history: bool,
+    /// The row after the one that was returned last.
+    peeked: Option<input::Next>,
+}
+
+impl Rows {
+    /// The next row. In a history import it is marked with whether it is its customer's last.
+    fn next(&mut self) -> std::io::Result<Option<input::Next>> {
+        let next = match self.peeked.take() {
+            Some(next) => Some(next),
+            None => self.rows.next_row()?,
+        };
+        let Some(mut next) = next else {
+            return Ok(None);
+        };
+        if self.history {
+            self.peeked = self.rows.next_row()?;
+            let place = match &self.peeked {
+                Some(after) if after.customer == next.customer => History::More,
+                _ => History::Last,
+            };
+            let clock = next.clock;
+            next.row.signal = next.row.signal.map(|mut signal| {
+                // As in `simulate`, a row without a time has that of the row before it.
+                signal.wire.time = signal.wire.time.or(clock);
+                signal.history(place)
+            });
+        }
+        Ok(Some(next))
+    }
 }
 
 /// A row, and where it stands.
@@ -30,13 +62,15 @@ pub(super) struct Next {
 }
 
 impl Source {
-    pub fn of_rows(rows: Spooled, broken: Option<String>) -> Source {
-        Source::Rows(Rows {
+    pub fn of_rows(rows: Spooled, broken: Option<String>, history: bool) -> Source {
+        Source::Rows(Box::new(Rows {
             total: rows.count(),
             rows,
             taken: Arc::default(),
             broken,
-        })
+            history,
+            peeked: None,
+        }))
     }
 
     /// The next row; `None` at the end.
@@ -57,7 +91,7 @@ impl Source {
             }
             Source::Rows(rows) => rows,
         };
-        match rows.rows.next_row().map_err(|e| e.to_string())? {
+        match rows.next().map_err(|e| e.to_string())? {
             Some(next) => Ok(Some(Next {
                 file: next.file as usize,
                 place: rows.taken.fetch_add(1, Ordering::Relaxed) + 1,

@@ -55,15 +55,15 @@ impl CustomerActorState {
         signal: &Signal,
         sent: &v1::Signal,
         content: u64,
+        at: Time,
     ) -> Result<Draft, Reply> {
-        let at = self.session.at();
         let moment = Moment::of(signal, at);
         let time_ahead = signal.time.is_some_and(|t| t > at);
         let view = self.context.view();
         let empty = WorkspaceView::default();
         let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
         let record = self.known.as_ref().map(|k| &k.customer);
-        let plan = plan::plan(workspace, record, &self.me.key, signal, at);
+        let plan = plan::plan(workspace, record, &self.me.key, signal, moment.clock());
         if let Some(journey) = workspace.unreadable_for(&signal.kind, !plan.parts.is_empty()) {
             return Err(try_again_later(journey));
         }
@@ -200,8 +200,8 @@ impl CustomerActorState {
         execution: &ExecutionKey,
         cause: impl Fn(String) -> stored::cause::Cause,
         content: u64,
+        moment: Moment,
     ) -> Result<Draft, Reply> {
-        let moment = Moment::now(self.session.at());
         let known = self.known.as_ref();
         let customer = known.map(|k| k.customer.clone());
         let Some(customer) = customer else {
@@ -287,7 +287,7 @@ impl CustomerActorState {
         let Some(first) = part.events.first() else {
             return Err(Reply::Receipt(v1::Receipt::default()));
         };
-        // a signal that had waited brings its own time: all events of its release bear it
+        // A signal that waited, or a replayed timer, has its own time, which all of its events share.
         let moment = Moment {
             occurred: first.occurred,
             ..moment
@@ -350,8 +350,7 @@ impl CustomerActorState {
 
     /// The customer leaves memory, if nothing of theirs is active and nothing was decided within the dedup window.
     /// Of one who has left, history expires if it is due.
-    pub(super) fn leave(&mut self) -> Result<Draft, Reply> {
-        let moment = Moment::now(self.session.at());
+    pub(super) fn leave(&mut self, moment: Moment) -> Result<Draft, Reply> {
         let long_ago = Time(moment.at.0.saturating_sub(self.context.dedup_window.0));
         let remainder = self
             .returning

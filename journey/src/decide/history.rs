@@ -1,0 +1,148 @@
+//! Imported history. The clock is set back to the signal's own time, and every action is skipped.
+//!
+//! A timer that history arms with a due time in the past is a *replay timer* ([`Timer::replay_at`]). The scheduler leaves
+//! it alone. The caller fires it with [`super::Moment::replay`], before the customer's next signal or after their last one.
+
+use super::render::status_path;
+use super::{AttemptResult, Deciding};
+use crate::compiled::Transition;
+use crate::event::{ActionOutcome, EventKind};
+use crate::execution::Timer;
+use crate::limits;
+use crate::signal::Signal;
+use crate::time::Time;
+use crate::value::Value;
+
+/// The reason that the timeline gives for an action skipped in imported history.
+const HISTORY_IMPORT: &str = "history import";
+
+/// The state of a decision that replays the past.
+#[derive(Clone, Copy)]
+pub(super) struct Replay {
+    /// The owner's clock. Timers due by then belong to the past.
+    pub now: Time,
+    /// The time up to which no further signal arrives.
+    pub until: Time,
+    /// Whether a hold is being released. No import follows a release, so it also fires the replay timers that it arms.
+    pub releasing: bool,
+}
+
+impl Deciding<'_> {
+    /// Decides from here on as if it were `time`, but no earlier than the start of the current visit.
+    pub(super) fn rewind(&mut self, time: Time, replay: Replay) {
+        self.replay = Some(replay);
+        self.occurred = time;
+        self.at = time.max(self.state.visit.began.at);
+    }
+
+    /// Turns a new timer into a replay timer if history arms it and it is already overdue.
+    pub(super) fn mark_overdue(&self, timer: Timer) -> Timer {
+        match self.replay {
+            Some(replay) if timer.due <= replay.now => Timer {
+                replay_at: Some(timer.due.max(self.at)),
+                waits: replay.releasing,
+                ..timer
+            },
+            _ => timer,
+        }
+    }
+
+    /// Fires a replay timer at its own time.
+    pub(super) fn replay_timer(&mut self, timer: &Timer, replay: Replay) {
+        let began = self.state.visit.began.at;
+        if self.state.visit.number < limits::HISTORY_VISITS {
+            self.rewind(timer.replay_at.unwrap_or(timer.due).max(began), replay);
+            self.fire(timer);
+            return;
+        }
+        // Probably a loop of timers: skip ahead, as after a long outage.
+        self.rewind(replay.until.max(began), replay);
+        let message = format!(
+            "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
+            limits::HISTORY_VISITS
+        );
+        self.incident("history", message);
+        if timer.due > began {
+            self.fire(timer);
+        } else {
+            // The loop takes no time, so skipping ahead would never end it.
+            self.emit(EventKind::TimerFired {
+                visit: timer.visit,
+                place: timer.place.clone(),
+                round: timer.round,
+            });
+        }
+    }
+
+    /// Refuses an imported signal that happened before this execution started. Returns whether it did.
+    pub(super) fn refuse_if_before_start(&mut self, signal: &Signal) -> bool {
+        let started = self.state.started.occurred;
+        if self.replay.is_none() || self.occurred >= started {
+            return false;
+        }
+        self.emit(EventKind::Refused {
+            kind: signal.kind.clone(),
+            reason: format!(
+                "{HISTORY_IMPORT}: the signal is older than this run, which started at {started}"
+            ),
+        });
+        true
+    }
+
+    /// Settles every action of this decision as skipped, and follows the transitions that wait for those results.
+    pub(super) fn skip_actions(&mut self) {
+        let first = self.events.first().map_or(u64::MAX, |event| event.number);
+        let mut results = 0;
+        while let Some(owed) = self.state.owed.iter().find(|o| o.number >= first) {
+            let (action, reason) = (owed.number, HISTORY_IMPORT.to_owned());
+            // The limit ends a journey that repeats an awaited action until it succeeds.
+            if owed.action.awaited.is_none() || results >= limits::MOVES_IN_A_ROW {
+                self.emit(EventKind::Settled {
+                    action,
+                    attempt: 1,
+                    outcome: ActionOutcome::Skipped { reason },
+                });
+                continue;
+            }
+            results += 1;
+            self.action_result(action, 1, AttemptResult::Skipped { reason });
+            // Signals behind a hold would postpone this move, and a live one among them would then act on it.
+            if self.unsettled && !self.state.is_ended() {
+                self.settle(None);
+            }
+        }
+    }
+
+    /// Raises an incident if the current stage waits for the result of a skipped action. Leaving the stage clears it.
+    pub(super) fn report_missing_result(&mut self) {
+        if self.state.is_ended() || self.state.incident.is_some() {
+            return;
+        }
+        let transitions = self.stage().map_or(&[][..], |stage| &stage.transitions);
+        for transition in transitions {
+            if let Some(name) = self.missing_result(transition) {
+                let message = format!(
+                    "waits for the result of action `{name}`, which the history import skipped; move the execution \
+                     with `sojourn execution override`, or clear this incident"
+                );
+                self.incident(&transition.place, message);
+                return;
+            }
+        }
+    }
+
+    /// The name of an action whose result the transition needs and will never get.
+    fn missing_result<'t>(&self, transition: &'t Transition) -> Option<&'t str> {
+        let paths = transition.when.iter().flat_map(|when| when.builtins());
+        let mut names = paths.filter_map(|path| match path.0.as_slice() {
+            [root, name, ..] if root == "action" => Some(name.as_str()),
+            _ => None,
+        });
+        names.find(|name| {
+            let status = self.state.facts.get(&status_path(name)).map(|f| &f.value);
+            let mut owed = self.state.owed.iter();
+            matches!(status, Some(Value::String(s)) if s == "skipped" || s == "pending")
+                && !owed.any(|o| o.action.awaited.as_deref() == Some(*name))
+        })
+    }
+}

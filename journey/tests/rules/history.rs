@@ -1,0 +1,527 @@
+//! Imported history: the state becomes what it would have been at the time, and nothing is owed for the past.
+
+use crate::helper::{World, at, compile, key, short, signal};
+use proptest::prelude::*;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::{ByHand, Command, Input, Moment, decide};
+use sojourn_journey::enter::enter;
+use sojourn_journey::event::Event;
+use sojourn_journey::evolve::evolve;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::limits;
+use sojourn_journey::owed::{next_replay, next_timer, owes_release};
+use sojourn_journey::plan::{Catalog, JourneyState, PlanPart, plan};
+use sojourn_journey::tally::Tally;
+use sojourn_journey::time::Time;
+use std::sync::Arc;
+
+/// One customer in one journey, driven as a server drives them. Unlike a simulation's clock, this one is in the present.
+struct Owner {
+    journey: Arc<Compiled>,
+    now: Time,
+    customer: Arc<Customer>,
+    /// By run, from 1.
+    runs: Vec<Execution>,
+    tally: Tally,
+    log: Vec<String>,
+}
+
+impl Catalog for Owner {
+    fn live(&self, _: &str) -> Option<(u32, Arc<Compiled>)> {
+        Some((1, self.journey.clone()))
+    }
+    fn version(&self, _: &str, _: u32) -> Option<Arc<Compiled>> {
+        Some(self.journey.clone())
+    }
+    fn listening(&self, _: &str) -> Vec<String> {
+        vec![self.journey.name.clone()]
+    }
+    fn state(&self, _: &str) -> JourneyState {
+        JourneyState::Active
+    }
+}
+
+impl Owner {
+    fn new(journey: &str, now: &str) -> Owner {
+        Owner {
+            journey: compile(journey),
+            now: at(now),
+            customer: Arc::new(Customer::new(key())),
+            runs: Vec::new(),
+            tally: Tally::default(),
+            log: Vec::new(),
+        }
+    }
+
+    fn last(&self) -> &Execution {
+        self.runs.last().expect("an execution")
+    }
+
+    /// Takes a step and returns its events: `row TIME SIGNAL`, `end`, `live SIGNAL`, `wait TIME`, `hold` or `resume`.
+    fn step(&mut self, step: &str) -> String {
+        let (word, rest) = step.split_once(' ').unwrap_or((step, ""));
+        match word {
+            "row" => {
+                let (time, text) = rest.split_once(' ').expect("row TIME SIGNAL");
+                self.signal(text, at(time), true);
+            }
+            "live" => self.signal(rest, self.now, false),
+            "end" => self.replay(self.now),
+            "wait" => self.wait(at(rest)),
+            "hold" => self.command(ByHand::Hold),
+            "resume" => self.command(ByHand::Resume),
+            _ => panic!("unknown step {step:?}"),
+        }
+        std::mem::take(&mut self.log).join(" | ")
+    }
+
+    fn signal(&mut self, text: &str, time: Time, history: bool) {
+        let mut signal = signal(text, "id", time);
+        signal.history = history;
+        self.replay(time);
+        let moment = Moment::of(&signal, self.now);
+        let planned = plan(self, Some(&self.customer), &key(), &signal, moment.clock());
+        self.customer = planned.customer;
+        for part in planned.parts {
+            match part {
+                PlanPart::Existing { run, .. } => self.decide(run, Input::Signal(&signal), moment),
+                PlanPart::Enter { run, .. } => {
+                    let events =
+                        enter(&self.journey, 1, &self.customer, &signal, None, run, moment);
+                    self.apply(run, &events);
+                }
+                PlanPart::Refused { .. } => self.log.push("no entry".to_owned()),
+                PlanPart::Ended { .. } => {}
+            }
+        }
+    }
+
+    fn replay(&mut self, until: Time) {
+        while let Some(timer) = self
+            .runs
+            .last()
+            .and_then(|e| next_replay(e, until, |t| !t.waits))
+        {
+            let timer = timer.clone();
+            self.fire(&timer, Moment::replay(until, self.now));
+        }
+    }
+
+    /// Lets the present move on, and fires the scheduler's timers.
+    fn wait(&mut self, until: Time) {
+        while let Some(timer) = next_timer(self.last()).filter(|t| t.due <= until).cloned() {
+            self.now = self.now.max(timer.due);
+            self.fire(&timer, Moment::now(self.now));
+        }
+        self.now = until;
+    }
+
+    fn fire(&mut self, timer: &sojourn_journey::execution::Timer, moment: Moment) {
+        let input = Input::Timer {
+            visit: timer.visit,
+            place: &timer.place,
+            round: timer.round,
+        };
+        self.decide(self.last().run, input, moment);
+    }
+
+    fn command(&mut self, what: ByHand) {
+        let command = Command {
+            id: "c".to_owned(),
+            actor: "ann".to_owned(),
+            reason: String::new(),
+            expected_visit: None,
+            what,
+        };
+        let (run, now) = (self.last().run, Moment::now(self.now));
+        self.decide(run, Input::Command(&command), now);
+        while owes_release(self.last()) {
+            self.decide(run, Input::Release, now);
+        }
+    }
+
+    fn decide(&mut self, run: u32, input: Input<'_>, moment: Moment) {
+        let state = &self.runs[run as usize - 1];
+        let events = decide(&self.journey, state, &self.customer, input, moment);
+        self.apply(run, &events.expect("it is not refused"));
+    }
+
+    fn apply(&mut self, run: u32, events: &[Event]) {
+        // A stored decision has one pair of times for each execution.
+        let times = |event: &Event| (event.at, event.occurred);
+        assert!(
+            events
+                .windows(2)
+                .all(|pair| times(&pair[0]) == times(&pair[1]))
+        );
+        let index = run as usize - 1;
+        self.tally.count("", self.runs.get(index), events);
+        for event in events {
+            match self.runs.get_mut(index) {
+                Some(state) => evolve(state, event),
+                None => self.runs.extend(Execution::begin(event)),
+            }
+            Arc::make_mut(&mut self.customer).note(&self.journey.name, None, run, event);
+            self.log.extend(short(event));
+        }
+    }
+}
+
+/// Given a journey and the present time, each step gives these events; `*` accepts any.
+fn check(journey: &str, now: &str, steps: &[(&str, &str)]) -> Owner {
+    let mut owner = Owner::new(journey, now);
+    for (step, expected) in steps {
+        let found = owner.step(step);
+        assert!(
+            *expected == "*" || found == *expected,
+            "{step}\n  expected {expected}\n  found    {found}"
+        );
+    }
+    owner
+}
+
+const TRIAL: &str = r#"
+journey: j
+entry: [{ on: a.signup }]
+reentry: { mode: after_exit, wait: 30d }
+stages:
+  - stage: trial
+    enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: Hello } }]
+    transitions:
+      - { to: paid, on: a.paid }
+      - { to: lapsed, after: 7d }
+  - stage: lapsed
+    enter: [{ log: { text: lapsed } }]
+    transitions:
+      - { to: paid, on: a.paid }
+      - { to: lost, after: 20d }
+  - { stage: paid, enter: [{ log: { text: thanks } }], end: converted }
+  - { stage: lost, enter: [{ log: { text: goodbye } }], end: lost }
+"#;
+
+const SIGNUP: (&str, &str) = (
+    "row 1d a.signup",
+    "start trial 1 | arm trial/1 8d | do trial/enter/0 | skipped history import",
+);
+const LAPSES: &str = "fire trial/1 | trial>lapsed 2 (timer trial/1) | arm lapsed/1 28d | do lapsed/enter/0 | \
+                      skipped history import";
+
+#[test]
+fn a_row_in_time_beats_its_overdue_timer_however_late_it_is_imported() {
+    let paid = "trial>paid 2 (signal trial/0) | do paid/enter/0 | completed paid converted | skipped history import";
+    let steps = [
+        SIGNUP,
+        ("wait 500d", ""),
+        ("row 7d a.paid", paid),
+        ("end", ""),
+    ];
+    let owner = check(TRIAL, "400d", &steps);
+    assert_eq!(owner.last().ended.map(|ended| ended.at), Some(at("7d")));
+    assert!(owner.last().owed.is_empty());
+}
+
+#[test]
+fn timers_due_before_a_row_fire_first() {
+    let paid = format!(
+        "{LAPSES} | lapsed>paid 3 (signal lapsed/0) | do paid/enter/0 | completed paid converted | skipped history import"
+    );
+    check(TRIAL, "400d", &[SIGNUP, ("row 9d a.paid", &paid)]);
+}
+
+#[test]
+fn overdue_timers_fire_silently_and_a_future_one_acts_on_time() {
+    let lost =
+        "fire lapsed/1 | lapsed>lost 3 (timer lapsed/1) | do lost/enter/0 | completed lost lost";
+    let steps = [
+        SIGNUP,
+        ("end", LAPSES),
+        ("wait 27d", ""),
+        ("wait 28d", lost),
+    ];
+    assert_eq!(check(TRIAL, "10d", &steps).last().owed.len(), 1);
+}
+
+#[test]
+fn a_live_signal_acts_for_itself_and_not_for_the_past() {
+    let paid = format!(
+        "{LAPSES} | lapsed>paid 3 (signal lapsed/0) | do paid/enter/0 | completed paid converted"
+    );
+    let owner = check(TRIAL, "10d", &[SIGNUP, ("live a.paid", &paid)]);
+    assert_eq!(owner.last().owed.len(), 1);
+}
+
+#[test]
+fn the_wait_for_reentry_follows_the_rows() {
+    let again = "start trial 2 | arm trial/1 39d | do trial/enter/0 | skipped history import";
+    let steps = [
+        SIGNUP,
+        ("row 2d a.paid", "*"),
+        ("row 31d a.signup", "no entry"),
+        ("row 32d a.signup", again),
+    ];
+    check(TRIAL, "400d", &steps);
+}
+
+#[test]
+fn a_row_from_before_a_live_run_leaves_its_timers_alone() {
+    let start = r#"live a.signup attributes={"email":"a@example.org"}"#;
+    let mut owner = check(TRIAL, "400d", &[(start, "*")]);
+    let before = owner.last().clone();
+    assert!(
+        owner
+            .step("row 5d a.paid")
+            .starts_with("refused history import: the signal is older than this run")
+    );
+    assert_eq!(owner.step("end"), "");
+    assert_eq!(
+        (&owner.last().timers, &owner.last().owed),
+        (&before.timers, &before.owed)
+    );
+    assert!(
+        owner
+            .step("wait 407d")
+            .ends_with("arm lapsed/1 427d | do lapsed/enter/0")
+    );
+}
+
+#[test]
+fn a_row_from_during_a_live_run_moves_it_silently() {
+    let start = r#"live a.signup attributes={"email":"a@example.org"}"#;
+    let paid = "trial>paid 2 (signal trial/0) | do paid/enter/0 | completed paid converted | skipped history import";
+    let steps = [(start, "*"), ("wait 404d", ""), ("row 402d a.paid", paid)];
+    // The live welcome message is still owed.
+    assert_eq!(check(TRIAL, "400d", &steps).last().owed.len(), 1);
+}
+
+#[test]
+fn rows_wait_for_a_hold_and_stay_silent_afterwards() {
+    let released = format!(
+        "resumed ann | {LAPSES} | take | unmatched a.other | take | lapsed>paid 3 (signal lapsed/0) | do paid/enter/0 | \
+         completed paid converted"
+    );
+    let steps = [
+        SIGNUP,
+        ("hold", "held ann"),
+        ("row 9d a.other", "waits trial/1 | queue a.other"),
+        ("end", ""),
+        ("live a.paid", "queue a.paid"),
+        ("resume", &released),
+    ];
+    assert_eq!(check(TRIAL, "10d", &steps).last().owed.len(), 1);
+}
+
+const REMINDERS: &str = r#"
+journey: j
+entry: [{ on: a.start }]
+stages:
+  - stage: open
+    repeat:
+      - { every: 1h, do: [{ log: { text: hourly } }] }
+      - { every: 100d, at_most: 12, do: [{ log: { text: rarely } }] }
+    transitions: [{ to: done, on: a.done }]
+  - { stage: done, end: done }
+"#;
+
+#[test]
+fn years_of_a_repeat_take_one_step_and_count_towards_its_limit() {
+    let end = "fire open/repeat/0 | do open/repeat/0/do/0 | arm open/repeat/0 24001h #2 | skipped history import | \
+               fire open/repeat/1 | do open/repeat/1/do/0 | arm open/repeat/1 1100d #11 | skipped history import";
+    check(REMINDERS, "1000d", &[("row 0s a.start", "*"), ("end", end)]);
+}
+
+#[test]
+fn a_loop_of_timers_is_bounded_and_reported() {
+    // With the first trigger, the loop goes on in the present. With the second, it takes no time and has to be cut.
+    for (trigger, timers) in [("after: 1h", 1), (r#"at: '"2020-01-01T00:00:00Z"'"#, 0)] {
+        let journey = format!(
+            "journey: j\nentry: [{{ on: a.start }}]\nstages:\n\
+             - {{ stage: one, transitions: [{{ to: two, {trigger} }}] }}\n\
+             - {{ stage: two, transitions: [{{ to: one, {trigger} }}, {{ to: done, on: a.done }}] }}\n\
+             - {{ stage: done, end: done }}\n"
+        );
+        let owner = check(&journey, "1000d", &[("row 0s a.start", "*"), ("end", "*")]);
+        let state = owner.last();
+        assert!(state.visit.number <= limits::HISTORY_VISITS + 1);
+        assert_eq!(
+            state.incident.as_ref().map(|i| i.place.as_str()),
+            Some("history")
+        );
+        assert_eq!(
+            state.timers.iter().filter(|t| t.due > owner.now).count(),
+            timers
+        );
+        assert_eq!(state.timers.len(), timers);
+    }
+}
+
+const SCORING: &str = r#"
+journey: j
+entry: [{ on: a.start }]
+stages:
+  - stage: scoring
+    enter: [{ webhook: { to: hook, await: score } }]
+    transitions:
+      - { to: done, when: 'action.score.status == "done"' }
+      - { to: done, on: a.done }
+  - { stage: done, end: done }
+"#;
+
+#[test]
+fn waiting_for_a_skipped_result_is_an_incident_until_a_row_moves_on() {
+    let mut owner = check(SCORING, "400d", &[("row 1d a.start", "*")]);
+    let incident = owner.last().incident.clone().expect("an incident");
+    assert!(
+        incident
+            .message
+            .contains("`score`, which the history import skipped")
+    );
+    owner.step("row 2d a.done");
+    assert_eq!(
+        (owner.last().is_ended(), &owner.last().incident),
+        (true, &None)
+    );
+}
+
+#[test]
+fn a_journey_can_handle_a_skipped_result() {
+    let journey = SCORING.replace(r#"== "done""#, r#"== "skipped""#);
+    let owner = check(&journey, "400d", &[("row 1d a.start", "*")]);
+    assert_eq!(
+        (owner.last().is_ended(), &owner.last().incident),
+        (true, &None)
+    );
+}
+
+#[test]
+fn retrying_a_skipped_action_for_ever_is_cut_short() {
+    let journey = SCORING.replace(
+        "{ to: done, on: a.done }",
+        r#"{ to: scoring, when: 'action.score.status == "skipped"' }"#,
+    );
+    let owner = check(&journey, "400d", &[("row 1d a.start", "*")]);
+    assert!(owner.last().owed.is_empty() && owner.last().incident.is_some());
+}
+
+const EVERYTHING: &str = r#"
+journey: j
+entry: [{ on: a.start }]
+exit: [{ on: a.gone, outcome: gone }]
+deadline: { after: 40d, escalate: [{ log: { text: late } }], move: idle }
+goal: { stage: two, within: 10d }
+reentry: { mode: after_exit, wait: 2d }
+variables: { n: { type: number, from: signal.data.n } }
+stages:
+  - stage: one
+    enter: [{ webhook: { to: hook } }]
+    leave: [{ log: { text: out } }]
+    repeat:
+      - { every: 1d, at_most: 5, do: [{ log: { text: again } }] }
+      - { every: 7h, do: [{ log: { text: often } }] }
+    stalled_after: 2d
+    deadline: [{ after: 3d, escalate: [{ log: { text: chase } }] }, { after: 6d, move: idle }]
+    transitions:
+      - { to: two, on: a.up, where: 'signal.data.n > 2', keep: { n: signal.data.n } }
+      - { to: two, all: [a.p, a.q], within: 2d }
+      - { to: idle, after: 30h, when: 'vars.n > 3' }
+      - { to: idle, at: a.due }
+  - stage: two
+    transitions:
+      - { to: one, absent: a.p, within: 12h }
+      - { to: one, absent: a.up, after: a.q, within: 1d }
+      - { to: idle, sequence: [a.p, a.q] }
+      - { to: end, on: a.end }
+  - stage: idle
+    transitions:
+      - { to: one, on: a.back }
+      - { to: two, on: a.p, when: 'customer.tier > 3' }
+      - { to: end, after: 5d }
+  - stage: end
+    end: done
+"#;
+
+/// Rows after the first, as hours since the one before and a signal.
+fn rows() -> impl Strategy<Value = Vec<(u32, String)>> {
+    let kinds = [
+        "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "a.moved",
+    ];
+    let row = (prop::sample::select(kinds.to_vec()), 0..6u32).prop_map(|(kind, n)| match kind {
+        "a.moved" => format!(r#"a.moved {{"due":"{}"}}"#, at(&format!("{}d", 1 + n * 4))),
+        _ => format!(r#"{kind} {{"n":{n}}}"#),
+    });
+    prop::collection::vec((0..90u32, row), 0..30)
+}
+
+/// An execution without the numbers that depend on how many rounds of a repeat were recorded.
+fn comparable(state: &Execution) -> Execution {
+    let mut state = state.clone();
+    state.next = 0;
+    state.facts.values_mut().for_each(|fact| fact.position = 0);
+    state.timers.sort_by(|a, b| a.place.cmp(&b.place));
+    for timer in state
+        .timers
+        .iter_mut()
+        .filter(|t| t.place.ends_with("repeat/1"))
+    {
+        timer.round = 0;
+    }
+    state
+}
+
+/// Imports the rows `later` hours after the last of them, and compares the result with a simulation.
+fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
+    let first = r#"a.start {"n":1} attributes={"tier":4}"#;
+    let now = format!("{}h", 1 + rows.iter().map(|row| row.0).sum::<u32>() + later);
+    let (mut world, mut owner) = (World::new(&[journey]), Owner::new(journey, &now));
+    world.step("1h", first);
+    owner.step(&format!("row 1h {first}"));
+    if held {
+        owner.step("hold");
+    }
+    let mut hours = 1;
+    for (pass, row) in rows {
+        hours += pass;
+        world.step(&format!("{hours}h"), row);
+        owner.step(&format!("row {hours}h {row}"));
+    }
+    world.step(&now, "wait");
+    owner.step("end");
+    if held {
+        owner.step("resume");
+    }
+    let expected: Vec<Execution> = world.simulation.executions().map(comparable).collect();
+    assert_eq!(
+        owner.runs.iter().map(comparable).collect::<Vec<_>>(),
+        expected
+    );
+    assert_eq!(Some(&*owner.customer), world.simulation.customer(&key()));
+    let mut tally = Tally::default();
+    for state in &expected {
+        let events = world
+            .events()
+            .into_iter()
+            .filter(|(key, _)| key.run == state.run);
+        tally.count(
+            "",
+            None,
+            &events.map(|(_, event)| event).collect::<Vec<_>>(),
+        );
+    }
+    assert_eq!(owner.tally, tally);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 192, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn an_import_ends_in_the_state_of_a_simulation(rows in rows(), later in 0..400u32) {
+        compare(EVERYTHING, &rows, later, false);
+    }
+
+    /// A held run takes all of the customer's rows, so none of them can start another.
+    #[test]
+    fn so_does_an_import_into_a_held_execution(rows in rows(), later in 0..400u32) {
+        let once = EVERYTHING.replace("mode: after_exit, wait: 2d", "mode: never");
+        compare(&once, &rows, later, true);
+    }
+}
