@@ -353,7 +353,7 @@ impl Node {
         tasks.spawn(membership.clone().tell_own_changes());
         tasks.spawn(peer_status::watch_clocks(topology.clone(), trusted));
         tasks.spawn(level::follow(membership.clone()));
-        if config.listen.public_url.is_some() && config.email.relay.is_some() {
+        if config.listen.public_url.is_some() && api.actions.relay.is_some() {
             tasks.spawn(crate::api::keep_cluster_key(api.clone()));
         }
         tasks.spawn(crate::api::disable_gone(api.clone(), gone));

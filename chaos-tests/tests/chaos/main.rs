@@ -12,6 +12,7 @@ mod cloudevents;
 mod consent;
 mod customers;
 mod deactivated;
+mod email_content;
 mod emails;
 mod endpoints;
 mod event_logs;
