@@ -29,6 +29,7 @@ use links::Links;
 use reply::Fault;
 use smtp::SendError;
 use sojourn_journey::decide::AttemptResult;
+use sojourn_journey::event::Action;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::time::Span;
 use sojourn_journey::value::Value;
@@ -59,6 +60,12 @@ impl Composed {
     }
 }
 
+/// The bare address that an email is sent to, if it has a valid one.
+pub(super) fn recipient(action: &Action) -> Option<String> {
+    let mailbox = compose::mailbox("to", &action.to).ok()?;
+    Some(mailbox.email.to_string())
+}
+
 /// Sends the email, and tells the customer's journeys what became of it.
 pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptResult {
     let Some(relay) = &context.relay else {
@@ -70,7 +77,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
     // A malformed key or `reply_to` is the journey's mistake. Only a malformed recipient is a bounce.
     let action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,
-        Err(error) if compose::mailbox("to", &attempt.action.to).is_ok() => {
+        Err(error) if recipient(&attempt.action).is_some() => {
             return AttemptResult::Failed { error };
         }
         Err(error) => return bounced(context, attempt, error, true).await,
@@ -207,7 +214,7 @@ fn compose(
 /// Puts an address that does not exist on the suppression list. If that fails, its next bounce tries again.
 async fn suppress(context: &ActionContext, attempt: &Attempt, reply: &str) {
     let entry = Suppression {
-        address: attempt.action.to.clone(),
+        address: recipient(&attempt.action).unwrap_or_default(),
         reason: SuppressionReason::HardBounce.into(),
         note: reply.to_owned(),
         ..Suppression::default()

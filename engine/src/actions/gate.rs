@@ -6,6 +6,7 @@
 //! that has been acknowledged, even if this node has just lost the shard.
 
 use super::attempt::{ActionContext, Attempt};
+use super::email;
 use crate::catalog::View;
 use crate::catalog::suppressions::normalize;
 use crate::clock;
@@ -163,7 +164,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     let workspace = &*attempt.customer.workspace;
     let addresses = match (audience, attempt.action.kind) {
         (Audience::Record | Audience::System, _) => return Ok(()),
-        (_, ActionKind::Email) => vec![attempt.action.to.clone()],
+        (_, ActionKind::Email) => Vec::from_iter(email::recipient(&attempt.action)),
         _ => consent::addresses(&customer, "phone"),
     };
     let listed = async {
