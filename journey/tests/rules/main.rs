@@ -4,6 +4,7 @@
 mod actions;
 mod by_hand;
 mod catalog;
+mod consent;
 mod customer;
 mod early;
 mod edges;
@@ -14,6 +15,7 @@ mod failed;
 mod helper;
 mod history;
 mod incidents;
+mod messages;
 mod newest;
 mod properties;
 mod proving;

@@ -1,0 +1,68 @@
+//! Consent follows the time at which things happened, and only explicit consent lifts an opt-out.
+
+use crate::helper::{at, key, signal};
+use sojourn_journey::contact::consent::unsubscribed_at;
+use sojourn_journey::customer::{Attribute, Customer};
+use sojourn_journey::value::Value;
+
+const OUT: &str = r#"crm.sync attributes={"unsubscribed":"Yes"}"#;
+const SYNC: &str = r#"crm.sync attributes={"unsubscribed":false}"#;
+const CONSENT: &str = "email.subscribed";
+
+/// Whether a customer is unsubscribed after these signals, which arrive in this order and carry these times.
+fn unsubscribed(mut customer: Customer, signals: &[(&str, &str)]) -> bool {
+    for (time, text) in signals {
+        let change = customer.change(&signal(text, "id", at(time)), at("9d"));
+        customer.apply(&change);
+    }
+    unsubscribed_at(&customer).is_some()
+}
+
+#[test]
+fn only_later_explicit_consent_lifts_an_opt_out() {
+    let forged = r#"crm.sync attributes={"resubscribed_at":"2030-01-01T00:00:00Z"}"#;
+    for (signals, expected) in [
+        (&[("1d", SYNC)][..], false),
+        (&[("1d", OUT), ("2d", SYNC)], true),
+        (&[("2d", SYNC), ("1d", OUT)], true),
+        (&[("1d", "email.unsubscribed"), ("2d", forged)], true),
+        (&[("1d", OUT), ("2d", CONSENT)], false),
+        (&[("2d", CONSENT), ("1d", OUT)], false),
+        (&[("2d", OUT), ("1d", CONSENT)], true),
+        (&[("3d", OUT), ("1d", OUT), ("2d", CONSENT)], true),
+        (&[("1d", OUT), ("2d", CONSENT), ("3d", OUT)], true),
+    ] {
+        assert_eq!(
+            unsubscribed(Customer::new(key()), signals),
+            expected,
+            "{signals:?}"
+        );
+    }
+}
+
+#[test]
+fn an_opt_out_that_an_earlier_release_stored_as_text_counts() {
+    for name in ["unsubscribed", "Unsubscribed"] {
+        let mut customer = Customer::new(key());
+        let stored = Attribute {
+            value: Value::String("TRUE".into()),
+            occurred: at("1d"),
+        };
+        customer.attributes.insert(name.into(), stored);
+        assert!(unsubscribed(customer.clone(), &[]));
+        for value in ["\"no\"", "\"\""] {
+            let sync = format!("crm.sync attributes={{\"{name}\":{value}}}");
+            assert!(unsubscribed(customer.clone(), &[("2d", &sync)]), "{sync}");
+        }
+        assert!(!unsubscribed(customer, &[("2d", CONSENT)]));
+    }
+}
+
+#[test]
+fn a_value_that_says_neither_yes_nor_no_is_refused() {
+    for value in ["\"maybe\"", "2", "[true]"] {
+        let text = format!("crm.sync attributes={{\"UNSUBSCRIBED\":{value}}}");
+        let wrong = signal(&text, "id", at("1d")).check().unwrap_err();
+        assert_eq!(wrong[0].0, "attributes", "{value}");
+    }
+}
