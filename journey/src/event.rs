@@ -288,6 +288,9 @@ pub struct Action {
     pub body: Vec<u8>,
     /// The name under which its result becomes the fact `action.<name>.status`, where it is awaited.
     pub awaited: Option<String>,
+    /// Part of its idempotency key. A restored execution uses event numbers again, and this tells its actions from the
+    /// different ones that had those numbers before. `None` for actions decided below feature level 8.
+    pub fingerprint: Option<u64>,
 }
 
 /// How an action ended.

@@ -53,8 +53,8 @@ pub enum Feature {
     HistoryImport,
     /// Patterns of `matches` that compile only with the meaning they have in RE2.
     Re2Patterns,
-    /// Action keys that differ after a restore.
-    RestoreEpoch,
+    /// Fingerprints in idempotency keys, which keep different actions apart after a restore.
+    ActionFingerprints,
 }
 
 impl Feature {
@@ -108,7 +108,7 @@ impl Feature {
             Feature::TemplateFallback => (8, "fallback values in templates"),
             Feature::HistoryImport => (8, "history imports"),
             Feature::Re2Patterns => (8, "this regular expression syntax"),
-            Feature::RestoreEpoch => (8, "restore-specific action keys"),
+            Feature::ActionFingerprints => (8, "fingerprints in idempotency keys"),
         }
     }
 }

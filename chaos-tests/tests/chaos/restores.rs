@@ -1,11 +1,14 @@
-//! Restores as operators meet them: after a rehearsal, and onto a new volume.
+//! Restores as operators meet them: after a rehearsal, onto a new volume, and with receivers that drop repeats.
 
 use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::wait::until;
 
 async fn backup(server: &Server, place: &str) -> Result<Value> {
     let args = ["backup", "now", "--to", place];
@@ -67,5 +70,77 @@ async fn a_new_ext4_volume_counts_as_empty() -> Result<()> {
     let restore = ["restore", &place, "--data", &volume.display().to_string()];
     server.commands().ends(0, &restore).await?;
     ensure!(volume.join("FORMAT").exists() && volume.join("lost+found").exists());
+    Ok(())
+}
+
+const ORDER: &str = r#"
+journey: order
+entry: [{ on: order.placed }]
+stages:
+  - stage: placed
+    transitions:
+      - { to: paid, on: order.paid, do: [{ webhook: { to: shop, body: { please: ship, at: "{{ now }}" } } }] }
+      - { to: cancelled, on: order.cancelled, do: [{ webhook: { to: shop, body: { please: cancel } } }] }
+  - { stage: paid, end: converted }
+  - { stage: cancelled, end: lost }
+"#;
+
+/// Waits for a webhook about a customer's order, and returns its key. The first `skip` requests are ignored.
+async fn key_of(server: &Server, shop: &Hook, name: &str, skip: usize) -> Result<String> {
+    let id = execution(&server.client()?, &customer(name), "order")
+        .await?
+        .id;
+    until("the webhook arrives", WHOLE, async || {
+        let mut keys = shop.got().into_iter().skip(skip).map(|got| got.key);
+        Ok(keys.find(|key| key.starts_with(&id)))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn after_a_restore_only_the_same_action_has_the_same_key() -> Result<()> {
+    let shop = Hook::listen(b"").await?;
+    let mut lost = Server::start(Setup::default()).await?;
+    let client = lost.client()?;
+    let put = ["endpoint", "put", "shop", "--url", shop.url()];
+    lost.commands().ends(0, &put).await?;
+    publish(&client, ORDER).await?;
+    // (customer, the signal that the restored cluster receives, whether the receiver should see a repeat)
+    let cases = [
+        ("resent", Some(("order.paid", "2")), true),
+        ("cancelled", Some(("order.cancelled", "2")), false),
+        ("paid-again", Some(("order.paid", "3")), false),
+        ("pending", None, true),
+    ];
+    for (name, ..) in cases {
+        send(&client, signal("order.placed", &customer(name), "1")).await?;
+    }
+    shop.answer_always(500);
+    send(&client, signal("order.paid", &customer("pending"), "2")).await?;
+    let place = lost.scratch().join("backups").display().to_string();
+    backup(&lost, &place).await?;
+    shop.answer_always(200);
+    let mut keys = Vec::new();
+    for (name, later, _) in cases {
+        if later.is_some() {
+            send(&client, signal("order.paid", &customer(name), "2")).await?;
+        }
+        keys.push(key_of(&lost, &shop, name, 0).await?);
+    }
+    lost.kill()?;
+
+    let (new, _) = restored(&place, Setup::default()).await?;
+    let (client, earlier) = (new.client()?, shop.got().len());
+    client.cluster_begin_restored("test").await?;
+    for ((name, later, is_repeat), before) in cases.into_iter().zip(keys) {
+        if let Some((kind, id)) = later {
+            send(&client, signal(kind, &customer(name), id)).await?;
+        }
+        let after = key_of(&new, &shop, name, earlier).await?;
+        ensure!(
+            (after == before) == is_repeat,
+            "{name}: {before}, then {after}"
+        );
+    }
     Ok(())
 }

@@ -65,8 +65,9 @@ impl Attempt {
         })
     }
 
-    /// The idempotency key: the same for every automatic attempt. The number names the event that owed it, or the retry
-    /// by hand that asked for a new key, and an event owes one action; the place in its list follows for readers.
+    /// The idempotency key, which is the same for every automatic attempt. It consists of the execution, the number of the
+    /// event that created the action (or of the manual retry that asked for a new key), the action's position in its list,
+    /// and its fingerprint.
     pub fn idempotency_key(&self) -> String {
         let id = ExecutionId::new(
             &self.customer.workspace,
@@ -76,7 +77,10 @@ impl Attempt {
             self.key.run,
         );
         let place = self.action.place.rsplit_once('/').map_or("0", |(_, n)| n);
-        format!("{id}.{}.{place}", self.id)
+        match self.action.fingerprint {
+            Some(fingerprint) => format!("{id}.{}.{place}.{fingerprint:016x}", self.id),
+            None => format!("{id}.{}.{place}", self.id),
+        }
     }
 }
 

@@ -172,6 +172,7 @@ mod tests {
                 to: "hook".into(),
                 body: Vec::new(),
                 awaited: None,
+                fingerprint: None,
             },
             shard: None,
         }

@@ -459,6 +459,7 @@ pub fn action_to(action: &Action) -> v1::Action {
         to: action.to.clone(),
         body: action.body.clone().into(),
         awaited: action.awaited.clone(),
+        fingerprint: action.fingerprint,
     }
 }
 
@@ -477,6 +478,7 @@ pub fn action_from(action: v1::Action) -> Result<Action, Unreadable> {
         to: action.to,
         body: action.body.to_vec(),
         awaited: action.awaited,
+        fingerprint: action.fingerprint,
     })
 }
 

@@ -408,6 +408,7 @@ mod tests {
                 to: "hook".into(),
                 body: vec![b'{', b'}'],
                 awaited: Some("score".into()),
+                fingerprint: None,
             })
         };
         let failed = |action: u64| EventKind::Settled {

@@ -6,6 +6,7 @@ use crate::action_kind::ActionKind;
 use crate::compiled::{Action, Body, FactPath};
 use crate::event::{self, EventKind};
 use crate::expr::{Base, Miss, Scope};
+use crate::feature::Feature;
 use crate::limits;
 use crate::signal::Signal;
 use crate::template::{Marked, Template};
@@ -26,6 +27,22 @@ pub(crate) fn status_path(name: &str) -> String {
 /// The path of the fact that holds what came of it: `action.<name>.result`.
 pub(crate) fn result_path(name: &str) -> String {
     format!("action.{name}.result")
+}
+
+/// Identifies an action by its place, its target and the signal that caused it, so that resending the signal after a restore
+/// gives the same result even if the body contains the time. Without a signal, the body identifies it instead.
+///
+/// Receivers compare keys across releases, so this calculation must never change.
+fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) -> u64 {
+    let cause = match signal {
+        Some(signal) => [signal.source.as_bytes(), signal.id.as_bytes()],
+        None => [&[][..], body],
+    };
+    let what = [action.place.as_str(), action.kind.word(), to].map(str::as_bytes);
+    let parts = what.into_iter().chain(cause);
+    parts.fold(0, |hash, part| {
+        xxhash_rust::xxh3::xxh3_64_with_seed(part, hash)
+    })
 }
 
 impl Deciding<'_> {
@@ -80,12 +97,16 @@ impl Deciding<'_> {
             }
             (to, body)
         };
+        let fingerprint = Feature::ActionFingerprints
+            .is_available_at(self.level)
+            .then(|| fingerprint(action, &to, &body, signal));
         Ok(event::Action {
             place: action.place.clone(),
             kind: action.kind,
             to,
             body,
             awaited: action.awaited.clone(),
+            fingerprint,
         })
     }
 
