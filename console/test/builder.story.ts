@@ -1,4 +1,4 @@
-// The text of a journey is changed by the smallest edits, whether in the drawing, in a form or in the text itself.
+// Editing a published journey on the canvas, in a form or in the code changes only the lines concerned.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
@@ -50,27 +50,27 @@ async function settled(page: Page) {
     }
   });
 }
-const leadsTo = (page: Page) => expect.poll(() => page.getByLabel("Leads to").inputValue());
+const leadsTo = (page: Page) => expect.poll(() => page.getByLabel("Next stage").inputValue());
 
 describe("the builder", () => {
-  test("a wait is changed in the drawing and published; its text differs in that line only", async () => {
+  test("a wait is changed on the canvas and published; the text differs in that line only", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     await user.open(await published("wait"));
     await user.link("Edit").waitFor();
     user.begin();
     await user.click(user.link("Edit"));
     await user.click(row(user.page, "applied", 2));
-    await user.click(user.page.getByLabel("Within"));
+    await user.click(user.page.getByLabel("Within", { exact: true }));
     await user.page.keyboard.press("Control+A");
-    await user.type("5d");
-    await row(user.page, "applied", 2).getByText("within 5d").waitFor();
+    await user.type("5");
+    await row(user.page, "applied", 2).getByText("within 5 days").waitFor();
     expect(user.clicks).toBeLessThanOrEqual(3);
     user.begin();
     await user.click(user.button("Publish…"));
     await user.sees("no email.opened within 5d (was: no email.opened within 3d)");
     await user.click(user.button("Publish version 2"));
     expect(user.clicks).toBe(2);
-    await user.sees("Version 2 is live in all shards");
+    await user.sees("Version 2 is live");
     expect(difference(colour, await live("wait"))).toEqual({
       gone: ["        within: 3d"],
       come: ["        within: 5d"],
@@ -79,7 +79,7 @@ describe("the builder", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("an arrow is drawn with the pointer, another one is led elsewhere", async () => {
+  test("transitions are added and redirected by dragging", async () => {
     const user = await User.with(browser, inject("console"), { width: 1900, height: 1000 });
     await user.open(`${await published("arrows")}/edit`);
     const { page } = user;
@@ -88,6 +88,9 @@ describe("the builder", () => {
     await card(page, "live").locator('[data-handleid="new"]').dragTo(card(page, "abandoned"));
     await row(page, "live", 2).waitFor();
     await leadsTo(page).toBe("abandoned");
+    // The trigger is still blank, and has the focus.
+    await user.sees("Enter a signal.");
+    await page.keyboard.type("loan.closed\n");
     await settled(page);
     await row(page, "nudged", 2).hover();
     await row(page, "nudged", 2).locator("[data-handleid]").dragTo(card(page, "live"));
@@ -106,15 +109,15 @@ describe("the builder", () => {
     await card(page, "new_stage").waitFor({ state: "detached" });
     await user.click(user.button("Publish…"));
     await user.click(user.button("Publish version 2"));
-    await user.sees("Version 2 is live in all shards");
+    await user.sees("Version 2 is live");
     expect(difference(colour, await live("arrows"))).toEqual({
       gone: ["      - { to: abandoned, after: 11d }"],
-      come: ["      - { to: live, after: 11d }", "      - to: abandoned"],
+      come: ["      - { to: live, after: 11d }", "      - to: abandoned", "        on: loan.closed"],
     });
     expect(user.errors).toEqual([]);
   });
 
-  test("with the keyboard alone: a stage, its name, a way, precedence, and all of it undone", async () => {
+  test("with the keyboard alone: a stage is added and named, transitions are added and reordered, and all is undone", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     await user.open(`${await published("keys")}/edit`);
     const { page } = user;
@@ -123,113 +126,124 @@ describe("the builder", () => {
     const chosen = (name: string | RegExp) =>
       page.getByRole("treeitem", { name, selected: true }).waitFor({ state: "attached" });
     await page.keyboard.press("ArrowDown");
-    await chosen("Applied");
+    await chosen(/^Applied/);
     await page.keyboard.press("ArrowRight");
     await chosen("Documents submitted");
     await page.keyboard.press("ArrowLeft");
     await page.keyboard.press("Shift+ArrowDown");
     await page.keyboard.press("Shift+ArrowDown");
-    await chosen(/^2, Time: no email.opened/);
+    await chosen(/^2, Time: No email.opened/);
     await page.keyboard.press("Alt+ArrowUp");
-    await chosen(/^1, Time: no email.opened/);
+    await chosen(/^1, Time: No email.opened/);
     await page.keyboard.press("n");
     await chosen("New stage");
     await page.keyboard.press("F2");
-    await page.keyboard.type("reminded");
+    await page.keyboard.type("Reminded");
     await page.keyboard.press("Enter");
     await chosen("Reminded");
     await drawing.focus();
     await page.keyboard.press("t");
-    await chosen(/^1, By hand/);
-    await text(page).getByText("reminded").waitFor();
+    await chosen(/^1, Signal/);
+    await card(page, "reminded").waitFor();
     // each was one step
     for (let step = 0; step < 4; step += 1) await page.keyboard.press("Control+z");
     await page.getByRole("button", { name: "Undo" }).and(page.locator(":disabled")).waitFor();
-    await user.sees("Changes are saved a second after they are made.");
+    await user.sees("No changes");
     expect(user.errors).toEqual([]);
   });
 
-  test("what is wrong is named in the text, at its card and in a list; a draft survives the page", async () => {
+  test("a mistake in the code is shown on its card and in the list, and the draft survives a reload", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     const address = `${await published("wrong")}/edit`;
     await user.open(address);
     const { page } = user;
+    await user.click(user.button("Code"));
     await text(page).getByText("within: 3d").click();
     await page.keyboard.press("End");
     await page.keyboard.press("Enter");
     await page.keyboard.type("wen");
     await page.keyboard.type(": vars.amount / 2 > 1");
     await user.sees("1 problem");
+    await user.click(user.button("Canvas"));
     await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
-    await page.keyboard.press("F8");
-    await user.sees(/Line 38: wen is no key of a transition/);
+    await user.click(user.button("1 problem"));
+    await user.click(user.button(/^Line 38 wen /));
+    await text(page).getByText("wen").waitFor();
     await page.keyboard.press("Control+s");
     await user.sees(/Draft saved at/);
     await user.open(address);
-    await text(page).getByText("wen").waitFor();
-    await user.click(user.button("Discard the draft"));
-    await text(page).getByText("wen").waitFor({ state: "detached" });
+    await user.sees("1 problem");
+    await user.click(user.button("Discard draft…"));
+    await user.click(page.getByRole("dialog").getByRole("button", { name: "Discard draft" }));
+    await user.sees("No changes");
+    await user.open(address);
+    await user.sees("No changes");
     expect(user.errors).toEqual([]);
   });
 
-  test("who publishes does not overwrite what went live meanwhile", async () => {
+  test("publishing does not overwrite a version that went live meanwhile", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     await user.open(`${await published("conflict")}/edit#at=live`);
-    await user.page.getByLabel("Title").fill("Running");
+    await user.page.getByLabel("Name", { exact: true }).fill("Running");
     await user.page.keyboard.press("Enter");
     await user.click(user.button("Publish…"));
     await user.sees("Changes to version 1");
     await api.journeys.publish({ workspace: "conflict", text: colour.replace("Quick loan", "Fast loan"), actor: "Bo" });
     await user.click(user.button("Publish version 2"));
     await user.sees("Another version went live meanwhile");
-    await user.sees(/Version 2 of Bo is live now and would be replaced/);
+    await user.sees(/Version 2 by Bo is live now and would be replaced/);
     expect(await live("conflict")).toContain("Fast loan");
   });
 
-  test("a new journey begins with three stages", async () => {
+  test("an earlier version is restored, and duplicated as a draft", async () => {
+    const address = await published("restore");
+    await api.journeys.publish({ workspace: "restore", text: colour.replace("Quick loan", "Fast loan"), actor: "Bo" });
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    await user.open("/w/fresh/draw");
-    await card(user.page, "signed_up").waitFor();
-    await user.page.getByLabel("Name", { exact: true }).fill("hello");
-    await user.page.keyboard.press("Enter");
-    await user.click(user.button("Publish…"));
-    await user.sees(/A new journey: 3 stages/);
-    await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Publish" }));
-    await user.sees("Version 1 is live in all shards");
-    expect((await api.journeys.get({ workspace: "fresh", journey: "hello" })).text).toMatch(
-      /^journey: hello\ntitle: New journey\n/,
-    );
-    expect(user.errors).toEqual([]);
+    const dialog = user.page.getByRole("dialog");
+    await user.open(`${address}#version=1`);
+    await user.click(user.button("Restore this version…"));
+    await user.click(dialog.getByRole("button", { name: "Restore version 1" }));
+    await user.sees("Version 1 is live again");
+    expect(await live("restore")).toBe(colour);
+
+    await user.click(user.button("Duplicate…"));
+    // The ID derived from this name is the original's.
+    await dialog.getByLabel("Name").fill("Loan");
+    await user.click(dialog.getByRole("button", { name: "Duplicate" }));
+    await user.sees(/Draft saved at/);
+    const { draft } = await api.journeys.getDraft({ workspace: "restore", journey: "loan_2" });
+    expect(difference(colour, draft?.text ?? "").come).toEqual(["journey: loan_2", "title: Loan"]);
+    expect(await live("restore")).toBe(colour);
   });
 
-  test("a pretended customer is tried with two clicks, kept as a test, and seen to end elsewhere after a change", async () => {
+  test("a test customer is run with two clicks, saved as a test, and fails after a change", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1400 });
     await user.open(`${await published("try")}/edit`);
     const { page } = user;
     await user.button("Publish…").waitFor();
     user.begin();
-    await user.click(user.button("Try"));
+    await user.click(user.button(/^Test/));
     await user.click(user.button("Send web.form.submitted"));
     expect(user.clicks).toBe(2);
-    const steps = page.getByRole("list", { name: "What ada does" });
-    await steps.getByText("started in Applied").waitFor();
-    await user.click(user.button(/^Let 3 d pass/));
+    const steps = page.getByRole("list", { name: "Steps of ada" });
+    await steps.getByText("Started in Applied").waitFor();
+    await user.click(user.button("Skip ahead 3 days"));
     await steps.getByText(/Applied → Nudged/).waitFor();
-    await user.click(user.button("Keep as a test"));
+    await user.click(user.button("Save as test"));
     await page.getByText("1 test passes").waitFor();
     expect(await user.barriers()).toEqual([]);
     // the journey waits longer: she is elsewhere then
     await row(page, "applied", 2).click();
-    await page.getByLabel("Within").fill("5d");
+    await page.getByLabel("Within", { exact: true }).fill("5");
     await page.getByText("1 of 1 test fails").waitFor();
     await steps.getByText(/stage/).first().waitFor();
-    await user.click(user.button("Expect this instead"));
+    await user.click(user.button("Accept new results"));
     await page.getByText("1 test passes").waitFor();
     await user.click(user.button("Publish…"));
     await page.getByRole("dialog").getByText("1 test passes").waitFor();
-    await page.getByLabel("Why").fill("They need more time");
+    await page.getByLabel("Version note").fill("They need more time");
     await user.click(user.button("Publish version 2"));
-    await user.sees("Version 2 is live in all shards");
+    await user.sees("Version 2 is live");
     const { journey, tests } = await api.journeys.get({ workspace: "try", journey: "loan" });
     expect(journey?.versions.at(-1)?.note).toBe("They need more time");
     expect(tests).toContain("stage: applied");
@@ -240,12 +254,12 @@ describe("the builder", () => {
     const address = `${await published("shared")}/edit#at=live`;
     const kim = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     await kim.open(address);
-    await kim.page.getByLabel("Title").waitFor();
+    await kim.page.getByLabel("Name", { exact: true }).waitFor();
     const bo = await User.with(browser, inject("console"), { width: 1600, height: 1000, name: "Bo" });
     await bo.open(address);
-    await bo.page.getByLabel("Title").fill("Running");
+    await bo.page.getByLabel("Name", { exact: true }).fill("Running");
     await bo.sees(/Draft saved at/);
-    await kim.page.getByLabel("Title").fill("Open");
+    await kim.page.getByLabel("Name", { exact: true }).fill("Open");
     await kim.sees(/Bo changed this draft at/);
     await kim.page.getByRole("region", { name: "Bo’s" }).getByText("title: Running").waitFor();
     await kim.page.getByRole("region", { name: "Mine" }).getByText("title: Open").waitFor();
@@ -256,9 +270,9 @@ describe("the builder", () => {
     await kim.sees(/Draft saved at/);
     expect((await draft())?.text).toContain("title: Open");
     // Bo changed nothing since, and is notified
-    await bo.sees(/Kim saved a newer one at/);
-    await bo.click(bo.button("Show it"));
-    await text(bo.page).getByText("title: Open").waitFor();
+    await bo.sees(/Kim saved a newer draft at/);
+    await bo.click(bo.button("Load it"));
+    await card(bo.page, "live").getByText("Open", { exact: true }).waitFor();
     expect([...kim.errors, ...bo.errors]).toEqual([]);
   });
 
@@ -278,11 +292,11 @@ describe("the builder", () => {
     );
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
     await user.open(`${address}/edit#at=applied/2`);
-    await user.page.getByLabel("Within").fill("9d");
+    await user.page.getByLabel("Within", { exact: true }).fill("9");
     await user.click(user.button("Publish…"));
-    await user.sees("The 3 customers inside stay on the version that they are on.");
+    await user.sees("The 3 customers in progress stay on their current version.");
     await user.click(user.button("Replay recorded signals"));
-    await user.sees("3 customers would be elsewhere");
+    await user.sees("3 customers would end up in a different stage");
     expect(await user.barriers()).toEqual([]);
     expect(user.errors).toEqual([]);
   });

@@ -24,7 +24,7 @@ test("a journey that nobody is in is deleted with two clicks, and can be made li
   await user.click(user.link("Journeys"));
   await user.sees("No journeys yet");
   await user.page.goBack();
-  await user.click(user.button("Make it live…"));
+  await user.click(user.button("Activate…"));
   await user.page.getByLabel(/^Live/).check();
   await user.click(user.button("Activate journey"));
   await user.sees(/version 1 · live/);

@@ -28,7 +28,7 @@ function placeOf(path: string, hash: string): Placed {
 const address = () => `${location.pathname}${location.hash}`;
 
 export function usePlace(): Placed {
-  const here = useSyncExternalStore(subscribe, address);
+  const here = useSyncExternalStore(subscribe, address, () => "/");
   return useMemo(() => {
     const cut = here.indexOf("#");
     return cut < 0 ? placeOf(here, "") : placeOf(here.slice(0, cut), here.slice(cut));

@@ -1,6 +1,6 @@
 // What can be written at a place of the text: keys of the schema, names of stages and endpoints, signals, conditions.
-import schema from "./journey.schema.json";
 import { namesStage } from "./edit";
+import { aboutOf, schemasAt } from "./schema";
 
 export interface Known {
   stages: readonly { name: string; title: string }[];
@@ -141,38 +141,6 @@ function open(frames: Frame[], line: string, indent: number): number {
   return at;
 }
 
-interface Schema {
-  $ref?: string;
-  description?: string;
-  type?: string | string[];
-  properties?: Record<string, Schema>;
-  items?: Schema;
-  anyOf?: Schema[];
-  additionalProperties?: Schema | boolean;
-}
-
-const root = schema as unknown as Schema & { $defs: Record<string, Schema> };
-
-/** What a schema allows: references and alternatives resolved, lists as their items. */
-function forms(of: Schema): Schema[] {
-  if (of.$ref) {
-    const target = root.$defs[of.$ref.replace("#/$defs/", "")];
-    return target ? forms(target) : [];
-  }
-  if (of.anyOf) return of.anyOf.flatMap(forms);
-  return of.items ? forms(of.items) : [of];
-}
-
-const below = (schemas: Schema[], key: string): Schema[] =>
-  schemas.flatMap((s) => {
-    const own =
-      s.properties?.[key] ?? (typeof s.additionalProperties === "object" ? s.additionalProperties : undefined);
-    return own ? forms(own) : [];
-  });
-
-const aboutOf = (of: Schema): string | undefined =>
-  of.description ?? (of.$ref ? root.$defs[of.$ref.replace("#/$defs/", "")]?.description : undefined);
-
 const words: Record<string, readonly string[]> = {
   "reentry.mode": ["after_exit", "never", "concurrent"],
   type: ["text", "number", "bool", "time", "any"],
@@ -197,7 +165,7 @@ export function complete(text: string, offset: number, known: Known): Completion
   if (!context) return undefined;
   const { path, word, from, seen } = context;
   const last = path.at(-1) ?? "";
-  const here = path.reduce(below, forms(root));
+  const here = schemasAt(path);
   const options: Suggestion[] = [];
   if (context.key) {
     for (const one of here) {

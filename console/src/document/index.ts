@@ -5,10 +5,12 @@ export type { Change } from "./changes";
 
 export { add, move, remove, rename, same, set, unset } from "./edit";
 export { type Line, lines } from "./lines";
-export { at, pathOf, titleOf, tried, within } from "./model";
-export type { Journey, Trigger, Rule, Stage, Way } from "./model";
+export { at, pathOf, titleOf, within } from "./model";
+export type { Action, Journey, Trigger, Rule, Stage, Way } from "./model";
 export type { Path, Span, Value } from "./nodes";
 export { read, spanOf } from "./read";
 export type { Reading } from "./read";
+export { renameKey, unfold, wrapping } from "./reshape";
 export { plain } from "./tree";
 export type { Unreadable } from "./tree";
+export { type ValueMap, isMap, itemPaths, textOf, textsOf, valueAt } from "./values";

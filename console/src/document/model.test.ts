@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { at, journeyFrom, pathOf, tried, within } from "./model";
+import { at, journeyFrom, pathOf, within } from "./model";
 import { read } from "./read";
 import { plain } from "./tree";
 
@@ -36,7 +36,6 @@ test("the colour example as people see it", () => {
     [2, "time", "nudged", "no email.opened within 3d"],
     [3, "time", "abandoned", "after 14d"],
   ]);
-  expect(loan.stages[0]?.does).toEqual(["email"]);
   expect(loan.stages[0]?.ways[2]?.path).toEqual(["stages", 0, "deadline", 1]);
 });
 
@@ -48,14 +47,15 @@ test("a journey that the server has read is the same, without its places", () =>
   expect(journeyFrom("")).toBeUndefined();
 });
 
-test("conditions are tried after signals, and keep their number", () => {
+test("deadlines are numbered after transitions", () => {
   const stage = journey(
     "journey: a\nstages:\n  - stage: b\n    deadline: { after: { months: 1, zone: UTC }, move: c }\n    transitions:\n      - { to: c, when: x.y }\n      - { to: c, on: z }\n      - { to: c }",
   ).stages[0];
-  expect(tried(stage?.ways ?? []).map((group) => group.map((w) => `${w.number} ${w.text}`))).toEqual([
-    ["2 z", "4 after 1 month"],
-    ["1 when x.y"],
-    ["3 by hand"],
+  expect(stage?.ways.map((w) => `${w.number} ${w.label}`)).toEqual([
+    "1 If x.y is true",
+    "2 z",
+    "3 Manual",
+    "4 After 1 month",
   ]);
   expect(stage?.ways[3]?.path).toEqual(["stages", 0, "deadline"]);
 });
@@ -80,4 +80,24 @@ test("a text that cannot be read says where", () => {
   expect("unreadable" in reading && reading.unreadable.line).toBeGreaterThan(1);
   expect("unreadable" in read("- a")).toBe(true);
   expect(journey("journey: a\nstages: 3").stages).toEqual([]);
+});
+
+test("a stage lists its actions with their subject and timing", () => {
+  const [stage] = journey(`journey: a
+stages:
+  - stage: b
+    enter: [{ task: { to: sales, title: Call back } }]
+    leave: [{ log: gone }]
+    repeat: { every: 3d, at_most: 5, do: [{ email: { template: cart_reminder } }] }
+    deadline: [{ after: { field: vars.starts, offset: -1d }, escalate: [{ email: { subject: See you tomorrow } }] }]
+    transitions: [{ to: b, on: x, do: [{ update: { to: crm, record: lead } }] }]
+`).stages;
+  expect(stage?.actions.map(({ label, timing }) => [label, timing])).toEqual([
+    ["Task: Call back", undefined],
+    ["Email: Cart reminder", "every 3 days, up to 5 times"],
+    ["Email: See you tomorrow", "1 day before starts"],
+    ["Update: lead in crm", "on transition 1"],
+    ["Log: gone", "on exit"],
+  ]);
+  expect(stage?.actions[1]?.path).toEqual(["stages", 0, "repeat", "do", 0]);
 });

@@ -1,6 +1,11 @@
-/** The text of a journey as people see it: stages, and their ways out in the order in which they are tried. */
-import { find, nodeOf } from "./nodes";
+/** A journey as the console shows it: stages with their actions and transitions. */
+import { type ActionKind, actionPaths, kindOf } from "./actions";
+import { actionLabel, dueLabel, repeatLabel, titleOf, triggerLabel } from "./labels";
+import { find, nodeOf, valueOf } from "./nodes";
 import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
+import { valueAt } from "./values";
+
+export { titleOf };
 
 /** What opens a way: a signal, a time, a condition that comes to hold, or only somebody by hand. */
 export type Trigger = "signal" | "time" | "condition" | "hand";
@@ -16,9 +21,20 @@ export interface Way {
   to: string;
   /** What opens it, in words: *docs.file.uploaded or desk.ticket.closed*. */
   text: string;
+  /** The same in plain English, for cards: *After 3 days, if country is NL*. */
+  label: string;
   deadline: boolean;
   /** The signal types that it names. */
   signals: string[];
+}
+
+export interface Action {
+  path: Path;
+  kind: ActionKind;
+  /** *Email: Cart reminder*. */
+  label: string;
+  /** When it runs, unless on entry: *every 3 days*. */
+  timing?: string;
 }
 
 export interface Stage {
@@ -28,8 +44,7 @@ export interface Stage {
   title: string;
   /** The outcome, if executions end here. */
   end?: string;
-  /** The kinds of its actions: on entering, while it lasts, on leaving. */
-  does: string[];
+  actions: Action[];
   /** In the order of the text. */
   ways: Way[];
 }
@@ -39,6 +54,7 @@ export interface Rule {
   span: Span;
   path: Path;
   text: string;
+  label: string;
   outcome?: string;
   signals: string[];
 }
@@ -78,6 +94,7 @@ export function journeyOf(root: Node): Journey {
         span: place(item),
         path,
         text: `after ${wait(child(item.value, "after")) ?? "…"}`,
+        label: deadlineLabel(item),
         signals: [],
         ...(to === undefined ? {} : { to }),
       };
@@ -85,6 +102,8 @@ export function journeyOf(root: Node): Journey {
     stages,
   };
 }
+
+const deadlineLabel = (deadline: Item) => triggerLabel({ after: valueOf(child(deadline.value, "after")) ?? "" });
 
 function stageOf(item: Item, path: Path): Stage | undefined {
   const name = word(child(item.value, "stage"));
@@ -100,6 +119,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
         number: index + 1,
         to,
         deadline: false,
+        label: triggerLabel(valueOf(way.value)),
         ...triggerOf(way.value),
       });
   }
@@ -114,6 +134,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
       number,
       to,
       deadline: true,
+      label: deadlineLabel(deadline.item),
       trigger: "time",
       signals: [],
       text: `after ${wait(child(deadline.item.value, "after")) ?? "…"}`,
@@ -124,19 +145,27 @@ function stageOf(item: Item, path: Path): Stage | undefined {
     path,
     name,
     title: word(child(item.value, "title")) ?? titleOf(name),
-    does: doesOf(item.value),
+    actions: actionsOf(valueOf(item.value), path),
     ways,
     ...(end === undefined ? {} : { end }),
   };
 }
 
-function doesOf(stage: Node): string[] {
-  const repeats = listOrOne(find(stage, ["repeat"])?.item, []).map(({ item }) => child(item.value, "do"));
-  const lists = [child(stage, "enter"), ...repeats, child(stage, "leave")];
-  const kinds = lists
-    .flatMap((actions) => list(actions))
-    .flatMap(({ item }) => (item.value.kind === "map" ? (item.value.items[0]?.key ?? []) : []));
-  return [...new Set(kinds)];
+function actionsOf(stage: Value, stagePath: Path): Action[] {
+  return actionPaths(stage, []).flatMap((path) => {
+    const action = valueAt(stage, path);
+    const kind = kindOf(action);
+    if (kind === undefined) return [];
+    const owner = valueAt(stage, path.slice(0, -2));
+    const timings: Record<string, () => string> = {
+      repeat: () => repeatLabel(owner),
+      deadline: () => dueLabel(valueAt(owner, ["after"])),
+      transitions: () => `on transition ${Number(path[1]) + 1}`,
+      leave: () => "on exit",
+    };
+    const timing = timings[String(path[0])]?.();
+    return [{ path: [...stagePath, ...path], kind, label: actionLabel(action), ...(timing && { timing }) }];
+  });
 }
 
 function triggerOf(way: Node): { trigger: Trigger; text: string; signals: string[] } {
@@ -153,9 +182,11 @@ function triggerOf(way: Node): { trigger: Trigger; text: string; signals: string
   const all = words(at("all"));
   const sequence = words(at("sequence"));
   const absent = word(at("absent"));
-  if (on.length > 0) return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
-  if (all.length > 0) return { trigger: "signal", signals: all, text: `all of ${all.join(", ")}${limit}${tests}` };
-  if (sequence.length > 0)
+  if (at("on")?.kind === "list" || on.length > 0)
+    return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
+  if (at("all")?.kind === "list")
+    return { trigger: "signal", signals: all, text: `all of ${all.join(", ")}${limit}${tests}` };
+  if (at("sequence")?.kind === "list")
     return { trigger: "signal", signals: sequence, text: `${sequence.join(", then ")}${limit}${tests}` };
   if (absent !== undefined) {
     const since = word(at("after"));
@@ -178,19 +209,8 @@ function ruleOf(item: Item, path: Path): Rule {
   const tests = ["where", "when"].flatMap((key) => word(child(item.value, key)) ?? []);
   const outcome = word(child(item.value, "outcome"));
   const text = signals.length > 0 ? [signals.join(" or "), ...tests].join(", if ") : `when ${tests.join(" and ")}`;
-  return { span: place(item), path, text, signals, ...(outcome === undefined ? {} : { outcome }) };
-}
-
-/** The ways of a stage in the order in which they are tried: those that a signal or time opens, then conditions, then by hand. */
-export function tried(ways: readonly Way[]): Way[][] {
-  const group = (triggers: Trigger[]) => ways.filter((w) => triggers.includes(w.trigger));
-  return [group(["signal", "time"]), group(["condition"]), group(["hand"])].filter((g) => g.length > 0);
-}
-
-/** `documents_submitted` as people would write it. */
-export function titleOf(name: string): string {
-  const words = name.replaceAll("_", " ");
-  return words.charAt(0).toUpperCase() + words.slice(1);
+  const label = triggerLabel(valueOf(item.value));
+  return { span: place(item), path, text, label, signals, ...(outcome === undefined ? {} : { outcome }) };
 }
 
 /** The stage, and the way if there is one, that is written at a place of the text. */

@@ -10,7 +10,7 @@ export interface Style {
   listStep: number;
 }
 
-const WIDTH = 100;
+export const WIDTH = 100;
 
 /** A text, quoted only where YAML would misread it. */
 export function text(value: string, flow: boolean, json: boolean): string {

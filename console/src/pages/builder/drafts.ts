@@ -1,258 +1,146 @@
-// What is being written, until it is published. One draft for each journey is on the server, for all who work on it; what
-// could not be saved there yet is in this browser, so that nothing is lost when the page is closed or the server is away.
-import { useCallback, useEffect, useRef, useState } from "react";
+// Loading and storing drafts. The server holds one draft per journey, shared by everybody. Work that has not reached the
+// server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
+import { plain, textOf, valueAt } from "../../document";
+import { isId } from "../../document/ids";
 import { myName } from "../../words/me";
-import { type Draft, Journeys, call, change, troubleOf, useAnswer } from "../../wire";
+import { type Draft, Journeys, call, change } from "../../wire";
+import { createUnderFreeId, journeyIds, wasPublished } from "../../wire/journey-ids";
+import { blankJourney } from "./gestures";
 
-/** A journey, and the tests that belong to it. */
+/** A journey and its tests. */
 export interface Work {
   text: string;
   tests: string;
 }
 
-export interface Begun extends Work {
-  /** The version that it was begun from; 0 for a new journey. */
+export interface OpenedDraft extends Work {
+  /** The ID under which the draft is stored. A new journey has none until its first save. */
+  name: string | undefined;
+  /** The version it is based on; 0 for an unpublished journey. */
   base: number;
-  /** That version. */
+  /** The contents of that version. */
   before: Work;
-  /** Of the draft on the server that it goes on from; 0: there was none. */
+  /** The revision of the draft on the server; 0 if there is none. */
   revision: bigint;
-  /** When it was saved, in milliseconds since 1970; 0: it was not changed yet. */
+  /** When it was saved, in milliseconds since 1970; 0 if it has no changes. */
   at: number;
-  /** It is in this browser, and not on the server. */
-  here: boolean;
+  /** It exists only in this browser. */
+  local: boolean;
 }
 
 export const same = (a: Work, b: Work) => a.text === b.text && a.tests === b.tests;
-const key = (workspace: string, name: string | undefined) => `draft ${workspace}/${name ?? ""}`;
+const storageKey = (workspace: string, name: string | undefined) => `draft ${workspace}/${name ?? ""}`;
 
-/** What this browser keeps. */
-export function loadDraft(workspace: string, name: string | undefined): Begun | undefined {
+export function loadLocal(workspace: string, name: string | undefined): OpenedDraft | undefined {
   try {
-    const draft: unknown = JSON.parse(localStorage.getItem(key(workspace, name)) ?? "null");
+    const draft: unknown = JSON.parse(localStorage.getItem(storageKey(workspace, name)) ?? "null");
     if (typeof draft !== "object" || draft === null) return undefined;
-    const { text, tests = "", base, before, revision = "0", at } = draft as Record<keyof Begun, unknown>;
+    const { text, tests = "", base, before, revision = "0", at } = draft as Record<keyof OpenedDraft, unknown>;
     if (typeof text !== "string" || typeof tests !== "string" || typeof base !== "number") return undefined;
     if (typeof at !== "number" || typeof revision !== "string" || !/^\d+$/.test(revision)) return undefined;
-    const { text: was, tests: had } = (typeof before === "object" && before !== null ? before : {}) as Partial<Work>;
-    return {
-      text,
-      tests,
-      base,
-      before: { text: was ?? "", tests: had ?? "" },
-      revision: BigInt(revision),
-      at,
-      here: true,
-    };
+    const old = (typeof before === "object" && before !== null ? before : {}) as Partial<Work>;
+    const version = { text: old.text ?? "", tests: old.tests ?? "" };
+    return { name, text, tests, base, before: version, revision: BigInt(revision), at, local: true };
   } catch {
     return undefined;
   }
 }
 
-/** False if this browser keeps nothing: then the page says so. */
-function keepHere(workspace: string, name: string | undefined, draft: Omit<Begun, "here">): boolean {
+/** Returns false if the browser's storage is unavailable. */
+export function saveLocal(workspace: string, { name, ...draft }: Omit<OpenedDraft, "local">): boolean {
   try {
-    localStorage.setItem(key(workspace, name), JSON.stringify({ ...draft, revision: String(draft.revision) }));
+    localStorage.setItem(storageKey(workspace, name), JSON.stringify({ ...draft, revision: String(draft.revision) }));
     return true;
   } catch {
     return false;
   }
 }
 
-export function dropDraft(workspace: string, name: string | undefined) {
+export function dropLocal(workspace: string, name: string | undefined) {
   try {
-    localStorage.removeItem(key(workspace, name));
+    localStorage.removeItem(storageKey(workspace, name));
   } catch {
-    // nothing is kept, so nothing is to be dropped
+    // Storage is unavailable, so there is nothing to drop.
   }
 }
 
-/** Where the newest text is. */
-export type Kept =
-  /** It is that of the version. */
-  | { is: "unchanged"; revision: bigint }
-  | { is: "saved"; at: number; revision: bigint }
-  /** In this browser only; `why` it is not on the server. */
-  | { is: "here"; at: number; why?: string }
-  | { is: "lost" }
-  /** Somebody else changed the draft, or deleted it: then there are no `theirs`. */
-  | { is: "conflict"; theirs: Draft | undefined };
-
-export interface Keeper {
-  kept: Kept;
-  /** Somebody else saved a newer one, and nothing was changed here since. */
-  newer: Draft | undefined;
-  /** Saves now. */
-  save: () => void;
-  /** After a conflict: mine is the draft. */
-  overwrite: (theirs: Draft | undefined) => void;
-  /** Deletes the draft; false: somebody else changed it meanwhile, and it stays. */
-  discard: () => Promise<boolean>;
-  /** It was published: there is no draft any more. */
-  published: (version: number, work: Work) => void;
-}
-
-const pause = 1_000;
-const retry = 10_000;
-
-/** Keeps the work a second after its last change, and in this browser when the page is left. */
-export function useKeeper(
+/** Opens a journey's draft, or else its live version. Without a name, opens a blank journey. */
+export async function openDraft(
   workspace: string,
   name: string | undefined,
-  session: string,
-  begun: Begun,
-  work: Work,
-): Keeper {
-  const [kept, setKept] = useState<Kept>(
-    begun.at === 0
-      ? { is: "unchanged", revision: 0n }
-      : begun.here
-        ? { is: "here", at: begun.at }
-        : { is: "saved", at: begun.at, revision: begun.revision },
-  );
-  const base = useRef({ version: begun.base, work: begun.before });
-  const revision = useRef(begun.revision);
-  /** What is on the server. */
-  const stored = useRef<Work | undefined>(begun.at === 0 || begun.here ? undefined : begun);
-  const newest = useRef<Work>(work);
-  const busy = useRef(false);
+  signal?: AbortSignal,
+): Promise<OpenedDraft> {
+  const unchanged = (work: Work, base: number) => ({
+    ...work,
+    name,
+    base,
+    before: work,
+    revision: 0n,
+    at: 0,
+    local: false,
+  });
+  // If the server is down, the ID is checked again when the draft is saved.
+  if (name === undefined)
+    return unchanged({ text: blankJourney(await journeyIds(workspace).catch(() => [])), tests: "" }, 0);
 
-  const push = useCallback(async (): Promise<void> => {
-    const now = newest.current;
-    const unchanged = same(now, base.current.work);
-    const at = Date.now();
-    if (unchanged && revision.current === 0n) {
-      dropDraft(workspace, name);
-      stored.current = undefined;
-      setKept({ is: "unchanged", revision: 0n });
-      return;
-    }
-    const here = keepHere(workspace, name, {
-      ...now,
-      base: base.current.version,
-      before: base.current.work,
-      revision: revision.current,
-      at,
-    });
-    const only = (why?: string) => setKept(here ? { is: "here", at, why } : { is: "lost" });
-    if (name === undefined) {
-      stored.current = now;
-      only();
-      return;
-    }
-    if (busy.current) return;
-    busy.current = true;
-    // one that was deleted may still be seen for a moment
-    let known = revision.current;
-    try {
-      const request = { workspace, journey: name, expectedRevision: revision.current, actor: myName() };
-      if (unchanged) {
-        const { deleted, draft } = await change(Journeys.method.deleteDraft, request);
-        if (draft && !deleted) {
-          setKept({ is: "conflict", theirs: draft });
-          return;
-        }
-        revision.current = 0n;
-      } else {
-        const { saved, draft } = await change(Journeys.method.putDraft, {
-          ...request,
-          ...now,
-          baseVersion: base.current.version,
-        });
-        // an answer that was lost on the way: it is mine that is there
-        if (!saved && !(draft && same(draft, now))) {
-          setKept({ is: "conflict", theirs: draft });
-          return;
-        }
-        revision.current = draft?.revision ?? 0n;
-        known = revision.current;
-      }
-      stored.current = now;
-      if (same(newest.current, now)) dropDraft(workspace, name);
-      setKept(unchanged ? { is: "unchanged", revision: known } : { is: "saved", at, revision: known });
-    } catch (error) {
-      only(troubleOf(error).title);
-    } finally {
-      busy.current = false;
-    }
-  }, [workspace, name]);
-
-  useEffect(() => {
-    newest.current = work;
-    // also what was changed while it was being saved, and what could not be saved
-    if (kept.is === "conflict" || same(work, stored.current ?? base.current.work)) return undefined;
-    const timer = setTimeout(() => void push(), kept.is === "here" && kept.why !== undefined ? retry : pause);
-    return () => clearTimeout(timer);
-  }, [work, push, kept]);
-
-  useEffect(() => {
-    const leave = () => {
-      const now = newest.current;
-      if (same(now, stored.current ?? base.current.work)) return;
-      const { version, work: before } = base.current;
-      keepHere(workspace, name, { ...now, base: version, before, revision: revision.current, at: Date.now() });
-    };
-    window.addEventListener("pagehide", leave);
-    return () => {
-      leave();
-      window.removeEventListener("pagehide", leave);
-    };
-  }, [workspace, name]);
-
-  const there = useAnswer(
-    ["draft there", session],
-    (signal) => call(Journeys.method.getDraft, { workspace, journey: name ?? "" }, signal),
-    { when: name !== undefined && kept.is !== "conflict" },
-  ).data?.draft;
-  const settled = kept.is === "saved" || kept.is === "unchanged";
-  const newer = settled && there && there.revision > kept.revision && !same(there, work) ? there : undefined;
-
-  return {
-    kept,
-    newer,
-    save: () => void push(),
-    overwrite: (theirs) => {
-      revision.current = theirs?.revision ?? 0n;
-      void push();
-    },
-    discard: async () => {
-      if (name !== undefined && revision.current > 0n) {
-        const request = { workspace, journey: name, expectedRevision: revision.current, actor: myName() };
-        const { deleted, draft } = await change(Journeys.method.deleteDraft, request);
-        if (!deleted && draft) {
-          setKept({ is: "conflict", theirs: draft });
-          return false;
-        }
-      }
-      stored.current = newest.current;
-      dropDraft(workspace, name);
-      return true;
-    },
-    published: (version, published) => {
-      base.current = { version, work: published };
-      stored.current = undefined;
-      dropDraft(workspace, name);
-      void push();
-    },
-  };
-}
-
-/** Where the builder begins: from the draft that is there, or from the live version. */
-export async function openDraft(workspace: string, journey: string, signal?: AbortSignal): Promise<Begun> {
-  const get = (version?: number) => call(Journeys.method.get, { workspace, journey, version }, signal);
+  const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);
   const [live, drafts] = await Promise.allSettled([
     get(),
-    call(Journeys.method.getDraft, { workspace, journey }, signal),
+    call(Journeys.method.getDraft, { workspace, journey: name }, signal),
   ]);
   const draft = drafts.status === "fulfilled" ? drafts.value.draft : undefined;
   if (!draft) {
     if (live.status === "rejected") throw live.reason;
-    const { text, tests, version } = live.value;
-    return { text, tests, base: version, before: { text, tests }, revision: 0n, at: 0, here: false };
+    return unchanged({ text: live.value.text, tests: live.value.tests }, live.value.version);
   }
   const { text, tests, baseVersion: base, revision, savedAt } = draft;
   const isLive = live.status === "fulfilled" && live.value.version === base;
   const version = base === 0 ? undefined : isLive ? live.value : await get(base);
   const before = { text: version?.text ?? "", tests: version?.tests ?? "" };
-  return { text, tests, base, before, revision, at: Number(savedAt / 1000n), here: false };
+  return { name, text, tests, base, before, revision, at: Number(savedAt / 1000n), local: false };
+}
+
+/** Where a draft is stored on the server. */
+export interface Slot {
+  name: string | undefined;
+  revision: bigint;
+}
+
+/** The draft's new slot, or the other person's draft (undefined if they deleted it). */
+export type Stored = { slot: Slot } | { conflict: Draft | undefined };
+
+export async function deleteDraft(workspace: string, { name, revision }: Slot): Promise<Stored> {
+  if (name !== undefined && revision > 0n) {
+    const request = { workspace, journey: name, expectedRevision: revision, actor: myName() };
+    const { deleted, draft } = await change(Journeys.method.deleteDraft, request);
+    if (draft && !deleted) return { conflict: draft };
+  }
+  return { slot: { name, revision: 0n } };
+}
+
+/** Saves a draft. An unpublished journey is stored under the ID in its text, and moves when that ID changes. */
+export async function storeDraft(workspace: string, slot: Slot, work: Work, baseVersion: number): Promise<Stored> {
+  const put = async (name: string, expectedRevision: bigint): Promise<Stored> => {
+    const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: myName() };
+    const { saved, draft } = await change(Journeys.method.putDraft, request);
+    // If it already has this content, the response to an earlier attempt was lost.
+    return draft && (saved || same(draft, work)) ? { slot: { name, revision: draft.revision } } : { conflict: draft };
+  };
+  const id = textOf(valueAt(plain(work.text), ["journey"]));
+  if (slot.name === undefined) {
+    return createUnderFreeId(workspace, isId(id) ? id : "new_journey", async (name) => {
+      const stored = await put(name, 0n);
+      return "slot" in stored ? stored : undefined;
+    });
+  }
+  if (baseVersion === 0 && id !== slot.name && isId(id) && !(await wasPublished(workspace, id))) {
+    const moved = await put(id, 0n);
+    if ("slot" in moved) {
+      const old = await deleteDraft(workspace, slot);
+      if ("slot" in old) return moved;
+      await deleteDraft(workspace, moved.slot);
+      return old;
+    }
+  }
+  return put(slot.name, slot.revision);
 }

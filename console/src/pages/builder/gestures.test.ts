@@ -1,7 +1,22 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { type Reading, type Way, apply, read } from "../../document";
-import { connect, newStage, removeStage, removeWay, renameStage, reopened, reorder, slug } from "./gestures";
+import { type Reading, type Way, apply, plain, read } from "../../document";
+import { check } from "./checks";
+import {
+  blankJourney,
+  connect,
+  nameJourney,
+  nameStage,
+  newStage,
+  newWay,
+  removeStage,
+  removeWay,
+  renameStage,
+  reorder,
+  triggerKinds,
+  type TriggerKind,
+  withTrigger,
+} from "./gestures";
 
 const colour = readFileSync(new URL("../../../../examples/colour/journey.yaml", import.meta.url), "utf8");
 const journeyOf = (reading: Reading) => {
@@ -35,7 +50,10 @@ test("a new stage is after the chosen one, or before the ends", () => {
 });
 
 test("an arrow that is drawn is a way; one that is led elsewhere changes its line only", () => {
-  expect(changed(colour, connect(colour, { stage: "live" }, "abandoned")).come).toEqual(["      - to: abandoned"]);
+  expect(changed(colour, connect(colour, { stage: "live" }, "abandoned")).come).toEqual([
+    "      - to: abandoned",
+    "        on: []",
+  ]);
   expect(changed(colour, connect(colour, { stage: "nudged", way: 2 }, "expired"))).toMatchObject({
     gone: ["      - { to: abandoned, after: 11d }"],
     come: ["      - { to: expired, after: 11d }"],
@@ -44,8 +62,8 @@ test("an arrow that is drawn is a way; one that is led elsewhere changes its lin
     "      - { after: 14d, move: expired }",
   ]);
   const made = connect(colour, { stage: "live" }, undefined);
-  expect(made.chosen).toEqual({ stage: "new_stage" });
-  expect(ways(apply(colour, made.changes), "live").at(-1)).toBe("2 by hand > new_stage");
+  expect(made.chosen).toEqual({ stage: "live", way: 2 });
+  expect(stage(apply(colour, made.changes), "live").ways[1]).toMatchObject({ trigger: "signal", to: "new_stage" });
 });
 
 test("precedence, within transitions and within deadlines", () => {
@@ -61,7 +79,7 @@ test("what is deleted takes what has no sense without it", () => {
   const gone = removeStage(colour, "abandoned");
   const { after } = changed(colour, gone);
   expect(after).not.toContain("abandoned");
-  expect(gone.notice).toBe("Abandoned and 3 ways to it are deleted. Ctrl Z brings them back.");
+  expect(gone.notice).toBe("Deleted Abandoned and 3 transitions to it. Press Ctrl Z to undo.");
   const live = stage(colour, "live");
   const alone = changed(colour, removeWay(colour, live, live.ways[0] as Way));
   expect(alone.gone).toEqual([
@@ -78,24 +96,46 @@ test("names", () => {
     "      - { to: active, all: [desk.check.passed, books.account.opened], within: 30d }",
     "  - stage: active",
   ]);
-  expect(["Documents wanted!", "Über 18", "3 days", "—"].map(slug)).toEqual([
-    "documents_wanted",
-    "uber_18",
-    "days",
-    "",
-  ]);
 });
 
-test("a way that something else opens keeps what still has a meaning", () => {
-  const way = { to: "a", on: ["x.y", "z"], where: "signal.data.ok", when: "vars.b", do: [{ log: "c" }] };
-  expect(reopened(way, "all")).toEqual({
+test("a stage's ID follows its name until the stage is published", () => {
+  const named = (text: string, id: string, title: string, published: string[]) =>
+    apply(text, nameStage(text, stage(text, id), title, published).changes);
+  const fresh = named(colour, "live", "Loan active", []);
+  expect(stage(fresh, "documents_submitted").ways[0]?.to).toBe("loan_active");
+  expect(stage(named(fresh, "loan_active", "Nudged", []), "nudged_2").title).toBe("Nudged");
+  expect(stage(named(colour, "live", "Loan active", ["live"]), "live").title).toBe("Loan active");
+  const chosenByHand = apply(fresh, renameStage(fresh, "loan_active", "s4").changes);
+  expect(stage(named(chosenByHand, "s4", "Running", []), "s4").title).toBe("Running");
+});
+
+test("a new journey gets an ID that no other journey has", () => {
+  const blank = blankJourney(["new_journey"]);
+  const id = (taken: string[] | undefined) =>
+    journeyOf(read(apply(blank, nameJourney(blank, "Webinar 2027", taken).changes))).name;
+  expect([id([]), id(["webinar_2027"]), id(undefined)]).toEqual(["webinar_2027", "webinar_2027_2", "new_journey_2"]);
+});
+
+test("changing a trigger keeps the values that still apply", () => {
+  const rest = { to: "a", do: [{ log: "c" }] };
+  const way = { ...rest, on: ["x.y", "z"], where: "signal.data.ok", when: "vars.b" };
+  expect(withTrigger(way, "all")).toEqual({ ...rest, all: ["x.y", "z"], where: "signal.data.ok", when: "vars.b" });
+  expect(withTrigger(way, "after")).toEqual({ ...rest, after: "", when: "vars.b" });
+  expect(withTrigger({ to: "a", after: { months: 1 } }, "absent")).toEqual({
     to: "a",
-    do: [{ log: "c" }],
-    all: ["x.y", "z"],
-    where: "signal.data.ok",
-    when: "vars.b",
+    absent: "",
+    within: { months: 1 },
   });
-  expect(reopened(way, "absent")).toEqual({ to: "a", do: [{ log: "c" }], absent: "x.y", within: "3d", when: "vars.b" });
-  expect(reopened({ to: "a", after: "5d" }, "absent")).toEqual({ to: "a", absent: "some.signal", within: "5d" });
-  expect(reopened(way, "hand")).toEqual({ to: "a", do: [{ log: "c" }] });
+  expect(withTrigger(way, "manual")).toEqual(rest);
+});
+
+test("a new transition of any kind is reported until it is filled in", () => {
+  const text = "journey: a\nentry: [{ on: x }]\nstages:\n  - stage: b\n  - { stage: c, end: lost }\n";
+  const findings = (Object.keys(triggerKinds) as TriggerKind[]).map((kind) =>
+    check(plain(apply(text, newWay(text, "b", "c", kind).changes)) ?? null)
+      .map(({ path }) => path.at(-1))
+      .join(),
+  );
+  expect(findings).toEqual(["on", "all", "sequence", "absent,within", "after", "at", "when", "transitions"]);
+  expect(check(plain(colour) ?? null).filter(({ warning }) => !warning)).toEqual([]);
 });

@@ -1,221 +1,213 @@
-// What one does in the drawing and the forms, as changes of the text. Each is one step of the history.
+// Edits to the structure of a journey: stages, transitions, names and IDs.
 import {
-  type Change,
   type Journey,
   type Path,
   Steps,
   type Stage,
   type Value,
+  type ValueMap,
   type Way,
   add,
+  isMap,
   move,
+  plain,
   read,
   remove,
   rename,
-  set,
-  unset,
+  textOf,
+  textsOf,
+  unfold,
+  valueAt,
 } from "../../document";
-
-export interface Gesture {
-  changes: Change[];
-  /** What is chosen afterwards. */
-  chosen?: { stage: string; way?: number };
-  /** Announced to those who hear the page, and shown as a note. */
-  notice?: string;
-}
+import type { ActionKind } from "../../document/actions";
+import { blankRow, printCondition } from "../../document/condition-edit";
+import { freeId, isDerived, isId, slug } from "../../document/ids";
+import type { Chosen } from "../../parts/drawing";
+import { many } from "../../words/numbers";
+import { type Edit, type Gesture, append, moveItem, put, removeItem, together } from "./edits";
 
 const nothing: Gesture = { changes: [] };
+const UNDO = "Press Ctrl Z to undo.";
 
 function journeyOf(text: string): Journey | undefined {
   const reading = read(text);
   return "journey" in reading ? reading.journey : undefined;
 }
 
-const stageOf = (journey: Journey | undefined, name: string): Stage | undefined =>
-  journey?.stages.find((s) => s.name === name);
+const stagesOf = (text: string) => journeyOf(text)?.stages ?? [];
+const stageOf = (text: string, name: string): Stage | undefined => stagesOf(text).find((s) => s.name === name);
+const idsOf = (text: string) => stagesOf(text).map(({ name }) => name);
 
-/** `new_stage`, or the next that is free. */
-export function freeName(journey: Journey, wish: string): string {
-  const taken = new Set(journey.stages.map((s) => s.name));
-  let name = wish;
-  for (let count = 2; taken.has(name); count += 1) name = `${wish.slice(0, 28)}_${count}`;
-  return name;
+/** A blank journey. It contains no sample values, so nothing can be published by accident. */
+export const blankJourney = (taken: readonly string[]) =>
+  `journey: ${freeId("new_journey", taken)}\ntitle: New journey\nentry:\n  - on: []\nstages: []\n`;
+
+/** Adds a stage after the given one, or else before the first end stage. With an outcome, adds an end stage last. */
+export function newStage(text: string, after?: string, outcome?: string): Gesture {
+  if (!journeyOf(text)) return nothing;
+  const stages = stagesOf(text);
+  const name = freeId(outcome ?? "new_stage", idsOf(text));
+  const previous = stages.findIndex((s) => s.name === after && s.end === undefined);
+  const next = previous >= 0 ? stages[previous + 1] : stages.find((s) => s.end !== undefined);
+  const index = Number((outcome === undefined ? next?.path[1] : undefined) ?? Number(stages.at(-1)?.path[1] ?? -1) + 1);
+  const steps = new Steps(text)
+    .do((now) => add(now, ["stages"], index, { stage: name, ...(outcome !== undefined && { end: outcome }) }))
+    .do((now) => unfold(now, ["stages", index]));
+  return { changes: steps.changes(), chosen: { stage: name } };
 }
 
-/** A title as the name of a stage: *Documents wanted* is `documents_wanted`. */
-export function slug(title: string): string {
-  const plain = title.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
-  return plain
-    .replace(/[^a-z0-9]+/g, "_")
-    .replace(/^[^a-z]+|_+$/g, "")
-    .slice(0, 32)
-    .replace(/_+$/, "");
-}
-
-export const isName = (name: string) => /^[a-z][a-z0-9_]{0,31}$/.test(name);
-
-/** A new stage after the chosen one; without one, before the first end. */
-export function newStage(text: string, after?: string): Gesture {
-  const journey = journeyOf(text);
-  if (!journey) return nothing;
-  const name = freeName(journey, "new_stage");
-  const chosen = journey.stages.findIndex((s) => s.name === after);
-  const end = journey.stages.findIndex((s) => s.end !== undefined);
-  const place =
-    chosen >= 0 && journey.stages[chosen]?.end === undefined ? chosen + 1 : end < 0 ? journey.stages.length : end;
-  const index = Number(journey.stages[place]?.path[1] ?? Number(journey.stages.at(-1)?.path[1] ?? -1) + 1);
-  return { changes: add(text, ["stages"], index, { stage: name }), chosen: { stage: name } };
-}
-
-/** A way from a stage to another one. Until it is specified what opens it, it is taken by hand. */
-export function newWay(text: string, from: string, to: string): Gesture {
-  const stage = stageOf(journeyOf(text), from);
+/** Adds a transition. Its trigger is a signal that is still to be named, so it never becomes manual by accident. */
+export function newWay(text: string, from: string, to = "", trigger: TriggerKind = "on"): Gesture {
+  const stage = stageOf(text, from);
   if (!stage || stage.end !== undefined) return nothing;
-  const count = stage.ways.filter((w) => !w.deadline).length;
-  return { changes: add(text, [...stage.path, "transitions"], count, { to }), chosen: { stage: from, way: count + 1 } };
+  const { changes, reveal } = append([...stage.path, "transitions"], withTrigger({ to }, trigger))(text);
+  return { changes, reveal, chosen: { stage: from, way: Number(reveal?.at(-1)) + 1 } };
 }
 
-/** An arrow was drawn: a new way, or one that leads elsewhere now. Without a target, to a new stage. */
-export function connect(text: string, from: { stage: string; way?: number }, to: string | undefined): Gesture {
-  const steps = new Steps(text);
-  let target = to;
-  if (target === undefined) {
-    const made = newStage(text, from.stage);
-    target = made.chosen?.stage;
-    steps.do(() => made.changes);
-  }
+/** Adds a transition, or points an existing one at another stage. Without a target it leads to a new stage. */
+export function connect(text: string, from: Chosen, to: string | undefined, outcome?: string): Gesture {
+  const created = to === undefined ? newStage(text, from.stage, outcome) : nothing;
+  const target = to ?? created.chosen?.stage;
   if (target === undefined) return nothing;
-  const way = stageOf(journeyOf(steps.text), from.stage)?.ways.find((w) => w.number === from.way);
-  if (way) {
-    const goal = target;
-    steps.do((t) => set(t, [...way.path, way.deadline ? "move" : "to"], goal));
-    return { changes: steps.changes(), chosen: from };
-  }
-  const made = newWay(steps.text, from.stage, target);
-  steps.do(() => made.changes);
-  return { changes: steps.changes(), chosen: to === undefined ? { stage: target } : made.chosen };
+  return together(
+    () => created,
+    (now) => {
+      const way = stageOf(now, from.stage)?.ways.find((w) => w.number === from.way);
+      if (!way) return newWay(now, from.stage, target);
+      return { ...put([...way.path, way.deadline ? "move" : "to"], target)(now), chosen: from };
+    },
+  )(text);
 }
 
-/** Tries a way before, or after, its neighbour. */
+/** Swaps a transition with its neighbour. */
 export function reorder(text: string, stage: Stage, way: Way, by: -1 | 1): Gesture {
-  const last = way.path.at(-1);
   const neighbour = stage.ways.find((w) => w.number === way.number + by && w.deadline === way.deadline);
-  if (typeof last !== "number" || !neighbour) return nothing;
-  return { changes: move(text, way.path, last + by), chosen: { stage: stage.name, way: neighbour.number } };
+  if (typeof way.path.at(-1) !== "number" || !neighbour) return nothing;
+  return { ...moveItem(way.path, by)(text), chosen: { stage: stage.name, way: neighbour.number } };
 }
 
-export function removeWay(text: string, stage: Stage, way: Way): Gesture {
-  const notice = `Transition ${way.number} of ${stage.title} is deleted. Ctrl Z brings it back.`;
-  return { changes: withoutWay(text, way), chosen: { stage: stage.name }, notice };
-}
-
-function withoutWay(text: string, way: Way): Change[] {
-  const reading = read(text);
-  if (!("value" in reading)) return [];
-  const valueAt = (path: Path) =>
-    path.reduce<Value | undefined>(
-      (v, step) => (typeof v === "object" && v !== null ? (v as Record<string | number, Value>)[step] : undefined),
-      reading.value,
+/** Removes a deadline's move, or the whole deadline if it has no actions. */
+const withoutMove =
+  (path: Path): Edit =>
+  (text) =>
+    (valueAt(plain(text), [...path, "escalate"]) === undefined ? removeItem(path) : put([...path, "move"], undefined))(
+      text,
     );
-  const own = valueAt(way.path);
-  // a deadline that also escalates goes on doing so
-  if (way.deadline && typeof own === "object" && own !== null && "escalate" in own)
-    return unset(text, [...way.path, "move"]);
-  const list = way.path.slice(0, -1);
-  const siblings = valueAt(list);
-  return typeof way.path.at(-1) === "number" && Array.isArray(siblings) && siblings.length > 1
-    ? remove(text, way.path)
-    : unset(text, typeof way.path.at(-1) === "number" ? list : way.path);
+
+const withoutWay = (way: Way): Edit => (way.deadline ? withoutMove(way.path) : removeItem(way.path));
+
+export const removeWay = (text: string, stage: Stage, way: Way): Gesture => ({
+  ...withoutWay(way)(text),
+  chosen: { stage: stage.name },
+  notice: `Deleted transition ${way.number} of ${stage.title}. ${UNDO}`,
+});
+
+/** Removes a stage, the transitions that lead to it, and the goal if it names the stage. */
+export function removeStage(text: string, name: string): Gesture {
+  const stage = stageOf(text, name);
+  if (!stage) return nothing;
+  const ways = stagesOf(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
+  const { changes } = together(
+    // From the last, so that the paths of the others stay valid.
+    ...ways.toReversed().map(withoutWay),
+    (now) => (journeyOf(now)?.goal?.stage === name ? put(["goal"], undefined)(now) : nothing),
+    (now) => ({ changes: remove(now, stage.path) }),
+  )(text);
+  const also = ways.length === 0 ? "" : ` and ${many(ways.length, "transition")} to it`;
+  return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO}` };
 }
 
-/** A stage goes with the ways that lead to it. */
-export function removeStage(text: string, name: string): Gesture {
-  const steps = new Steps(text);
-  const title = stageOf(journeyOf(text), name)?.title ?? name;
-  let ways = 0;
-  for (;;) {
-    const way = journeyOf(steps.text)
-      ?.stages.flatMap((s) => (s.name === name ? [] : s.ways))
-      .find((w) => w.to === name);
-    if (!way) break;
-    const before = steps.text;
-    steps.do((t) => withoutWay(t, way));
-    if (steps.text === before) break;
-    ways += 1;
-  }
-  const stage = stageOf(journeyOf(steps.text), name);
-  if (!stage) return nothing;
-  steps.do((t) => remove(t, stage.path));
-  const also = ways === 0 ? "" : ` and ${ways} ${ways === 1 ? "way" : "ways"} to it`;
+export const makeFirst = (text: string, stage: Stage): Gesture => ({ changes: move(text, stage.path, 0) });
+
+/** The keys that an end stage cannot have. */
+export const waitingKeys = ["transitions", "repeat", "deadline", "leave", "stalled_after"] as const;
+
+export function makeEnd(text: string, stage: Stage): Gesture {
+  const dropped = waitingKeys.filter((key) => valueAt(plain(text), [...stage.path, key]) !== undefined);
+  const end = [...stage.path, "end"];
   return {
-    changes: steps.changes(),
-    notice: `${title}${also} ${also === "" ? "is" : "are"} deleted. Ctrl Z brings ${also === "" ? "it" : "them"} back.`,
+    ...together(put(end, ""), ...dropped.map((key) => put([...stage.path, key], undefined)))(text),
+    ...(dropped.length > 0 && {
+      notice: `Removed the transitions, timers and exit actions of ${stage.title}. ${UNDO}`,
+    }),
   };
 }
 
 export function renameStage(text: string, from: string, to: string): Gesture {
-  const journey = journeyOf(text);
-  if (!journey || !isName(to) || journey.stages.some((s) => s.name === to)) return nothing;
-  return { changes: rename(text, from, to), chosen: { stage: to } };
+  if (!isId(to) || idsOf(text).includes(to)) return nothing;
+  return { changes: rename(text, from, to), chosen: { stage: to }, renamed: { from, to } };
 }
 
-/** What opens a way, as people choose it. */
-export const openings = {
-  on: "one of these signals arrives",
-  all: "all of these signals have arrived",
-  sequence: "these signals have arrived in this order",
-  absent: "a signal does not arrive in time",
-  after: "some time has passed",
-  at: "a point in time has come",
-  when: "a condition comes to hold",
-  hand: "somebody does it by hand",
+/** The ID that goes with a new name, or undefined if the current ID was chosen by hand. */
+function followingId(owner: Value | undefined, key: "journey" | "stage", title: string, taken: readonly string[]) {
+  const id = textOf(valueAt(owner, [key]));
+  const before = textOf(valueAt(owner, ["title"]));
+  if (title === "" || (before !== "" && !isDerived(id, before, key))) return undefined;
+  return freeId(slug(title, key), taken);
+}
+
+/** Names a stage. Its ID follows the name until the stage has been published. */
+export function nameStage(text: string, stage: Stage, title: string, published: readonly string[]): Gesture {
+  const own = valueAt(plain(text), stage.path);
+  const from = textOf(valueAt(own, ["stage"]));
+  const others = [...idsOf(text), ...published].filter((id) => id !== from);
+  const to = published.includes(from) ? undefined : followingId(own, "stage", title, others);
+  return together(put([...stage.path, "title"], title || undefined), (now) =>
+    to === undefined ? nothing : renameStage(now, from, to),
+  )(text);
+}
+
+/** Names the journey. `taken` lists the IDs of other journeys; it is undefined once the ID is fixed by publication. */
+export function nameJourney(text: string, title: string, taken: readonly string[] | undefined): Gesture {
+  const id = taken && followingId(plain(text), "journey", title, taken);
+  return together(put(["title"], title || undefined), ...(id === undefined ? [] : [put(["journey"], id)]))(text);
+}
+
+export const newAction = (kind: ActionKind): Value => ({
+  [kind]: kind === "email" ? { to: "{{ customer.email }}" } : {},
+});
+
+export const triggerKinds = {
+  on: "Signal received",
+  all: "All signals received",
+  sequence: "Signals received in order",
+  absent: "Signal not received",
+  after: "Time delay",
+  at: "Wait until date",
+  when: "Condition is met",
+  manual: "Manual",
 } as const;
 
-export type Opening = keyof typeof openings;
+export type TriggerKind = keyof typeof triggerKinds;
 
-export function openingOf(value: Value | undefined): Opening {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return "hand";
-  return (
-    (["on", "all", "sequence", "absent", "after", "at", "when"] as const).find(
-      (key) => value[key] !== undefined && value[key] !== null,
-    ) ?? "hand"
-  );
-}
+export const triggerKindOf = (transition: Value | undefined): TriggerKind =>
+  (["on", "all", "sequence", "absent", "after", "at", "when"] as const).find(
+    (key) => valueAt(transition, [key]) !== undefined,
+  ) ?? "manual";
 
-const texts = (value: Value | undefined): string[] =>
-  Array.isArray(value) ? value.flatMap(texts) : typeof value === "string" ? [value] : [];
-
-/** The same way, opened by something else. What was specified before is kept where it still has a meaning. */
-export function reopened(value: { [key: string]: Value }, opening: Opening): { [key: string]: Value } {
-  const { on, all, sequence, absent, after, at, within, when, where, ...rest } = value;
-  const signals = [...texts(on), ...texts(all), ...texts(sequence), ...texts(absent)];
-  const first = signals[0] ?? "some.signal";
-  const span =
-    (typeof within === "string" ? within : undefined) ??
-    (absent === undefined && typeof after === "string" ? after : undefined) ??
-    "3d";
-  const kept: { [key: string]: Value } = when === undefined ? {} : { when };
-  const tested: { [key: string]: Value } = { ...(where === undefined ? {} : { where }), ...kept };
-  switch (opening) {
+/** The same transition with another trigger. Values that still apply are kept, and the others start blank. */
+export function withTrigger(transition: Value | undefined, kind: TriggerKind): ValueMap {
+  const { on, all, sequence, absent, after, at, within, when, where, ...rest } = isMap(transition) ? transition : {};
+  const signals = [on, all, sequence, absent].flatMap(textsOf);
+  // Beside `absent`, `after` is a signal type.
+  const wait = within ?? (absent === undefined ? after : undefined) ?? "";
+  const kept = (values: { [key: string]: Value | undefined }) =>
+    Object.fromEntries(Object.entries(values).filter(([, value]) => textOf(value) !== "")) as ValueMap;
+  switch (kind) {
     case "on":
-      return { ...rest, on: signals.length > 1 ? signals : first, ...tested };
+      return { ...rest, on: signals.length === 1 ? (signals[0] ?? "") : signals, ...kept({ where, when }) };
     case "all":
     case "sequence":
-      return {
-        ...rest,
-        [opening]: signals.length === 0 ? [first] : signals,
-        ...(within === undefined ? {} : { within }),
-        ...tested,
-      };
+      return { ...rest, [kind]: signals, ...kept({ within, where, when }) };
     case "absent":
-      return { ...rest, absent: first, within: within ?? span, ...kept };
+      return { ...rest, absent: signals[0] ?? "", within: wait, ...kept({ where, when }) };
     case "after":
-      return { ...rest, after: span, ...kept };
+      return { ...rest, after: wait, ...kept({ when }) };
     case "at":
-      return { ...rest, at: at ?? "vars.due", ...kept };
+      return { ...rest, at: at ?? "", ...kept({ when }) };
     case "when":
-      return { ...rest, when: when ?? 'customer.id != ""' };
-    case "hand":
+      return { ...rest, when: when ?? printCondition(blankRow) };
+    case "manual":
       return rest;
   }
 }

@@ -1,4 +1,4 @@
-// Publishing: first what changes and who is inside, then exactly that, or nothing.
+// The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo } from "react";
 import { type Journey, lines, read, titleOf } from "../../document";
 import { Decision, Icon, Quiet, Spoken, Tag, TroubleBox, Waiting, useWho } from "../../parts";
@@ -8,35 +8,39 @@ import {
   ChangeKind,
   type JourneyChange,
   Journeys,
+  JourneyState,
   type PlanPublishResponse,
   type PublishResponse,
   change,
   refreshAll,
   useRead,
 } from "../../wire";
-import style from "./builder.module.css";
+import style from "./dialogs.module.css";
 import type { Work } from "./drafts";
-import { InlineCode } from "./inputs";
-import type { Found } from "./remarks";
+import { InlineCode } from "./inline-code";
+import { locationOf } from "./notices";
 import { Replay } from "./replay";
 import { type Tried, TriedTag } from "./tried";
+import type { Problem } from "./use-problems";
 
 interface PublishProps {
   workspace: string;
   journey: Journey;
   work: Work;
-  /** The version that the draft was begun from; 0: none. */
+  /** The version the draft is based on; 0 for a new journey. */
   base: number;
-  warnings: readonly Found[];
+  /** The ID of the published journey that is being edited. */
+  editing: string | undefined;
+  warnings: readonly Problem[];
   tried: Tried | undefined;
   close: () => void;
-  published: (response: PublishResponse) => void;
+  published: (response: PublishResponse) => Promise<void>;
 }
 
 const signs: Record<ChangeKind, readonly [sign: string, words: string]> = {
   [ChangeKind.UNSPECIFIED]: [" ", ""],
   [ChangeKind.ADDED]: ["+", "new"],
-  [ChangeKind.REMOVED]: ["-", "gone"],
+  [ChangeKind.REMOVED]: ["-", "removed"],
   [ChangeKind.CHANGED]: ["~", "changed"],
 };
 
@@ -80,11 +84,11 @@ function Differences({
       </span>
     </li>
   );
-  if (text.length === 0) return <p>The text is the same.</p>;
+  if (text.length === 0) return <p>The code is unchanged.</p>;
   return (
     <>
       {plan.changes.length + changed.length === 0 ? (
-        <p>Only comments, titles and spaces differ.</p>
+        <p>Only names, comments or formatting changed.</p>
       ) : (
         <ul className={style.differences}>
           {plan.changes.map(line)}
@@ -104,7 +108,7 @@ function Differences({
         </ul>
       )}
       <details>
-        <summary>The lines of the text</summary>
+        <summary>Changes in the code</summary>
         <pre className={style.lines}>
           {text.map((one, index) =>
             one ? (
@@ -128,17 +132,17 @@ function Inside({ plan, title }: { plan: PlanPublishResponse; title: Title }) {
     <>
       {missing > 0 && (
         <Tag tone="warn" icon="warning">
-          without {many(missing, "shard")} that nobody decides for now
+          Excludes {many(missing, "unavailable shard")}
         </Tag>
       )}
       {plan.inside === 0n ? (
-        <p>Nobody is inside now.</p>
+        <p>No customers are in progress.</p>
       ) : (
         <p>
           {plan.inside === 1n
-            ? "The one customer inside stays on the version"
-            : `The ${many(plan.inside, "customer")} inside stay on the version`}{" "}
-          that they are on. New customers get this one.
+            ? "The customer in progress stays"
+            : `The ${many(plan.inside, "customer")} in progress stay`}{" "}
+          on their current version. New entries use this one.
         </p>
       )}
       {stages.length > 0 && (
@@ -164,32 +168,44 @@ function Inside({ plan, title }: { plan: PlanPublishResponse; title: Title }) {
   );
 }
 
-export default function Publish({ workspace, journey, work, base, warnings, tried, close, published }: PublishProps) {
-  const who = useWho({ why: "Why", optional: true });
+export default function Publish({
+  workspace,
+  journey,
+  work,
+  base,
+  editing,
+  warnings,
+  tried,
+  close,
+  published,
+}: PublishProps) {
+  const who = useWho({ why: "Version note", optional: true });
   const { text, tests } = work;
   const planned = useRead(Journeys.method.planPublish, { workspace, text }, { every: false });
   const plan = planned.data;
   const first = plan?.liveVersion === 0;
+  // Publishing would replace a journey other than the one that was opened.
+  const taken = plan !== undefined && !first && (base === 0 || journey.name !== editing);
+  const update = plan !== undefined && !first && !taken;
   const live = useRead(
     Journeys.method.get,
     { workspace, journey: journey.name, version: plan?.liveVersion },
-    { when: plan !== undefined && !first, every: false },
+    { when: update, every: false },
   ).data;
   const title = useMemo(() => titles(journey, live?.text), [journey, live]);
   const last = live?.journey?.versions.find(({ version }) => version === plan?.liveVersion);
   const act = async () => {
     const request = { workspace, text, tests, actor: who.actor(), note: who.reason, expectedLive: plan?.liveVersion };
     try {
-      published(await change(Journeys.method.publish, request));
+      await published(await change(Journeys.method.publish, request));
       void refreshAll();
     } catch (error) {
       if (!(error instanceof Failed) || error.trouble.cause !== "other_live") throw error;
-      // what is shown from now on is the plan against that version
       planned.again();
       throw new Failed({
         ...error.trouble,
         title: "Another version went live meanwhile",
-        advice: "Nothing was published. What is shown now is the difference to that version.",
+        advice: "Nothing was published. Review the dialog again before you publish.",
         detail: undefined,
       });
     }
@@ -198,41 +214,63 @@ export default function Publish({ workspace, journey, work, base, warnings, trie
     <Decision
       wide
       title={`Publish ${journey.title}`}
-      verb={!plan || first ? "Publish" : `Publish version ${plan.version}`}
-      ready={plan?.valid === true && !plan.unchanged}
+      verb={update ? `Publish version ${plan.version}` : "Publish"}
+      ready={plan?.valid === true && !plan.unchanged && !taken}
       needs={who.needs}
       close={close}
       act={act}
       done={`${journey.title} is published`}
     >
       {!plan && (planned.trouble ? <TroubleBox trouble={planned.trouble} again={planned.again} /> : <Waiting />)}
-      {plan && first && (
+      {plan?.valid && first && (
         <p>
-          A new journey: {many(journey.stages.length, "stage")}.{" "}
+          This publishes a new journey with {many(journey.stages.length, "stage")}.{" "}
           {journey.entry.length === 0
-            ? "Nothing begins it yet."
-            : `It begins with ${journey.entry.map((r) => r.text).join(", or ")}.`}
+            ? "It has no entry trigger yet."
+            : `Customers enter on ${journey.entry.map((rule) => rule.label).join(", or ")}.`}
         </p>
       )}
-      {plan && !first && (
+      {plan && !plan.valid && (
+        <ul className={style.warnings} role="alert">
+          {plan.problems
+            .filter(({ warning }) => !warning)
+            .map(({ path, message }) => (
+              <li key={`${path} ${message}`}>
+                <Icon name="warning" size={14} /> <InlineCode>{message}</InlineCode>
+              </li>
+            ))}
+        </ul>
+      )}
+      {taken && (
+        <p role="alert">
+          Another journey, possibly a deleted one, already uses the ID <code>{journey.name}</code>. Change the ID to
+          publish this one.
+        </p>
+      )}
+      {update && (
         <>
           {base !== plan.liveVersion && (
             <Tag tone="warn" icon="warning">
-              Your draft was begun from version {base}. Version {plan.liveVersion}
-              {last?.actor ? ` of ${last.actor}` : ""} is live now and would be replaced.
+              Your draft is based on version {base}. Version {plan.liveVersion}
+              {last?.actor ? ` by ${last.actor}` : ""} is live now and would be replaced.
             </Tag>
+          )}
+          {live?.journey && live.journey.state !== JourneyState.ACTIVE && (
+            <p>The journey is not active, and publishing does not activate it.</p>
           )}
           <section>
             <h3>Changes to version {plan.liveVersion}</h3>
-            {plan.publishedBefore && <p>This text is version {plan.version}, which becomes live again.</p>}
+            {plan.publishedBefore && (
+              <p>This draft is identical to version {plan.version}, which becomes live again.</p>
+            )}
             {live && <Differences plan={plan} title={title} before={live.text} after={text} />}
           </section>
           <section>
-            <h3>Inside now</h3>
+            <h3>In progress</h3>
             <Inside plan={plan} title={title} />
           </section>
           <section>
-            <h3>Proof</h3>
+            <h3>Checks</h3>
             <TriedTag tried={tried} />
             <Replay workspace={workspace} journey={journey} text={text} />
           </section>
@@ -244,7 +282,7 @@ export default function Publish({ workspace, journey, work, base, warnings, trie
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
-                <Icon name="warning" size={14} /> Line {w.line}: <InlineCode>{w.message}</InlineCode>
+                <Icon name="warning" size={14} /> {locationOf(w, journey)}: <InlineCode>{w.message}</InlineCode>
               </li>
             ))}
           </ul>

@@ -1,4 +1,4 @@
-// What a text would have done with the customers of the last weeks.
+// Replays the recorded signals of recent customers through the live version and the draft.
 import { useState } from "react";
 import { Link } from "../../address";
 import type { Journey } from "../../document";
@@ -6,7 +6,7 @@ import { Button, Icon, Quiet, TroubleBox } from "../../parts";
 import { many, number, percent } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useAnswer } from "../../wire";
-import style from "./builder.module.css";
+import style from "./dialogs.module.css";
 
 /** Replaying thousands of customers takes longer than reading a page. */
 const patience = 60_000;
@@ -30,11 +30,11 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   const { data } = read;
   if (!asked) {
     return (
-      <p className={style.more}>
+      <p className={style.buttons}>
         <Button small onClick={() => setAsked(true)}>
           <Icon name="play" size={14} /> Replay recorded signals
         </Button>
-        <Quiet>What would have become of the last 1,000 customers?</Quiet>
+        <Quiet>See where the last 1,000 customers would have ended up.</Quiet>
       </p>
     );
   }
@@ -42,7 +42,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
     return read.trouble ? (
       <TroubleBox trouble={read.trouble} again={read.again} />
     ) : (
-      <p role="status">The signals of the last 1,000 customers run through both texts…</p>
+      <p role="status">Replaying the signals of the last 1,000 customers…</p>
     );
   }
   const { live, text: mine, customers, signals, differ, differences, liveVersion } = data;
@@ -53,7 +53,7 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
   );
   const title = (stage: string) => journey.stages.find(({ name }) => name === stage)?.title ?? titleOf(stage);
   const endWords = (end: ReplayEnd | undefined) =>
-    end === undefined || end.stage === "" ? "never began" : title(end.stage);
+    end === undefined || end.stage === "" ? "did not enter" : title(end.stage);
   return (
     <div className={style.replay}>
       <p>
@@ -67,9 +67,9 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
       <table>
         <thead>
           <tr>
-            <th scope="col">Ended as</th>
+            <th scope="col">Outcome</th>
             <th scope="col">Version {liveVersion}</th>
-            <th scope="col">This text</th>
+            <th scope="col">This draft</th>
           </tr>
         </thead>
         <tbody>
@@ -81,17 +81,17 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
             </tr>
           ))}
           <tr>
-            <th scope="row">Still inside</th>
+            <th scope="row">In progress</th>
             <td>{number(live.active)}</td>
             <td>{number(mine.active)}</td>
           </tr>
         </tbody>
       </table>
       {differ === 0n ? (
-        <p>Nobody would be elsewhere.</p>
+        <p>No customer would end up in a different stage.</p>
       ) : (
         <details>
-          <summary>{many(differ, "customer")} would be elsewhere</summary>
+          <summary>{many(differ, "customer")} would end up in a different stage</summary>
           <ul>
             {differences.map(
               ({ customer, live: was, text: now }) =>

@@ -1,123 +1,92 @@
-// Where the draft is, and what to do when somebody else changed it.
+// The draft's save status, and the choice to make when somebody else has changed it.
 import { useState } from "react";
-import { go } from "../../address";
 import { lines } from "../../document";
-import { Button, Icon, Tag, TroubleBox } from "../../parts";
-import { myName } from "../../words/me";
+import { Button, Decision, Icon, Tag } from "../../parts";
 import { clockTime, micros } from "../../words/times";
-import { Failed, type Trouble } from "../../words/trouble";
-import { type Draft, Journeys, change } from "../../wire";
-import style from "./builder.module.css";
-import { type Keeper, type Work, dropDraft } from "./drafts";
+import type { Draft } from "../../wire";
+import style from "./dialogs.module.css";
+import type { Work } from "./drafts";
+import type { Autosave } from "./use-autosave";
 
-const whose = (draft: Draft) => draft.actor || "Somebody";
+const authorOf = (draft: Draft) => draft.actor || "Somebody";
 
-function words({ kept }: Keeper, name: string | undefined): string {
-  switch (kept.is) {
+function statusOf({ state, pending }: Autosave): string {
+  if (pending && (state.is === "saved" || state.is === "unchanged")) return "Saving…";
+  switch (state.is) {
     case "unchanged":
-      return name === undefined
-        ? "Changes are kept in this browser."
-        : "Changes are saved a second after they are made.";
+      return "No changes";
     case "saved":
-      return `Draft saved at ${clockTime(micros(kept.at))}. Others see it, and can go on with it.`;
-    case "here":
-      return `${kept.why === undefined ? "" : `${kept.why}: `}the draft is in this browser only, since ${clockTime(micros(kept.at))}.`;
+      return `Draft saved at ${clockTime(micros(state.at))}`;
+    case "local":
+      return `${state.why === undefined ? "" : `${state.why}. `}Draft saved in this browser only`;
     case "lost":
-      return "This browser keeps nothing: the draft is lost when the page is closed.";
+      return "Not saved: the draft will be lost if you close this page";
     case "conflict":
-      return "The draft is in this browser only, until you have decided.";
+      return "Draft saved in this browser only";
   }
 }
 
 interface SavedProps {
-  workspace: string;
-  name: string | undefined;
-  /** The name that the text has. */
-  journey: string | undefined;
-  work: Work;
-  keeper: Keeper;
-  again: () => void;
+  autosave: Autosave;
+  /** Loads the draft from the server again. */
+  reload: () => void;
+  discarded: () => void;
 }
 
-export function Saved({ workspace, name, journey, work, keeper, again }: SavedProps) {
-  const [trouble, setTrouble] = useState<Trouble>();
-  const { kept, newer } = keeper;
-  const guarded = (deed: () => Promise<void>) => () => {
-    setTrouble(undefined);
-    deed().catch((error: unknown) => {
-      if (!(error instanceof Failed)) throw error;
-      setTrouble(error.trouble);
-    });
-  };
-  const share = async () => {
-    if (journey === undefined) return;
-    const request = { workspace, journey, ...work, actor: myName() };
-    const { saved, draft } = await change(Journeys.method.putDraft, request);
-    if (saved) {
-      dropDraft(workspace, undefined);
-      go({ page: "builder", name: journey }, true);
-    } else if (draft) {
-      setTrouble({
-        title: `There is a draft of ${journey} already`,
-        advice: "Give this journey another name, or go on with that draft.",
-        fields: [],
-        cause: "",
-        unknown: false,
-        passing: false,
-        missing: false,
-      });
-    }
-  };
-  const first = words(keeper, name);
+export function Saved({ autosave, reload, discarded }: SavedProps) {
+  const { state, newer, base } = autosave;
+  const [discarding, setDiscarding] = useState(false);
   return (
-    <>
-      <p className={style.kept} role="status">
-        {first.charAt(0).toUpperCase() + first.slice(1)}
-        {newer && (
-          <>
-            <Tag tone="warn" icon="warning">
-              {whose(newer)} saved a newer one at {clockTime(newer.savedAt)}
-            </Tag>
-            <Button small onClick={again}>
-              Show it
-            </Button>
-          </>
-        )}
-        {name === undefined && journey !== undefined && kept.is !== "unchanged" && (
-          <Button small onClick={guarded(share)}>
-            Save it for others
+    <div className={style.saved}>
+      <span role={state.is === "saved" || state.is === "unchanged" ? undefined : "status"}>{statusOf(autosave)}</span>
+      {newer && (
+        <>
+          <Tag tone="warn" icon="warning">
+            {authorOf(newer)} saved a newer draft at {clockTime(newer.savedAt)}
+          </Tag>
+          <Button small onClick={reload}>
+            Load it
           </Button>
-        )}
-        {(kept.is === "saved" || kept.is === "here") && (
-          <Button
-            small
-            look="quiet"
-            onClick={guarded(async () => {
-              if (await keeper.discard()) again();
-            })}
-          >
-            {name === undefined ? "Begin again" : "Discard the draft"}
-          </Button>
-        )}
-      </p>
-      {trouble && <TroubleBox trouble={trouble} />}
-    </>
+        </>
+      )}
+      {(state.is === "saved" || state.is === "local") && (
+        <Button small look="quiet" onClick={() => setDiscarding(true)}>
+          Discard draft…
+        </Button>
+      )}
+      {discarding && (
+        <Decision
+          danger
+          title="Discard this draft?"
+          verb="Discard draft"
+          done=""
+          close={() => setDiscarding(false)}
+          act={async () => {
+            if (await autosave.discard()) discarded();
+          }}
+        >
+          <p>
+            {base.version === 0
+              ? "This journey has never been published, so it will be deleted."
+              : "All unpublished changes will be deleted. The live version is not affected."}{" "}
+            This cannot be undone.
+          </p>
+        </Decision>
+      )}
+    </div>
   );
 }
 
-/** Both texts, side by side; nothing is overwritten before somebody has decided. */
-export function Conflict({
-  mine,
-  theirs,
-  take,
-  overwrite,
-}: {
+interface ConflictProps {
   mine: Work;
   theirs: Draft | undefined;
   take: () => void;
   overwrite: (theirs: Draft | undefined) => void;
-}) {
-  const who = theirs && whose(theirs);
+}
+
+/** Shows both drafts side by side. Nothing is overwritten until the user chooses one. */
+export function Conflict({ mine, theirs, take, overwrite }: ConflictProps) {
+  const who = theirs && authorOf(theirs);
   const all = theirs ? lines(theirs.text, mine.text, 3) : [];
   const column = (title: string, sign: "-" | "+") => (
     <section aria-label={title}>
@@ -139,22 +108,22 @@ export function Conflict({
       <p>
         <Icon name="warning" />
         {theirs
-          ? `${who} changed this draft at ${clockTime(theirs.savedAt)}, after you had opened it. Nothing was overwritten.`
-          : "Somebody published or deleted this draft after you had opened it. Yours is still here."}
+          ? `${who} changed this draft at ${clockTime(theirs.savedAt)}, after you opened it. Nothing was overwritten.`
+          : "Somebody published, renamed or deleted this draft after you opened it. Your changes are still here."}
       </p>
-      {theirs && theirs.text === mine.text && <p>The texts are the same; the tests differ.</p>}
+      {theirs && theirs.text === mine.text && <p>The journeys are the same, but their tests differ.</p>}
       {theirs && theirs.text !== mine.text && (
         <div className={style.both}>
           {column(`${who}’s`, "-")}
           {column("Mine", "+")}
         </div>
       )}
-      <div className={style.more}>
+      <div className={style.buttons}>
         <Button small onClick={() => overwrite(theirs)}>
-          {theirs ? "Keep mine" : "Save mine as the draft"}
+          Keep mine
         </Button>
         <Button small onClick={take}>
-          {theirs ? `Take ${who}’s` : "Begin with the live version"}
+          {theirs ? `Use ${who}’s` : "Discard mine"}
         </Button>
       </div>
     </div>

@@ -1,7 +1,16 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { plain } from "../../document";
-import { expecting, trialsOf, withStep, withTrial, withoutStep, withoutTrial, written } from "./trial";
+import {
+  expecting,
+  trialsOf,
+  withStageRenamed,
+  withStep,
+  withTrial,
+  withoutStep,
+  withoutTrial,
+  written,
+} from "./trial";
 
 const example = (name: string) => readFileSync(new URL(`../../../../examples/colour/${name}`, import.meta.url), "utf8");
 const colour = example("colour.test.yaml");
@@ -35,6 +44,12 @@ test("what was found is kept as what is expected; all other lines stay", () => {
   expect(a[0]).toMatch(/^# Run it with/);
   expect(b[0]).toBe(a[0]);
   expect(expecting(colour, colour, 2)).toBe(colour);
+});
+
+test("tests follow a renamed stage", () => {
+  const renamed = withStageRenamed(colour, "live", "active");
+  expect(renamed).toBe(colour.replaceAll(/(stage|override): live/g, "$1: active"));
+  expect(renamed).not.toBe(colour);
 });
 
 test("spans are written as journeys write them", () => {

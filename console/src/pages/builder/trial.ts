@@ -1,6 +1,5 @@
-// A test file, as `sojourn journey test` reads it: what a pretended customer does. Changed by the smallest edits, as the
-// journey is, so what somebody wrote into it stays.
-import { Steps, type Value, add, apply, plain, remove, set } from "../../document";
+// The tests of a journey, in the format of `sojourn journey test`. Like the journey, they are changed by minimal edits.
+import { type Path, Steps, type Value, add, apply, isMap, plain, remove, set, unset, valueAt } from "../../document";
 
 export type Step = { [key: string]: Value };
 
@@ -9,9 +8,6 @@ export interface Trial {
   customer: { [name: string]: string };
   steps: Step[];
 }
-
-const isMap = (value: Value | undefined): value is Step =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** The tests of a file; undefined while it cannot be read. */
 export function trialsOf(text: string): Trial[] | undefined {
@@ -28,7 +24,7 @@ export function trialsOf(text: string): Trial[] | undefined {
 
 const names = ["ada", "bo", "cleo", "dan", "eve", "finn", "gro", "hal", "ines", "jo"] as const;
 
-/** Adds a pretended customer, known by the identifiers that the journey wants. */
+/** Adds a test customer with the identifier that the journey prefers. */
 export function withTrial(text: string, journey: Value): string {
   const trials = trialsOf(text) ?? [];
   const taken = new Set(trials.map(({ name }) => name));
@@ -56,8 +52,23 @@ export function withStep(text: string, trial: number, step: Step): string {
     : apply(text, add(text, ["tests", trial, "steps"], count, step));
 }
 
-export const withData = (text: string, trial: number, step: number, data: Value): string =>
-  apply(text, set(text, ["tests", trial, "steps", step, "data"], data));
+/** Sets a key of a step, or removes it if the value is undefined. */
+export function withStepValue(text: string, trial: number, step: number, key: Path, value: Value | undefined): string {
+  const path = ["tests", trial, "steps", step, ...key];
+  return apply(text, value === undefined ? unset(text, path) : set(text, path, value));
+}
+
+/** Updates the steps that name a stage whose ID has changed. */
+export function withStageRenamed(text: string, from: string, to: string): string {
+  const edits = new Steps(text);
+  for (const [trial, { steps }] of (trialsOf(text) ?? []).entries()) {
+    for (const [index, step] of steps.entries()) {
+      for (const key of [["expect", "stage"], ["override"]])
+        if (valueAt(step, key) === from) edits.do((now) => set(now, ["tests", trial, "steps", index, ...key], to));
+    }
+  }
+  return edits.text;
+}
 
 export function withoutStep(text: string, trial: number, step: number): string {
   const count = trialsOf(text)?.[trial]?.steps.length ?? 0;

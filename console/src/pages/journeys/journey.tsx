@@ -1,16 +1,22 @@
-// One journey, with its customers in it.
-import { Fragment, useCallback, useMemo, useState } from "react";
-import { type Filter, go, Link, type Placed, type Show, write } from "../../address";
-import { type Journey, journeyFrom } from "../../document/model";
-import { Button, buttonClass, Choice, Command, Empty, Page, Panel, Shown, TroubleBox } from "../../parts";
+// A published journey, with the metrics of its stages.
+import { lazy, Suspense, useCallback, useMemo, useState } from "react";
+import { go, Link, type Placed, type Show, write } from "../../address";
+import { journeyFrom } from "../../document/model";
+import { Button, buttonClass, Choice, Empty, Page, Panel, Shown, TroubleBox } from "../../parts";
 import { type Chosen, Drawing, figuresOf } from "../../parts/drawing";
 import { many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
-import { date, span } from "../../words/times";
-import { Journeys, JourneyState, type ReportResponse, statusWord, useRead } from "../../wire";
+import { date } from "../../words/times";
+import { convertedOf, Journeys, JourneyState, statusWord, useRead } from "../../wire";
 import { stageTitle } from "../../wire/journey";
 import style from "./journeys.module.css";
-import { ChangeState, DeleteJourney, StateTag } from "./state";
+import { StateTag } from "./state-tag";
+
+const StagePanel = lazy(() => import("./stage-panel"));
+const ChangeState = lazy(async () => ({ default: (await import("./state")).ChangeState }));
+const DeleteJourney = lazy(async () => ({ default: (await import("./state")).DeleteJourney }));
+const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
+const RestoreVersion = lazy(async () => ({ default: (await import("./copies")).RestoreVersion }));
 
 const showWords: (readonly [Show, string])[] = [
   ["customers", "Customers"],
@@ -19,137 +25,6 @@ const showWords: (readonly [Show, string])[] = [
 ];
 
 type JourneyPlace = Extract<Placed, { page: "journey" }>;
-
-/** What a figure of those inside opens. */
-const flagged: Record<"held" | "overdue" | "stalled" | "incident", Filter> = {
-  held: { status: ["held"] },
-  overdue: { overdue: ["yes"] },
-  stalled: { stalled: ["yes"] },
-  incident: { incident: ["yes"] },
-};
-
-function StagePanel({
-  place,
-  journey,
-  report,
-  at,
-  close,
-}: {
-  place: JourneyPlace;
-  journey: Journey;
-  report: ReportResponse | undefined;
-  at: string;
-  close: () => void;
-}) {
-  const stage = journey.stages.find((one) => one.name === at);
-  if (!stage) return null;
-  const figures = report?.stages.find((one) => one.stage === at);
-  const title = (name: string) => journey.stages.find((one) => one.name === name)?.title ?? titleOf(name);
-  const flows = (key: "from" | "to", other: "from" | "to") =>
-    (report?.flows ?? [])
-      .filter((flow) => flow[key] === at)
-      .toSorted((a, b) => Number(b.count - a.count))
-      .map((flow) => ({ name: flow[other], count: flow.count, moved: `${flow.from}:${flow.to}` }));
-  const groups = [
-    ["Came from", flows("to", "from")],
-    ["Went to", flows("from", "to")],
-  ] as const;
-  const ended = stage.end !== undefined;
-  const filter = {
-    journey: [place.name],
-    stage: [at],
-    ...(!ended && { status: ["active", "held"] }),
-    ...(place.version !== undefined && { version: [String(place.version)] }),
-  };
-  const flags = (
-    [
-      ["held", "Held", figures?.held ?? 0n],
-      ["overdue", "Overdue", figures?.overdue ?? 0n],
-      ["stalled", "Stalled", figures?.stalled ?? 0n],
-      ["incident", "With an incident", figures?.incidents ?? 0n],
-    ] as const
-  ).filter(([, , count]) => count > 0n);
-  return (
-    <Panel
-      title={stage.title}
-      beside={
-        <>
-          <Link to={{ page: "executions", filter }} className={buttonClass({ small: true, look: "primary" })}>
-            {ended ? "Open those who ended here" : "Open those who are here"}
-          </Link>
-          <Button small look="quiet" onClick={close}>
-            Close
-          </Button>
-        </>
-      }
-    >
-      <div className={style.stage}>
-        <dl>
-          <dt>{ended ? `Ended here as ${stage.end?.replaceAll("_", " ")}` : "Here now"}</dt>
-          <dd>{number((ended ? figures?.entered : figures?.here) ?? 0n)}</dd>
-          {!ended &&
-            flags.map(([key, words, count]) => (
-              <Fragment key={key}>
-                <dt>{words}</dt>
-                <dd>
-                  <Link to={{ page: "executions", filter: { ...filter, ...flagged[key] } }}>{number(count)}</Link>
-                </dd>
-              </Fragment>
-            ))}
-          {!ended && figures && figures.here > 0n && (
-            <>
-              <dt>Here for, median</dt>
-              <dd>{span(figures.hereMedianSeconds)}</dd>
-              <dt>Longest</dt>
-              <dd>{span(figures.hereLongestSeconds)}</dd>
-            </>
-          )}
-        </dl>
-        {!ended && (
-          <dl>
-            <dt>Entered</dt>
-            <dd>{number(figures?.entered ?? 0n)}</dd>
-            {figures && figures.completed > 0n && (
-              <>
-                <dt>Stayed, median</dt>
-                <dd>{span(figures.medianSeconds)}</dd>
-                <dt>Nine of ten left within</dt>
-                <dd>{span(figures.p90Seconds)}</dd>
-              </>
-            )}
-          </dl>
-        )}
-        {groups.map(
-          ([words, rows]) =>
-            rows.length > 0 && (
-              <div key={words}>
-                <h3>{words}</h3>
-                <dl>
-                  {rows.map(({ name, count, moved }) => (
-                    <div key={name} className={style.flow}>
-                      <dt>{name === "" ? "the beginning" : title(name)}</dt>
-                      <dd>
-                        {name === "" ? (
-                          number(count)
-                        ) : (
-                          <Link
-                            to={{ page: "executions", filter: { journey: [place.name], moved: [moved] } }}
-                            title="Who moved so"
-                          >
-                            {number(count)}
-                          </Link>
-                        )}
-                      </dd>
-                    </div>
-                  ))}
-                </dl>
-              </div>
-            ),
-        )}
-      </div>
-    </Panel>
-  );
-}
 
 export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const { workspace, name, version, show = "customers", at } = place;
@@ -160,8 +35,8 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
     { workspace, journey: name, version, inside: true, partial: true },
     { every: 10_000 },
   );
-  const [changing, setChanging] = useState(false);
-  const [deleting, setDeleting] = useState(false);
+  const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "restore">();
+  const close = () => setDialog(undefined);
   const [fit, setFit] = useState<number>();
   const info = read.data?.journey;
   const text = read.data?.text;
@@ -191,6 +66,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const elsewhere = (report.data?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
   const title = journey?.title ?? info?.title ?? titleOf(name);
   const shownVersion = read.data?.version ?? 0;
+  const isOld = info !== undefined && shownVersion !== info.liveVersion;
   if (read.trouble && !read.data) {
     return (
       <Page title={title} named={title}>
@@ -224,12 +100,18 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
       actions={
         info && (
           <>
-            {info.active === 0n && !info.deleted && <Button onClick={() => setDeleting(true)}>Delete…</Button>}
-            <Button onClick={() => setChanging(true)}>
-              {info.state === JourneyState.ACTIVE ? "Hold or switch off…" : "Make it live…"}
+            {info.active === 0n && !info.deleted && <Button onClick={() => setDialog("delete")}>Delete…</Button>}
+            <Button onClick={() => setDialog("duplicate")}>Duplicate…</Button>
+            <Button onClick={() => setDialog("state")}>
+              {info.state === JourneyState.ACTIVE ? "Pause or deactivate…" : "Activate…"}
             </Button>
-            <Link to={{ page: "builder", name }} className={buttonClass({ look: "primary" })}>
-              Edit
+            {isOld && (
+              <Button look="primary" onClick={() => setDialog("restore")}>
+                Restore this version…
+              </Button>
+            )}
+            <Link to={{ page: "builder", name }} className={buttonClass({ look: isOld ? "plain" : "primary" })}>
+              {isOld ? "Edit live version" : "Edit"}
             </Link>
           </>
         )
@@ -237,7 +119,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
     >
       <div className={style.bar}>
         <Choice
-          label="Figures"
+          label="Metric"
           value={show}
           options={showWords}
           choose={(next) => go({ ...place, show: next === "customers" ? undefined : next }, true)}
@@ -246,7 +128,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           label="View"
           value={as}
           options={[
-            ["drawing", "Drawing"],
+            ["drawing", "Canvas"],
             ["table", "Table"],
           ]}
           choose={(next) => go({ ...place, as: next }, true)}
@@ -269,9 +151,10 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         )}
         {report.data && (
           <span>
-            {number(report.data.active)} inside · {number(report.data.started)} entered
+            {number(report.data.started)} entered · {number(report.data.active)} in progress
+            {report.data.started > 0n && ` · converted ${convertedOf(report.data)}`}
             {report.data.missingShards.length > 0 &&
-              ` · without ${many(report.data.missingShards.length, "shard")} that nobody decides for now`}
+              ` · excludes ${many(report.data.missingShards.length, "unavailable shard")}`}
           </span>
         )}
         <Link to={{ page: "paths", stages: name, view: "figures" }}>Analytics</Link>
@@ -293,7 +176,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         <TroubleBox
           trouble={{
             ...report.trouble,
-            title: "The figures are missing",
+            title: "The metrics could not be loaded",
             detail: report.trouble.detail ?? report.trouble.title,
           }}
           again={report.again}
@@ -321,25 +204,27 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
                 </div>
               </Panel>
               {at !== undefined && (
-                <StagePanel
-                  place={place}
-                  journey={journey}
-                  report={report.data}
-                  at={at}
-                  close={() => select(undefined)}
-                />
+                <Suspense>
+                  <StagePanel
+                    place={place}
+                    journey={journey}
+                    report={report.data}
+                    at={at}
+                    close={() => select(undefined)}
+                  />
+                </Suspense>
               )}
             </div>
           ) : (
-            <Panel title="Text">
-              <Empty title="This text cannot be drawn">{read.data?.problem}</Empty>
+            <Panel title="Code">
+              <Empty title="This version cannot be shown on the canvas">{read.data?.problem}</Empty>
               <pre className={style.text}>{text}</pre>
             </Panel>
           )
         }
       </Shown>
       {elsewhere.length > 0 && (
-        <Panel title="Ended from other stages">
+        <Panel title="Exited from other stages">
           <ul className={style.ends}>
             {elsewhere.map(({ outcome, stage, status, count }) => (
               <li key={`${outcome} ${stage} ${status}`}>
@@ -351,20 +236,35 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         </Panel>
       )}
       {report.data && report.data.started === 0n && journey && (
-        <Panel title="Nobody has entered yet">
-          <Command>{`sojourn signal send ${journey.entry[0]?.signals[0] ?? "TYPE"} --customer email=ada@example.com`}</Command>
+        <Panel>
+          <Empty
+            title="No customers have entered yet"
+            action={
+              <Link to={{ page: "signals", type: journey.entry[0]?.signals[0] }} className={buttonClass()}>
+                Add a test customer
+              </Link>
+            }
+          />
         </Panel>
       )}
       {text !== undefined && journey && (
         <details>
-          <summary>Text, {many(text.trimEnd().split("\n").length, "line")}</summary>
+          <summary>Code, {many(text.trimEnd().split("\n").length, "line")}</summary>
           <Panel flush>
             <pre className={style.text}>{text}</pre>
           </Panel>
         </details>
       )}
-      {deleting && info && <DeleteJourney workspace={workspace} journey={info} close={() => setDeleting(false)} />}
-      {changing && info && <ChangeState workspace={workspace} journey={info} close={() => setChanging(false)} />}
+      <Suspense>
+        {dialog === "delete" && info && <DeleteJourney workspace={workspace} journey={info} close={close} />}
+        {dialog === "state" && info && <ChangeState workspace={workspace} journey={info} close={close} />}
+        {dialog === "duplicate" && read.data && (
+          <DuplicateJourney workspace={workspace} title={title} source={read.data} close={close} />
+        )}
+        {dialog === "restore" && read.data && (
+          <RestoreVersion workspace={workspace} title={title} source={read.data} close={close} />
+        )}
+      </Suspense>
     </Page>
   );
 }

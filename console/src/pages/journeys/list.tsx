@@ -17,15 +17,17 @@ import {
 import { many, number } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
 import { convertedOf, type Draft, type JourneyInfo, Journeys, useRead, useReports } from "../../wire";
-import { ChangeState, StateTag } from "./state";
+import { ChangeState } from "./state";
+import { StateTag } from "./state-tag";
 
 const draftColumns: Column<Draft>[] = [
   {
     key: "journey",
-    title: "Draft",
+    title: "Journey",
     main: true,
-    render: ({ journey }) => <Link to={{ page: "builder", name: journey }}>{titleOf(journey)}</Link>,
+    render: ({ journey }) => <Link to={{ page: "builder", draft: journey }}>{titleOf(journey)}</Link>,
   },
+  { key: "state", title: "Status", render: () => "Draft" },
   { key: "saved", title: "Saved", render: ({ savedAt }) => <Time at={savedAt} /> },
   { key: "by", title: "By", render: ({ actor }) => actor },
 ];
@@ -133,7 +135,7 @@ export default function JourneysPage({ place }: { place: Extract<Placed, { page:
           {() =>
             journeys.length === 0 ? (
               <Empty
-                title="No journeys yet"
+                title={fresh.length > 0 ? "No published journeys yet" : "No journeys yet"}
                 action={
                   <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
                     Create a journey

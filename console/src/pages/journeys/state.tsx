@@ -1,64 +1,10 @@
-// Whether a journey is live, and how that is changed.
+// The dialogs that change a journey's status or delete it.
 import { useState } from "react";
-import { Decision, type IconName, Tag, type Tone, useWho } from "../../parts";
+import { Decision, Tag, useWho } from "../../parts";
 import { journeyTitle, titleOf } from "../../words/states";
 import { change, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../wire";
 import style from "./journeys.module.css";
-
-interface Look {
-  state: JourneyState;
-  word: string;
-  verb: string;
-  tone: Tone;
-  icon: IconName;
-  does: string;
-}
-
-const looks: Look[] = [
-  {
-    state: JourneyState.ACTIVE,
-    word: "live",
-    verb: "Activate",
-    tone: "good",
-    icon: "play",
-    does: "Customers enter and move through the journey.",
-  },
-  {
-    state: JourneyState.HELD,
-    word: "paused",
-    verb: "Pause",
-    tone: "held",
-    icon: "pause",
-    does: "No one moves. Signals and deadlines are queued, then processed in order when the journey is live again.",
-  },
-  {
-    state: JourneyState.DRAINING,
-    word: "draining",
-    verb: "Drain",
-    tone: "warn",
-    icon: "action",
-    does: "No new customers enter. Those in progress continue to the end.",
-  },
-  {
-    state: JourneyState.DROPPED,
-    word: "deactivated",
-    verb: "Deactivate",
-    tone: "bad",
-    icon: "stop",
-    does: "No one enters. Signals are discarded permanently; deadlines are queued.",
-  },
-];
-
-const lookOf = (state: JourneyState) => looks.find((look) => look.state === state) ?? looks[0];
-
-export function StateTag({ state }: { state: JourneyState }) {
-  const look = lookOf(state);
-  return look ? (
-    <Tag tone={look.tone} icon={look.icon}>
-      {look.word}
-    </Tag>
-  ) : null;
-}
+import { lookOf, looks } from "./state-tag";
 
 interface Deciding {
   workspace: string;

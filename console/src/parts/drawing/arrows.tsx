@@ -1,7 +1,7 @@
 // The arrows, in one drawing below the cards.
 import { memo } from "react";
 import style from "./drawing.module.css";
-import { type Card, type Graph, WIDTH } from "./graph";
+import { type Card, type Graph, WIDTH, inlet } from "./graph";
 import type { Layout, Point } from "./layout";
 import type { Chosen } from "./types";
 
@@ -32,9 +32,10 @@ export function line(corners: readonly Point[]): string {
 }
 
 /** The direct way, for what has no place yet. */
-function direct(from: Point, to: Point): string {
+function direct(from: Point, to: Point, vertical: boolean): string {
   const reach = Math.max(40, Math.abs(to.x - from.x) / 2);
-  return `M${from.x} ${from.y}C${from.x + reach} ${from.y} ${to.x - reach} ${to.y} ${to.x} ${to.y}`;
+  const approach = vertical ? `${to.x} ${to.y - reach}` : `${to.x - reach} ${to.y}`;
+  return `M${from.x} ${from.y}C${from.x + reach} ${from.y} ${approach} ${to.x} ${to.y}`;
 }
 
 interface Drawn {
@@ -63,6 +64,7 @@ interface ArrowsProps {
 function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
   const cards = new Map(graph.cards.map((card) => [card.stage.name, card]));
   const list: Drawn[] = [];
+  const inletOf = ({ x, y }: Point) => ({ x: x + inlet(graph).x, y: y + inlet(graph).y });
   const add = (
     id: string,
     source: Card,
@@ -75,7 +77,7 @@ function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
   ) => {
     const from = layout.cards.get(source.stage.name);
     if (!from) return;
-    const path = corners ? line(corners) : direct({ x: from.x + WIDTH, y: from.y + y }, target);
+    const path = corners ? line(corners) : direct({ x: from.x + WIDTH, y: from.y + y }, target, graph.vertical);
     list.push({
       id,
       path,
@@ -88,38 +90,20 @@ function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
   };
   for (const arrow of graph.arrows) {
     const source = cards.get(arrow.from);
-    const target = cards.get(arrow.to);
     const place = layout.cards.get(arrow.to);
     const row = source?.rows.find((r) => r.way === arrow.way);
-    if (!source || !target || !place || !row) continue;
+    if (!source || !place || !row) continue;
     const lit =
       chosen?.way === undefined
         ? chosen?.stage === arrow.from || chosen?.stage === arrow.to
         : chosen.stage === arrow.from && chosen.way === arrow.way.number;
-    add(
-      arrow.id,
-      source,
-      row.y,
-      { x: place.x, y: place.y + target.entry },
-      layout.arrows.get(arrow.id),
-      arrow.main,
-      lit,
-    );
+    add(arrow.id, source, row.y, inletOf(place), layout.arrows.get(arrow.id), arrow.main, lit);
   }
   if (guest) {
     for (const source of graph.cards) {
       for (const row of source.rows) {
         if (row.way.to !== guest.card.stage.name) continue;
-        add(
-          `${source.stage.name} ${row.way.number}`,
-          source,
-          row.y,
-          { x: guest.at.x, y: guest.at.y + guest.card.entry },
-          undefined,
-          false,
-          true,
-          true,
-        );
+        add(`${source.stage.name} ${row.way.number}`, source, row.y, inletOf(guest.at), undefined, false, true, true);
       }
     }
   }
@@ -154,7 +138,11 @@ export const Arrows = memo((props: ArrowsProps) => (
             .join(" ")}
         >
           <path d={path} strokeWidth={lit && !guest ? Math.max(2.5, width) : width} />
-          <path className={style.tip} d={`M${tip.x} ${tip.y}l${-size * 1.4} ${-size * 0.75}v${size * 1.5}z`} />
+          <path
+            className={style.tip}
+            transform={props.graph.vertical ? `rotate(90 ${tip.x} ${tip.y})` : undefined}
+            d={`M${tip.x} ${tip.y}l${-size * 1.4} ${-size * 0.75}v${size * 1.5}z`}
+          />
         </g>
       );
     })}

@@ -1,6 +1,16 @@
 import { ReactFlow, ReactFlowProvider, ViewportPortal, useReactFlow, useViewportStore } from "@xyflow/react";
 import "@xyflow/react/dist/base.css";
-import { type KeyboardEvent, type ReactNode, useCallback, useEffect, useId, useMemo, useRef, useState } from "react";
+import {
+  type KeyboardEvent,
+  type ReactNode,
+  useCallback,
+  useEffect,
+  useEffectEvent,
+  useId,
+  useMemo,
+  useRef,
+  useState,
+} from "react";
 import type { Stage } from "../../document";
 import { took } from "./figures";
 import { number } from "../../words/numbers";
@@ -9,13 +19,14 @@ import { Waiting } from "../text";
 import { Arrows } from "./arrows";
 import { Acts, type CardNode, CardView, triggers } from "./card";
 import style from "./drawing.module.css";
-import { type Card, END_HEIGHT, ROW, WIDTH, graphOf } from "./graph";
+import { type Card, END_HEIGHT, type Graph, ROW, WIDTH, bareCard, graphOf } from "./graph";
 import { type Layout, type Pane, READABLE } from "./layout";
 import { SmallMap } from "./map";
 import { into, OneStop, usePane, type Zoom, ZoomButtons } from "./pane";
 import type { Chosen, DrawingProps, Figures } from "./types";
 import { useLayout } from "./use-layout";
 import { step } from "./walk";
+import { actionWords } from "./words";
 
 const MARGIN = 28;
 /** For the buttons in the corner. */
@@ -23,6 +34,8 @@ const BELOW = 44;
 /** As in the styles. */
 const LEAST = 240;
 const FAR = 0.3;
+/** The builder never zooms out further than this by itself. */
+const COMFORTABLE = 0.85;
 /** From how many stages on there is a small map. */
 const MANY = 25;
 const types = { card: CardView };
@@ -46,15 +59,17 @@ function whole(layout: Layout, pane: Pane) {
   return { x: MARGIN + (width - layout.width * zoom) / 2, y: MARGIN + Math.min(28, space / 2), zoom };
 }
 
-/** What is seen at first: everything; where it is changed, only as much as can be read, around what is chosen. */
-function first(layout: Layout, pane: Pane, editable: boolean, chosen: string | undefined) {
+/** The initial view shows everything. In the builder it stays large enough to read, and includes the selected card. */
+function first(graph: Graph, layout: Layout, pane: Pane, editable: boolean, chosen: string | undefined) {
   const all = whole(layout, pane);
-  if (!editable || all.zoom >= READABLE) return all;
-  const zoom = READABLE * 1.2;
-  const { x, y } = (chosen !== undefined && layout.cards.get(chosen)) || { x: 0, y: 0 };
+  if (!editable || all.zoom >= COMFORTABLE) return all;
+  const zoom = COMFORTABLE;
+  const card = graph.cards.find(({ stage }) => stage.name === chosen) ?? graph.cards[0];
+  const at = layout.cards.get(card?.stage.name ?? "") ?? { x: 0, y: 0 };
+  const x = Math.max(MARGIN, (pane.width - layout.width * zoom) / 2);
   return {
-    x: Math.min(MARGIN, 0.35 * pane.width - x * zoom),
-    y: Math.min(MARGIN, 0.35 * pane.height - y * zoom),
+    x: x + into(x + at.x * zoom, WIDTH * zoom, pane.width, MARGIN),
+    y: MARGIN + into(MARGIN + at.y * zoom, (card?.height ?? 0) * zoom, pane.height, MARGIN),
     zoom,
   };
 }
@@ -92,12 +107,10 @@ function Inner({
   const trail = useRef<string[]>([]);
   const id = useId();
   const pane = usePane(frame);
-  const graph = useMemo(() => graphOf(journey), [journey]);
+  const editable = edits !== undefined;
+  const graph = useMemo(() => graphOf(journey, editable), [journey, editable]);
   const [drawing, setDrawing] = useState(false);
   const { layout, settled } = useLayout(graph, pane, drawing);
-
-  const editable = edits !== undefined;
-  const begun = useRef(selected?.stage);
 
   useEffect(() => {
     const element = frame.current;
@@ -109,9 +122,10 @@ function Inner({
 
   // another size of the pane shows the same again, until somebody has moved the view
   const moved = useRef(false);
+  const initialView = useEffectEvent((laid: Layout, size: Pane) => first(graph, laid, size, editable, selected?.stage));
   useEffect(() => {
-    if (!moved.current && layout && pane) void flow.setViewport(first(layout, pane, editable, begun.current));
-  }, [flow, layout, pane, editable]);
+    if (!moved.current && layout && pane) void flow.setViewport(initialView(layout, pane));
+  }, [flow, layout, pane]);
 
   const heats = useMemo(() => {
     const values = new Map<string, number>();
@@ -138,6 +152,7 @@ function Inner({
           card,
           figures: own,
           fresh: figures !== undefined && own === undefined,
+          first: name === journey.stages[0]?.name,
           counts: countsOf(card.stage, figures),
           heat: heats.get(name) ?? 0,
           show,
@@ -147,14 +162,14 @@ function Inner({
         },
       };
     },
-    [figures, heats, href, marks, show],
+    [figures, heats, href, journey, marks, show],
   );
 
   // an end that has no card is drawn while it is chosen, in the corner of what is seen
   const guest = useMemo(() => {
     const stage = graph.ends.find((e) => !e.card && e.stage.name === selected?.stage)?.stage;
     if (!stage || !layout || !pane) return undefined;
-    const card: Card = { stage, rows: [], height: END_HEIGHT, entry: END_HEIGHT / 2 };
+    const card = bareCard(stage);
     const { x, y, zoom } = flow.viewportInitialized ? flow.getViewport() : whole(layout, pane);
     const corner = { x: (pane.width - 16 - x) / zoom - WIDTH, y: (pane.height - 32 - y) / zoom - END_HEIGHT };
     return { card, at: corner };
@@ -193,9 +208,10 @@ function Inner({
   });
   const chooseCard = useCallback((chosen: Chosen) => newest.current.choose(chosen), []);
   const openCard = useCallback((chosen: Chosen) => newest.current.onOpen?.(chosen), []);
+  const revealPath = edits?.reveal;
   const acts = useMemo(
-    () => ({ choose: chooseCard, open: openCard, edits: editable }),
-    [chooseCard, openCard, editable],
+    () => ({ choose: chooseCard, open: openCard, reveal: revealPath, edits: editable }),
+    [chooseCard, openCard, revealPath, editable],
   );
 
   /** Moves the view as little as it takes to see a card. */
@@ -208,6 +224,12 @@ function Inner({
     const dy = into(at.y * zoom + y, card.height * zoom, pane.height, MARGIN);
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
   };
+
+  // A stage that was just added may be out of view.
+  const revealSelected = useEffectEvent(() => moved.current && selected && reveal(selected.stage));
+  useEffect(() => {
+    if (editable && settled) revealSelected();
+  }, [editable, settled]);
 
   const zoom = (how: Zoom) => {
     moved.current = how !== "all" || editable;
@@ -249,13 +271,12 @@ function Inner({
       : undefined;
 
   return (
-    // the keys are those of the tree within
-    // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
     <div
       ref={frame}
       data-settled={settled}
-      className={`${style.frame} ${old ? style.old : ""}`}
-      onClick={() => tree.current?.focus({ preventScroll: true })}
+      className={`${style.frame} ${editable ? style.editable : ""} ${old ? style.old : ""}`}
+      // In the capture phase, so that a click which opens a form can move the focus there.
+      onClickCapture={() => tree.current?.focus({ preventScroll: true })}
     >
       {/* what is seen is for the pointer; this is the same for the keyboard and for those who hear it */}
       <div
@@ -284,7 +305,7 @@ function Inner({
             {layout && pane ? (
               <ReactFlow
                 // at first everything is in sight; later the picture stays where it is
-                defaultViewport={first(layout, pane, editable, selected?.stage)}
+                defaultViewport={first(graph, layout, pane, editable, selected?.stage)}
                 nodes={nodes}
                 nodeTypes={types}
                 nodesDraggable={false}
@@ -361,7 +382,7 @@ function SpokenStage({
   selected?: Chosen;
 }) {
   const own = figures?.stages.get(stage.name);
-  const here = own?.here === undefined ? "" : `, ${number(own.here)} here`;
+  const here = own?.here === undefined ? "" : `, ${number(own.here)} in stage`;
   const title = (name: string) => journeyStages.find((s) => s.name === name)?.title ?? name;
   const counts = countsOf(stage, figures);
   return (
@@ -373,7 +394,8 @@ function SpokenStage({
         aria-selected={selected?.stage === stage.name && selected.way === undefined}
       >
         {stage.title}
-        {stage.end === undefined ? here : `, ends as ${stage.end}`}
+        {stage.end === undefined ? here : `, outcome ${stage.end}`}
+        {stage.actions.map((action) => `. ${actionWords(action)}`).join("")}
       </div>
       {stage.ways.map((way) => (
         <div
@@ -383,7 +405,7 @@ function SpokenStage({
           aria-level={2}
           aria-selected={selected?.stage === stage.name && selected.way === way.number}
         >
-          {`${way.number}, ${triggers[way.trigger].word}: ${way.text}, to ${title(way.to)}${counts.has(way.number) ? `, ${number(counts.get(way.number) ?? 0)} went` : ""}`}
+          {`${way.number}, ${triggers[way.trigger].word}: ${way.label}, to ${title(way.to)}${counts.has(way.number) ? `, ${number(counts.get(way.number) ?? 0)} moved` : ""}`}
         </div>
       ))}
     </>
@@ -396,7 +418,7 @@ function Ends({ journey, figures, selected, choose }: CanvasProps) {
   if (ends.length === 0) return null;
   return (
     <div className={style.ends} aria-hidden="true">
-      <span>Ends</span>
+      <span>End stages</span>
       {ends.map((stage) => {
         const count = figures?.stages.get(stage.name)?.entered;
         return (
@@ -405,7 +427,7 @@ function Ends({ journey, figures, selected, choose }: CanvasProps) {
             type="button"
             tabIndex={-1}
             className={`${stage.end === "converted" ? style.wonEnd : ""} ${selected?.stage === stage.name ? style.chosenEnd : ""}`}
-            title={`ends as ${stage.end}`}
+            title={`Outcome: ${stage.end}`}
             onClick={() => choose(selected?.stage === stage.name ? undefined : { stage: stage.name })}
           >
             <Icon name={stage.end === "converted" ? "check" : "stop"} size={12} />

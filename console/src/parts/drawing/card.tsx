@@ -1,19 +1,22 @@
-// A stage as a card: its ways out are rows, in the order in which they are tried.
+// A stage as a card, with a row for each action and each transition.
 import { Handle, type Node, type NodeProps, Position } from "@xyflow/react";
 import { type CSSProperties, createContext, memo, useContext } from "react";
-import type { Trigger } from "../../document";
-import { list, number, percent } from "../../words/numbers";
+import type { Action, Path, Trigger } from "../../document";
+import type { ActionKind } from "../../document/actions";
+import { number, percent } from "../../words/numbers";
 import { Icon, type IconName } from "../icon";
 import style from "./drawing.module.css";
-import { type Card, type Row, WIDTH } from "./graph";
+import { type Card, type Row, WIDTH, actionHeight } from "./graph";
 import type { Chosen, Mark, Show, StageFigures } from "./types";
-import { days } from "./words";
+import { actionWords, days } from "./words";
 
 export interface CardData extends Record<string, unknown> {
   card: Card;
   figures?: StageFigures;
   /** There are figures, and none of this stage: it is new. */
   fresh: boolean;
+  /** Customers enter the journey here. */
+  first: boolean;
   counts: ReadonlyMap<number, number>;
   /** 0 to 1: how much there is of what is shown. */
   heat: number;
@@ -27,30 +30,44 @@ export interface CardData extends Record<string, unknown> {
 
 export type CardNode = Node<CardData, "card">;
 
-/** What a card needs and never changes with the figures. */
-export const Acts = createContext<{ choose: (chosen: Chosen) => void; open: (chosen: Chosen) => void; edits: boolean }>(
-  {
-    choose: () => undefined,
-    open: () => undefined,
-    edits: false,
-  },
-);
+interface CardActs {
+  choose: (chosen: Chosen) => void;
+  open: (chosen: Chosen) => void;
+  reveal?: (path: Path) => void;
+  edits: boolean;
+}
+
+/** Callbacks are passed by context, so that new metrics don't re-render every card. */
+export const Acts = createContext<CardActs>({ choose: () => undefined, open: () => undefined, edits: false });
 
 export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
   signal: { icon: "signal", word: "Signal" },
   time: { icon: "clock", word: "Time" },
   condition: { icon: "condition", word: "Condition" },
-  hand: { icon: "hand", word: "By hand" },
+  hand: { icon: "hand", word: "Manual" },
 };
 
-function second({ card, figures, fresh, show }: CardData): string {
+export const actionIcons: Record<ActionKind, IconName> = {
+  email: "email",
+  task: "tasks",
+  webhook: "action",
+  signal: "signal",
+  call: "code",
+  update: "record",
+  create: "record",
+  convert: "record",
+  tag: "tag",
+  log: "executions",
+};
+
+function second({ card, figures, fresh, show, first }: CardData): string {
   const { stage } = card;
-  if (stage.end !== undefined) return `ends as ${stage.end}`;
-  if (fresh) return "new";
-  if (!figures) return stage.does.length > 0 ? `does ${list(stage.does)}` : stage.name;
-  if (show === "time" && figures.here !== undefined) return `${number(figures.here)} here`;
-  if (figures.median === undefined) return "nobody has left yet";
-  return `median ${days(figures.median)}${figures.p90 === undefined ? "" : ` · p90 ${days(figures.p90)}`}`;
+  if (stage.end !== undefined) return `Outcome: ${stage.end.replaceAll("_", " ")}`;
+  if (fresh) return "New stage";
+  if (!figures) return first ? "First stage" : "Stage";
+  if (show === "time" && figures.here !== undefined) return `${number(figures.here)} in stage`;
+  if (figures.median === undefined) return "No exits yet";
+  return `Median ${days(figures.median)}${figures.p90 === undefined ? "" : ` · p90 ${days(figures.p90)}`}`;
 }
 
 function figure({ card, figures, show }: CardData): string | undefined {
@@ -71,7 +88,7 @@ function Sign({ marks }: { marks: readonly Mark[] }) {
 }
 
 function WayRow({ row, data }: { row: Row; data: CardData }) {
-  const { way, later, flag } = row;
+  const { way, flag } = row;
   const { choose, open, edits } = useContext(Acts);
   const stage = data.card.stage.name;
   const count = data.counts.get(way.number);
@@ -81,8 +98,8 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
     // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
     <div
       data-way={way.number}
-      className={`${style.row} ${later ? style.later : ""} ${data.way === way.number ? style.chosenRow : ""}`}
-      title={`${way.number} ${way.text}${later ? "\nTried after those above, whenever something becomes known." : ""}`}
+      className={`${style.row} ${data.way === way.number ? style.chosenRow : ""}`}
+      title={way.label}
       onClick={(event) => {
         event.stopPropagation();
         choose({ stage, way: way.number });
@@ -96,15 +113,38 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
         <Icon name={triggers[way.trigger].icon} size={12} />
       </span>
       <span className={style.order}>{way.number}</span>
-      <span className={style.words}>{way.text}</span>
+      <span className={style.words}>{way.label}</span>
       <Sign marks={data.marks.filter((m) => m.way === way.number)} />
       {flag && <span className={`${style.flag} ${flag.kind === "missing" ? style.missing : ""}`}>{flag.title}</span>}
       {count !== undefined && (
-        <span className={style.count} title={total ? `${percent(count, total)} of those who came` : undefined}>
+        <span className={style.count} title={total ? `${percent(count, total)} of entries` : undefined}>
           {number(count)}
         </span>
       )}
       {edits && <Handle type="source" id={String(way.number)} position={Position.Right} className={style.handle} />}
+    </div>
+  );
+}
+
+function ActionRow({ action }: { action: Action }) {
+  const { reveal } = useContext(Acts);
+  return (
+    // For the pointer only: keyboard users reach actions through the side panel.
+    // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
+    <div
+      data-action={action.kind}
+      className={style.action}
+      style={{ height: actionHeight(action) }}
+      title={actionWords(action)}
+      onClick={(event) => {
+        if (!reveal) return;
+        event.stopPropagation();
+        reveal(action.path);
+      }}
+    >
+      <Icon name={actionIcons[action.kind]} size={13} />
+      <span className={style.words}>{action.label}</span>
+      {action.timing !== undefined && <span className={`${style.words} ${style.timing}`}>{action.timing}</span>}
     </div>
   );
 }
@@ -116,6 +156,7 @@ function sameCard({ data: a }: NodeProps<CardNode>, { data: b }: NodeProps<CardN
   return (
     a.card === b.card &&
     a.fresh === b.fresh &&
+    a.first === b.first &&
     a.heat === b.heat &&
     a.show === b.show &&
     a.chosen === b.chosen &&
@@ -176,6 +217,18 @@ export const CardView = memo(({ data }: NodeProps<CardNode>) => {
           )}
         </span>
       </div>
+      {card.actions.length > 0 && (
+        <div className={style.rows}>
+          {card.actions.map((action) => (
+            <ActionRow key={action.path.join(".")} action={action} />
+          ))}
+          {card.actions.length < card.stage.actions.length && (
+            <div className={`${style.row} ${style.timing}`}>
+              {card.stage.actions.length - card.actions.length} more actions
+            </div>
+          )}
+        </div>
+      )}
       {card.rows.length > 0 && (
         <div className={style.rows}>
           {card.rows.map((row) => (
@@ -187,7 +240,13 @@ export const CardView = memo(({ data }: NodeProps<CardNode>) => {
         <>
           <Handle type="target" position={Position.Left} className={style.target} isConnectableStart={false} />
           {end === undefined && (
-            <Handle type="source" id="new" position={Position.Right} className={style.fresh} title="Draw a new way" />
+            <Handle
+              type="source"
+              id="new"
+              position={Position.Right}
+              className={style.fresh}
+              title="Drag to add a transition"
+            />
           )}
         </>
       )}

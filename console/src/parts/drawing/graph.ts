@@ -1,11 +1,13 @@
 // What is drawn of a journey: cards with rows, and the arrows between them. Sizes are here, so that nothing is measured.
-import { type Journey, type Stage, type Way, tried } from "../../document/model";
+import type { Action, Journey, Stage, Way } from "../../document/model";
 
 export const WIDTH = 248;
 export const HEAD = 46;
 export const ROW = 22;
-/** Between two groups of rows: what is below is tried later. */
-export const RULE = 5;
+/** The second line of an action, which says when it runs. */
+const TIMING = 14;
+/** Further actions are only counted. */
+const MOST_ACTIONS = 6;
 export const END_HEIGHT = 46;
 /** An end with more ways in than this is no card: rows name it. */
 const MOST_WAYS_IN = 3;
@@ -14,18 +16,16 @@ export interface Row {
   way: Way;
   /** The middle of the row, from the top of the card. */
   y: number;
-  /** The first of a group that is tried after the one above. */
-  later: boolean;
   /** Where it leads is written in the row, not drawn: an end without a card, the stage itself, or one that is missing. */
   flag?: { title: string; kind: "end" | "again" | "missing" };
 }
 
 export interface Card {
   stage: Stage;
+  /** The actions that are listed above the transitions. */
+  actions: Action[];
   rows: Row[];
   height: number;
-  /** The height at which arrows come in. */
-  entry: number;
 }
 
 export interface Arrow {
@@ -41,11 +41,26 @@ export interface Graph {
   cards: Card[];
   arrows: Arrow[];
   ends: { stage: Stage; card: boolean; waysIn: number }[];
+  /** Stages flow from top to bottom, which suits the builder's tall canvas. Otherwise from left to right. */
+  vertical: boolean;
   /** Two journeys with the same key have the same layout. */
   key: string;
 }
 
-export function graphOf(journey: Journey): Graph {
+export const actionHeight = ({ timing }: Action) => ROW + (timing === undefined ? 0 : TIMING);
+
+/** A card without transitions. */
+export function bareCard(stage: Stage): Card {
+  const actions = stage.actions.slice(0, stage.actions.length > MOST_ACTIONS ? MOST_ACTIONS - 1 : undefined);
+  const list = actions.reduce(
+    (sum, action) => sum + actionHeight(action),
+    actions.length < stage.actions.length ? ROW : 0,
+  );
+  return { stage, actions, rows: [], height: list === 0 ? END_HEIGHT : HEAD + list + 3 };
+}
+
+/** `editing`: an end stage that nothing leads to yet gets a card, so that a transition can be dragged to it. */
+export function graphOf(journey: Journey, editing = false): Graph {
   const stages = new Map<string, Stage>();
   for (const stage of journey.stages) if (!stages.has(stage.name)) stages.set(stage.name, stage);
   const waysIn = new Map<string, number>();
@@ -53,28 +68,28 @@ export function graphOf(journey: Journey): Graph {
     for (const { to } of stage.ways) if (to !== stage.name) waysIn.set(to, (waysIn.get(to) ?? 0) + 1);
   }
   const first = journey.stages[0]?.name;
-  const asCard = ({ name, end }: Stage) => {
+  const asCard = ({ name, end, actions }: Stage) => {
     const count = waysIn.get(name) ?? 0;
-    return end === undefined || name === first || (count > 0 && count <= MOST_WAYS_IN);
+    return (
+      end === undefined || name === first || actions.length > 0 || ((editing || count > 0) && count <= MOST_WAYS_IN)
+    );
   };
   const cards: Card[] = [];
   const arrows: Arrow[] = [];
   for (const stage of stages.values()) {
     if (!asCard(stage)) continue;
     const rows: Row[] = [];
-    let y = HEAD;
-    for (const [group, ways] of tried(stage.ways).entries()) {
-      if (group > 0) y += RULE;
-      for (const [index, way] of ways.entries()) {
-        const target = stages.get(way.to);
-        const row: Row = { way, y: y + ROW / 2, later: group > 0 && index === 0 };
-        if (!target) row.flag = { title: way.to, kind: "missing" };
-        else if (target === stage) row.flag = { title: "again", kind: "again" };
-        else if (!asCard(target)) row.flag = { title: target.title, kind: "end" };
-        else arrows.push({ id: `${stage.name} ${way.number}`, from: stage.name, to: way.to, way, main: false });
-        rows.push(row);
-        y += ROW;
-      }
+    const bare = bareCard(stage);
+    let y = bare.actions.length === 0 ? HEAD : bare.height - 2;
+    for (const way of stage.ways) {
+      const target = stages.get(way.to);
+      const row: Row = { way, y: y + ROW / 2 };
+      if (!target) row.flag = { title: way.to || "not set", kind: "missing" };
+      else if (target === stage) row.flag = { title: "restart", kind: "again" };
+      else if (!asCard(target)) row.flag = { title: target.title, kind: "end" };
+      else arrows.push({ id: `${stage.name} ${way.number}`, from: stage.name, to: way.to, way, main: false });
+      rows.push(row);
+      y += ROW;
     }
     const own = arrows.filter((a) => a.from === stage.name);
     const main = own.reduce<Arrow | undefined>(
@@ -82,18 +97,21 @@ export function graphOf(journey: Journey): Graph {
       undefined,
     );
     if (main) main.main = true;
-    const height = rows.length === 0 ? END_HEIGHT : y + 3;
-    cards.push({ stage, rows, height, entry: rows.length === 0 ? END_HEIGHT / 2 : (rows[0]?.y ?? 0) });
+    cards.push(rows.length === 0 ? bare : { ...bare, rows, height: y + 3 });
   }
   const ends = [...stages.values()]
     .filter((s) => s.end !== undefined)
     .map((stage) => ({ stage, card: asCard(stage), waysIn: waysIn.get(stage.name) ?? 0 }));
   const key = JSON.stringify([
-    cards.map((c) => [c.stage.name, c.height, c.entry]),
+    editing,
+    cards.map((c) => [c.stage.name, c.height]),
     arrows.map((a) => [a.from, a.to, rowOf(cards, a)?.y]),
   ]);
-  return { cards, arrows, ends, key };
+  return { cards, arrows, ends, vertical: editing, key };
 }
+
+/** Where arrows meet a card, from its top left corner. */
+export const inlet = ({ vertical }: Graph) => (vertical ? { x: WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 });
 
 export const rowOf = (cards: readonly Card[], arrow: Arrow): Row | undefined =>
   cards.find((c) => c.stage.name === arrow.from)?.rows.find((r) => r.way === arrow.way);

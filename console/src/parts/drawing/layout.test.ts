@@ -87,6 +87,17 @@ test("a long journey is broken into lines", patient, async () => {
   expect(rows.width / rows.height).toBeLessThan(4.8);
 });
 
+test("in the builder a long journey is a column that fits the canvas's width", patient, async () => {
+  const stages = Array.from(
+    { length: 12 },
+    (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }] }`,
+  );
+  const graph = graphOf(journey(`journey: long\nstages:\n${stages.join("\n")}\n  - { stage: s12, end: won }\n`), true);
+  const layout = await lay(graph, { width: 860, height: 760 });
+  expect(layout.width).toBeLessThan(860);
+  expect(overlaps(graph, layout)).toEqual([]);
+});
+
 test("until there is a new layout, a new card is beside its source and the others stay", patient, async () => {
   const before = journey(
     "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, on: x }] }\n  - { stage: c, end: won }\n",
@@ -109,10 +120,10 @@ test("heights are what the cards are drawn with", () => {
       "journey: a\nstages:\n  - { stage: b, transitions: [{ to: c, when: x.y }, { to: c, on: x }, { to: b, on: z }] }\n  - { stage: c, end: won }\n",
     ),
   );
-  expect(graph.cards.map((c) => c.height)).toEqual([HEAD + 3 * ROW + 5 + 3, END_HEIGHT]);
-  expect(graph.cards[0]?.rows.map((r) => [r.way.number, r.later, r.flag?.kind])).toEqual([
-    [2, false, undefined],
-    [3, false, "again"],
-    [1, true, undefined],
+  expect(graph.cards.map((c) => c.height)).toEqual([HEAD + 3 * ROW + 3, END_HEIGHT]);
+  expect(graph.cards[0]?.rows.map((r) => [r.way.number, r.flag?.kind])).toEqual([
+    [1, undefined],
+    [2, undefined],
+    [3, "again"],
   ]);
 });

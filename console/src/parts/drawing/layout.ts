@@ -1,6 +1,6 @@
 // Where the cards and arrows are. Computed by ELK in a worker, never stored: the same text gives the same picture.
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api";
-import { type Graph, WIDTH, rowOf } from "./graph";
+import { type Graph, WIDTH, inlet, rowOf } from "./graph";
 
 export interface Point {
   x: number;
@@ -45,6 +45,8 @@ const options = {
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 
+const vertical = { "elk.direction": "DOWN", "elk.layered.spacing.nodeNodeBetweenLayers": "36" };
+
 const straight = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
 
 /** How a drawing is broken into lines: towards which shape, and whether more than one arrow may cross a break. */
@@ -58,15 +60,22 @@ export function toElk(graph: Graph, wrapping?: Wrapping): ElkNode {
     id: "journey",
     layoutOptions: {
       ...options,
+      ...(graph.vertical && vertical),
       ...(wrapping && { "elk.layered.wrapping.strategy": wrapping.cut, "elk.aspectRatio": String(wrapping.aspect) }),
     },
-    children: graph.cards.map(({ stage, rows, height, entry }) => ({
+    children: graph.cards.map(({ stage, rows, height }) => ({
       id: stage.name,
       width: WIDTH,
       height,
       layoutOptions: { "elk.portConstraints": "FIXED_POS" },
       ports: [
-        { id: `${stage.name} in`, x: 0, y: entry, width: 0, height: 0, layoutOptions: { "elk.port.side": "WEST" } },
+        {
+          id: `${stage.name} in`,
+          ...inlet(graph),
+          width: 0,
+          height: 0,
+          layoutOptions: { "elk.port.side": graph.vertical ? "NORTH" : "WEST" },
+        },
         ...rows
           .filter((row) => !row.flag)
           .map((row) => ({
@@ -119,6 +128,13 @@ const length = (layout: Layout) => {
 export async function arrange(elk: (graph: ElkNode) => Promise<ElkNode>, graph: Graph, pane: Pane): Promise<Layout> {
   const aspect = pane.width / pane.height;
   const line = fromElk(graph.key, await elk(toElk(graph)));
+  if (graph.vertical) {
+    // Straight arrows make each stage drift to the right. If that is too wide, the stages are centred in a column instead.
+    if (line.width <= 1.25 * pane.width) return line;
+    const column = toElk(graph);
+    column.layoutOptions = { ...column.layoutOptions, "elk.layered.nodePlacement.strategy": "SIMPLE" };
+    return fromElk(graph.key, await elk(column));
+  }
   const zoom = (layout: Layout) => Math.min(1, pane.width / layout.width, pane.height / layout.height);
   if (line.width / Math.max(1, line.height) <= TOO_WIDE * aspect || zoom(line) >= READABLE) return line;
   // as large as possible, and readable; long arrows have to be worth it
@@ -159,6 +175,12 @@ export function adapted(graph: Graph, before: Layout): Layout {
     const known = before.cards.get(stage.name);
     if (known) cards.set(stage.name, known);
   }
+  // A renamed stage keeps its position.
+  const vacated = [...before.cards].filter(([name]) => !cards.has(name)).map(([, position]) => position);
+  for (const { stage } of graph.cards) {
+    const position = cards.has(stage.name) ? undefined : vacated.shift();
+    if (position) cards.set(stage.name, position);
+  }
   let free = before.height + 40;
   for (const { stage, height } of graph.cards) {
     if (cards.has(stage.name)) continue;
@@ -174,7 +196,6 @@ export function adapted(graph: Graph, before: Layout): Layout {
     const from = cards.get(arrow.from);
     const to = cards.get(arrow.to);
     const row = rowOf(graph.cards, arrow);
-    const target = graph.cards.find((c) => c.stage.name === arrow.to);
     const [start, end] = [corners?.[0], corners?.at(-1)];
     // an arrow stays if both its ends are where they were
     if (
@@ -184,10 +205,9 @@ export function adapted(graph: Graph, before: Layout): Layout {
       from &&
       to &&
       row &&
-      target &&
       start.y === from.y + row.y &&
-      end.x === to.x &&
-      end.y === to.y + target.entry
+      end.x === to.x + inlet(graph).x &&
+      end.y === to.y + inlet(graph).y
     ) {
       arrows.set(arrow.id, corners);
     }

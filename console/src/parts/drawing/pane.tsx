@@ -51,14 +51,14 @@ export type Zoom = "in" | "out" | "full" | "all";
 /** For the pointer; the keyboard has keys for the same. */
 export const ZoomButtons = ({ zoom }: { zoom: (how: Zoom) => void }) => (
   <div className={style.zoom} aria-hidden="true">
-    <button type="button" tabIndex={-1} title="Smaller (−)" onClick={() => zoom("out")}>
+    <button type="button" tabIndex={-1} title="Zoom out (−)" onClick={() => zoom("out")}>
       −
     </button>
-    <button type="button" tabIndex={-1} title="Larger (+)" onClick={() => zoom("in")}>
+    <button type="button" tabIndex={-1} title="Zoom in (+)" onClick={() => zoom("in")}>
       +
     </button>
-    <button type="button" tabIndex={-1} title="Show all (0)" onClick={() => zoom("all")}>
-      All
+    <button type="button" tabIndex={-1} title="Fit to screen (0)" onClick={() => zoom("all")}>
+      Fit to screen
     </button>
   </div>
 );

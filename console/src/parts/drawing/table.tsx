@@ -8,7 +8,7 @@ import { Tag } from "../text";
 import { triggers } from "./card";
 import style from "./drawing.module.css";
 import type { DrawingProps } from "./types";
-import { days } from "./words";
+import { actionWords, days } from "./words";
 
 interface Line {
   stage: Stage;
@@ -30,7 +30,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
   const columns: Column<Line>[] = [
     {
       key: "what",
-      title: "Stage and ways out",
+      title: "Stages and transitions",
       main: true,
       render: (line) => {
         const found = marks?.filter((m) => m.stage === line.stage.name && m.way === line.way?.number) ?? [];
@@ -38,8 +38,14 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
           <span className={line.way ? style.tableWay : style.tableStage}>
             <button type="button" className={style.plain} onClick={() => open(line)}>
               {line.way && <b>{line.way.number}</b>}
-              {line.way ? line.way.text : line.stage.title}
+              {line.way ? line.way.label : line.stage.title}
             </button>
+            {!line.way &&
+              line.stage.actions.map((action) => (
+                <span key={action.path.join(".")} className={style.tableAction}>
+                  {actionWords(action)}
+                </span>
+              ))}
             {found.map((m, index) => (
               <span key={`${index} ${m.text}`} className={`${style.mark} ${m.warning ? style.warn : style.bad}`}>
                 <Icon name="warning" size={14} />
@@ -52,7 +58,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
     },
     {
       key: "opens",
-      title: "Opened by",
+      title: "Trigger",
       render: ({ way }) =>
         way ? (
           <Tag tone="quiet" icon={triggers[way.trigger].icon}>
@@ -64,8 +70,8 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
     },
     {
       key: "to",
-      title: "Leads to",
-      render: ({ stage, way }) => (way ? title(way.to) : stage.end === undefined ? "" : `ends as ${stage.end}`),
+      title: "Next stage",
+      render: ({ stage, way }) => (way ? title(way.to) : stage.end === undefined ? "" : `Outcome: ${stage.end}`),
     },
   ];
   if (figures) {
@@ -78,7 +84,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
     columns.push(
       {
         key: "here",
-        title: "Here",
+        title: "In stage",
         number: true,
         render: (line) => {
           const here = line.way ? undefined : own(line)?.here;
@@ -87,7 +93,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
           return link ? <a href={link}>{number(here)}</a> : number(here);
         },
       },
-      figure("came", "Came or went", (line) =>
+      figure("came", "Entries", (line) =>
         shown(line.way ? took(line.stage, line.way, figures) : own(line)?.entered, number),
       ),
       figure("median", "Median", (line) => (line.way ? undefined : shown(own(line)?.median, days))),
@@ -96,7 +102,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
   }
   return (
     <Table
-      caption={`Stages of ${journey.title} and their ways out`}
+      caption={`Stages of ${journey.title} and their transitions`}
       columns={columns}
       rows={lines}
       keyOf={({ stage, way }) => `${stage.path.join(".")} ${way?.path.join(".") ?? ""}`}

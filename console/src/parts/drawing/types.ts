@@ -4,7 +4,7 @@
 //   const reading = read(text);
 //   if ("journey" in reading)
 //     <Drawing journey={reading.journey} show="customers" figures={figures} selected={at} onSelect={setAt} />
-import type { Journey } from "../../document";
+import type { Journey, Path } from "../../document";
 
 /** What the figures and colours are about. */
 export type Show = "customers" | "time" | "flow";
@@ -41,6 +41,8 @@ export interface Mark extends Chosen {
 export interface Edits {
   /** A way was drawn, or an existing one was led elsewhere; without `to`, to a new stage. */
   connect: (from: Chosen, to: string | undefined) => void;
+  /** Opens the form for an action, entry trigger or exit rule that was clicked. */
+  reveal: (path: Path) => void;
   /** A key was pressed that the drawing does not use itself; true if something was done. */
   key?: (event: KeyboardEvent) => boolean;
 }

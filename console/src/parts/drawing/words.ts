@@ -1,3 +1,4 @@
+import type { Action } from "../../document";
 import { decimal } from "../../words/numbers";
 
 /** A time in one unit, so that cards can be compared: "5.6 d". */
@@ -7,3 +8,6 @@ export function days(seconds: number): string {
   if (seconds >= 60) return `${decimal(seconds / 60)} min`;
   return `${decimal(seconds)} s`;
 }
+
+/** "Email: Cart reminder, every 3 days". */
+export const actionWords = ({ label, timing }: Action) => (timing === undefined ? label : `${label}, ${timing}`);

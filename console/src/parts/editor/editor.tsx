@@ -9,8 +9,6 @@ import {
   undo,
   undoDepth,
 } from "@codemirror/commands";
-import { yaml } from "@codemirror/lang-yaml";
-import { bracketMatching, indentOnInput, indentUnit } from "@codemirror/language";
 import { type Diagnostic, lintGutter, setDiagnostics } from "@codemirror/lint";
 import { Annotation, EditorState, StateEffect, StateField, Transaction } from "@codemirror/state";
 import {
@@ -151,10 +149,6 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
           highlightActiveLine(),
           history(),
           drawSelection(),
-          indentOnInput(),
-          indentUnit.of("  "),
-          bracketMatching(),
-          yaml(),
           keymap.of([...defaultKeymap, ...historyKeymap]),
           look,
           litLines,
@@ -188,7 +182,17 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
         () => undefined,
       );
     editor.contentDOM.addEventListener("focus", () => void help(), { once: true });
+    const shown = new IntersectionObserver((entries) => {
+      if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+      shown.disconnect();
+      import("./syntax").then(
+        ({ syntax }) => view.current === editor && editor.dispatch({ effects: StateEffect.appendConfig.of(syntax) }),
+        () => undefined,
+      );
+    });
+    shown.observe(element);
     return () => {
+      shown.disconnect();
       clearTimeout(timer.current);
       editor.destroy();
       view.current = null;

@@ -1,0 +1,40 @@
+/** The kinds of action, and where a stage lists them. */
+import type { Path, Value } from "./nodes";
+import { isMap, itemPaths, valueAt } from "./values";
+
+/** `verb` names the action in menus, `noun` on cards. */
+export const actionKinds = {
+  email: { verb: "Send email", noun: "Email" },
+  task: { verb: "Create task", noun: "Task" },
+  webhook: { verb: "Call webhook", noun: "Webhook" },
+  signal: { verb: "Send signal", noun: "Signal" },
+  call: { verb: "Call worker", noun: "Worker" },
+  update: { verb: "Update record", noun: "Update" },
+  create: { verb: "Create record", noun: "Create" },
+  convert: { verb: "Convert record", noun: "Convert" },
+  tag: { verb: "Tag record", noun: "Tag" },
+  log: { verb: "Write to log", noun: "Log" },
+} as const;
+
+export type ActionKind = keyof typeof actionKinds;
+
+export const isActionKind = (word: string): word is ActionKind => Object.hasOwn(actionKinds, word);
+
+/** An action is a map with one key, its kind. */
+export const kindOf = (action: Value | undefined): ActionKind | undefined =>
+  isMap(action) ? Object.keys(action).find(isActionKind) : undefined;
+
+/** The paths of all actions of a stage, or of the journey's own deadlines for the empty path. */
+export function actionPaths(root: Value, owner: Path): Path[] {
+  const nested = (list: string, key: string) => itemPaths(root, [...owner, list]).map((item) => [...item, key]);
+  return [
+    [...owner, "enter"],
+    ...nested("repeat", "do"),
+    ...nested("deadline", "escalate"),
+    ...nested("transitions", "do"),
+    [...owner, "leave"],
+  ].flatMap((list) => (Array.isArray(valueAt(root, list)) ? itemPaths(root, list) : []));
+}
+
+export const allActionPaths = (root: Value): Path[] =>
+  [[], ...itemPaths(root, ["stages"])].flatMap((owner) => actionPaths(root, owner));

@@ -1,0 +1,80 @@
+import { expect, test } from "vitest";
+import { type Condition, type Operator, type Row, operandOf, operators, parseCondition } from "./condition";
+import { blankRow, missingPart, printCondition } from "./condition-edit";
+import { conditionLabel } from "./labels";
+
+const row = (parts: Partial<Row>): Row => ({ ...blankRow, field: "customer.x", ...parts });
+const group = (match: "all" | "any", ...items: Condition[]): Condition => ({ kind: "group", match, items });
+
+test.each([
+  [{ value: "US" }, 'customer.x == "US"'],
+  [{ value: 'say "hi" \\ && bye' }, 'customer.x == "say \\"hi\\" \\\\ && bye"'],
+  [{ value: "42" }, "customer.x == 42"],
+  [{ value: "42", asText: true }, 'customer.x == "42"'],
+  [{ value: "007" }, 'customer.x == "007"'],
+  [{ operator: "in", value: "NL, BE" }, 'customer.x in ["NL", "BE"]'],
+  [{ operator: "in", value: "1, 2a" }, 'customer.x in ["1", "2a"]'],
+  [{ operator: "not_in", value: "1, 2" }, "!(customer.x in [1, 2])"],
+  [{ operator: "at_least", value: "-2.5" }, "customer.x >= -2.5"],
+  [{ operator: "not_contains", value: "5" }, '!customer.x.contains("5")'],
+  [{ operator: "starts", value: "https://a" }, 'customer.x.startsWith("https://a")'],
+  [{ operator: "not_set" }, "!has(customer.x)"],
+  [{ operator: "false" }, "customer.x == false"],
+] as [Partial<Row>, string][])("%j is written as %s and read back", (parts, source) => {
+  expect(printCondition(row(parts))).toBe(source);
+  expect(parseCondition(source).items).toEqual([{ ...row(parts), source }]);
+});
+
+test("an unfinished row survives in the text with any operator", () => {
+  for (const operator of Object.keys(operators) as Operator[]) {
+    for (const field of ["", "vars.a"]) {
+      const unfinished = row({ field, operator });
+      const [first, second] = parseCondition(printCondition(group("all", unfinished, unfinished))).items;
+      expect([first, second]).toMatchObject([unfinished, unfinished]);
+      expect(missingPart(unfinished)).toBe(
+        field === "" ? "field" : operandOf(operator) === "none" ? undefined : "value",
+      );
+    }
+  }
+});
+
+test("groups follow precedence and parentheses", () => {
+  expect(conditionLabel('vars.a > 1 && vars.b == "x || y" || !customer.c')).toBe(
+    "(a is greater than 1 and b is x || y) or c is false",
+  );
+  expect(conditionLabel("(vars.a > 1) && (has(vars.b) || vars.c)")).toBe(
+    "a is greater than 1 and (b is set or c is true)",
+  );
+});
+
+test.each([
+  "size(vars.items) == 0",
+  "vars.a == vars.b",
+  "vars.a == 1 + 2",
+  'vars.a == ""',
+  'vars.a == "x\\ny"',
+  'vars.a > "m"',
+  'vars.a in ["x, y"]',
+  'vars.a in [1, "2"]',
+  "vars.a in []",
+  "!(vars.a > 1 && vars.b)",
+  "vars.a || vars.b ? vars.c : vars.d",
+  "vars.items.exists(i, i.price > 5 && i.sale)",
+  'vars.a.contains("x") == vars.b.contains("y")',
+  'vars.a == r"\\" && vars.b',
+  "vars.a // && vars.b",
+  "(vars.a && vars.b",
+  "true",
+])("%s does not fit a row and is kept as written", (source) => {
+  const parsed = parseCondition(source);
+  expect(parsed.items).toEqual([{ kind: "expression", source }]);
+  expect(printCondition(parsed)).toBe(source);
+});
+
+test("adding a row keeps the spelling and meaning of the others", () => {
+  const extended = (source: string) =>
+    printCondition(group("all", ...parseCondition(source).items, row({ value: "1" })));
+  expect(extended("vars.a=='x' && size(vars.b)>0")).toBe("vars.a=='x' && size(vars.b)>0 && customer.x == 1");
+  expect(extended("vars.a ? vars.b : vars.c")).toBe("(vars.a ? vars.b : vars.c) && customer.x == 1");
+  expect(extended("vars.a // why")).toBe("(vars.a // why\n) && customer.x == 1");
+});

@@ -1,0 +1,185 @@
+/**
+ * Conditions as rows of field, operator and value, in all/any groups.
+ * A part of an expression that does not fit a row is kept verbatim.
+ */
+
+export const operators = {
+  is: "is",
+  is_not: "is not",
+  in: "is one of",
+  not_in: "is not one of",
+  contains: "contains",
+  not_contains: "does not contain",
+  starts: "starts with",
+  ends: "ends with",
+  greater: "is greater than",
+  at_least: "is at least",
+  less: "is less than",
+  at_most: "is at most",
+  true: "is true",
+  false: "is false",
+  set: "is set",
+  not_set: "is not set",
+} as const;
+
+export type Operator = keyof typeof operators;
+
+export interface Row {
+  kind: "row";
+  field: string;
+  operator: Operator;
+  /** As typed; the items of a list are separated by commas. */
+  value: string;
+  /** Compare as text even though the value looks like a number or a boolean. */
+  asText: boolean;
+  /** The original spelling, used until the row is edited. */
+  source?: string;
+}
+
+export interface Expression {
+  kind: "expression";
+  source: string;
+}
+
+export interface Group {
+  kind: "group";
+  match: "all" | "any";
+  items: Condition[];
+}
+
+export type Condition = Row | Expression | Group;
+
+export const symbols = { is: "==", is_not: "!=", at_least: ">=", at_most: "<=", greater: ">", less: "<" } as const;
+export const methods = {
+  contains: "contains",
+  not_contains: "contains",
+  starts: "startsWith",
+  ends: "endsWith",
+} as const;
+
+/** What an operator compares the field with. */
+export function operandOf(operator: Operator): "none" | "number" | "text" | "value" | "list" {
+  if (operator === "is" || operator === "is_not") return "value";
+  if (operator === "in" || operator === "not_in") return "list";
+  return operator in symbols ? "number" : operator in methods ? "text" : "none";
+}
+
+const FIELD = String.raw`[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)+`;
+const STRING = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
+
+export const isField = (text: string) => new RegExp(`^${FIELD}$`).test(text);
+/** Leading zeros and very long digit strings are postcodes and account numbers, not numbers. */
+export const isNumber = (text: string) => /^-?(?:0|[1-9]\d{0,14})(?:\.\d+)?$/.test(text);
+export const isLiteral = (text: string) => isNumber(text) || text === "true" || text === "false";
+
+/** The source with strings and bracketed parts blanked out, or undefined if it is unbalanced or uses syntax we don't scan. */
+export function topLevel(source: string): string | undefined {
+  if (/"""|'''|(?:^|[^\w"'])[rRbB]{1,2}["']/.test(source.replace(new RegExp(STRING, "g"), '" "'))) return undefined;
+  if (/"""|'''/.test(source)) return undefined;
+  const code = source.replace(new RegExp(STRING, "g"), (text) => "_".repeat(text.length));
+  if (/["']|\/\//.test(code)) return undefined;
+  let depth = 0;
+  let result = "";
+  for (const char of code) {
+    if (")]}".includes(char)) depth -= 1;
+    if (depth < 0) return undefined;
+    result += depth === 0 ? char : "_".repeat(char.length);
+    if ("([{".includes(char)) depth += 1;
+  }
+  return depth === 0 ? result : undefined;
+}
+
+function split(source: string, outline: string, separator: string): string[] {
+  let from = 0;
+  return outline.split(separator).map(({ length }) => {
+    const part = source.slice(from, from + length).trim();
+    from += length + separator.length;
+    return part;
+  });
+}
+
+function parsePart(source: string): Condition {
+  const outline = topLevel(source);
+  if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
+  for (const [separator, match] of [
+    ["||", "any"],
+    ["&&", "all"],
+  ] as const) {
+    if (outline.includes(separator))
+      return { kind: "group", match, items: split(source, outline, separator).map(parsePart) };
+  }
+  if (/^\(_+\)$/.test(outline)) {
+    const inner = parsePart(source.slice(1, -1).trim());
+    if (inner.kind !== "expression") return inner;
+  }
+  const row = parseRow(source);
+  return row ? { ...row, source } : { kind: "expression", source };
+}
+
+/** A literal as a form would show it. Undefined if the form could not write it back with the same meaning. */
+function parseLiteral(source: string): { value: string; quoted: boolean } | undefined {
+  if (source === "" || isLiteral(source)) return { value: source, quoted: false };
+  if (!new RegExp(`^(?:${STRING})$`).test(source) || /\\[^"'\\]/.test(source.replaceAll("\\\\", ""))) return undefined;
+  const value = source.slice(1, -1).replace(/\\(.)/g, "$1");
+  return value === "" || value !== value.trim() ? undefined : { value, quoted: true };
+}
+
+function parseRow(source: string): Row | undefined {
+  const find = (pattern: string) => new RegExp(`^${pattern}$`, "s").exec(source)?.slice(1);
+  const row = (field: string | undefined, operator: Operator, value = "", asText = false): Row => ({
+    kind: "row",
+    field: field ?? "",
+    operator,
+    value,
+    asText,
+  });
+
+  let match = find(String.raw`(!?)\s*has\(\s*(${FIELD})?\s*\)`);
+  if (match) return row(match[1], match[0] ? "not_set" : "set");
+
+  match = find(String.raw`(!?)\s*(${FIELD})`);
+  if (match) return row(match[1], match[0] ? "false" : "true");
+
+  match = find(String.raw`(!?)\s*(${FIELD})?\.(contains|startsWith|endsWith)\((.*)\)`);
+  if (match) {
+    const [not, field, method, argument = ""] = match;
+    const literal = parseLiteral(argument.trim());
+    if (!literal || (!literal.quoted && literal.value !== "") || (not && method !== "contains")) return undefined;
+    const operator = method === "startsWith" ? "starts" : method === "endsWith" ? "ends" : "contains";
+    return row(field, not ? "not_contains" : operator, literal.value);
+  }
+
+  const membership = String.raw`(?:(${FIELD})\s+)?in\s*\[(.*)\]`;
+  const negated = find(String.raw`!\(\s*${membership}\s*\)`);
+  match = negated ?? find(membership);
+  if (match) {
+    const [field, list = ""] = match;
+    const operator = negated ? "not_in" : "in";
+    if (list.trim() === "") return undefined;
+    if (list === ",") return row(field, operator);
+    const outline = topLevel(list);
+    const items = outline === undefined ? [undefined] : split(list, outline, ",").map(parseLiteral);
+    const values = items.flatMap((item) => (item && item.value !== "" && !item.value.includes(",") ? item.value : []));
+    const quoted = items.filter((item) => item?.quoted).length;
+    if (values.length < items.length || (quoted > 0 && quoted < items.length)) return undefined;
+    return row(field, operator, values.join(", "), quoted > 0 && values.every(isLiteral));
+  }
+
+  match = find(String.raw`(${FIELD})?\s*(==|!=|>=|<=|>|<)\s*(.*)`);
+  if (match) {
+    const [field, symbol, operand = ""] = match;
+    const operator = (Object.keys(symbols) as (keyof typeof symbols)[]).find((key) => symbols[key] === symbol);
+    const literal = parseLiteral(operand);
+    if (!operator || !literal) return undefined;
+    if (operandOf(operator) === "number" && operand !== "" && !isNumber(operand)) return undefined;
+    if (operator === "is" && (operand === "true" || operand === "false")) return row(field, operand);
+    return row(field, operator, literal.value, literal.quoted && isLiteral(literal.value));
+  }
+  return undefined;
+}
+
+/** Parses an expression. The result is always a group, which is empty for an empty expression. */
+export function parseCondition(source: string): Group {
+  const parsed = source.trim() === "" ? undefined : parsePart(source.trim());
+  return parsed?.kind === "group" ? parsed : { kind: "group", match: "all", items: parsed ? [parsed] : [] };
+}

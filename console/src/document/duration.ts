@@ -1,0 +1,39 @@
+/** Exact durations such as `3d` or `1d12h`, as a number and a unit. */
+
+export const units = {
+  s: { seconds: 1, name: "second" },
+  m: { seconds: 60, name: "minute" },
+  h: { seconds: 3_600, name: "hour" },
+  d: { seconds: 86_400, name: "day" },
+  w: { seconds: 604_800, name: "week" },
+} as const;
+
+export type Unit = keyof typeof units;
+
+export interface Duration {
+  count: number;
+  unit: Unit;
+}
+
+/** A compound duration is counted in its smallest unit: `1d12h` is 36 hours. */
+export function parseDuration(text: string): Duration | undefined {
+  if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined;
+  const parts = [...text.matchAll(/(\d+)([smhdw])/g)].map(([, count, unit]) => ({
+    count: Number(count),
+    unit: unit as Unit,
+  }));
+  const { unit } = parts.reduce((a, b) => (units[b.unit].seconds < units[a.unit].seconds ? b : a));
+  const seconds = parts.reduce((sum, part) => sum + part.count * units[part.unit].seconds, 0);
+  return { count: seconds / units[unit].seconds, unit };
+}
+
+/** `1d12h` as "1 day 12 hours". Other text is returned unchanged. */
+export function durationWords(text: string): string {
+  if (!parseDuration(text)) return text;
+  return text
+    .replace(
+      /(\d+)([smhdw])/g,
+      (_, count: string, unit: Unit) => `${count} ${units[unit].name}${count === "1" ? "" : "s"} `,
+    )
+    .trim();
+}

@@ -1,0 +1,44 @@
+/** Looks up keys in the JSON Schema of the journey language. */
+import schema from "./journey.schema.json";
+import type { Path } from "./nodes";
+
+export interface Schema {
+  $ref?: string;
+  description?: string;
+  pattern?: string;
+  type?: string | string[];
+  properties?: Record<string, Schema>;
+  items?: Schema;
+  anyOf?: Schema[];
+  additionalProperties?: Schema | boolean;
+}
+
+const root = schema as unknown as Schema & { $defs: Record<string, Schema> };
+
+/** What a schema allows: references and alternatives resolved, lists as their items. */
+function forms(of: Schema): Schema[] {
+  if (of.$ref) {
+    const target = root.$defs[of.$ref.replace("#/$defs/", "")];
+    return target ? forms(target) : [];
+  }
+  if (of.anyOf) return of.anyOf.flatMap(forms);
+  return of.items ? forms(of.items) : [of];
+}
+
+const below = (schemas: Schema[], key: string): Schema[] =>
+  schemas.flatMap((s) => {
+    const own =
+      s.properties?.[key] ?? (typeof s.additionalProperties === "object" ? s.additionalProperties : undefined);
+    return own ? forms(own) : [];
+  });
+
+export const aboutOf = (of: Schema): string | undefined =>
+  of.description ?? (of.$ref ? root.$defs[of.$ref.replace("#/$defs/", "")]?.description : undefined);
+
+/** The schemas that a value at this path may match; none if the language has no such key. List indexes are ignored. */
+export const schemasAt = (path: Path): Schema[] =>
+  path.filter((step) => typeof step === "string").reduce(below, forms(root));
+
+const signalType = new RegExp(schemasAt(["entry", "on"])[0]?.pattern ?? "", "u");
+
+export const isSignalType = (text: string) => signalType.test(text);

@@ -1,0 +1,114 @@
+// The editable canvas, which also accepts blocks dropped from the palette.
+import { type DragEvent, useMemo, useState } from "react";
+import type { Journey, Unreadable } from "../../document";
+import { Button, Empty, Icon, announce } from "../../parts";
+import { type Chosen, Drawing, type Edits, figuresOf } from "../../parts/drawing";
+import { Journeys, useRead } from "../../wire";
+import style from "./builder.module.css";
+import type { Edit } from "./edits";
+import { connect } from "./gestures";
+import { BLOCK, addBlock } from "./palette";
+import { canvasEdit } from "./shortcuts";
+import type { Problem } from "./use-problems";
+import type { useSelection } from "./use-selection";
+
+interface BoardProps {
+  workspace: string;
+  /** The published journey whose customers the cards count. */
+  counted: string | undefined;
+  journey: Journey | undefined;
+  unreadable: Unreadable | undefined;
+  problems: readonly Problem[];
+  selection: ReturnType<typeof useSelection>;
+  act: (edit: Edit) => void;
+}
+
+export function Board({ workspace, counted, journey, unreadable, problems, selection, act }: BoardProps) {
+  const { chosen, stage, way, select, reveal } = selection;
+  const [narrow] = useState(() => globalThis.matchMedia?.("(max-width: 640px)").matches);
+  const marks = useMemo(() => problems.flatMap(({ mark }) => mark ?? []), [problems]);
+  const counting = counted !== undefined;
+  const report = useRead(
+    Journeys.method.report,
+    { workspace, journey: counted ?? "" },
+    { when: counting, every: 10_000 },
+  );
+  const figures = useMemo(
+    () => (counting && report.data ? figuresOf(report.data, true) : undefined),
+    [counting, report.data],
+  );
+
+  const edits = useMemo<Edits>(
+    () => ({
+      reveal,
+      connect: (from, to) => act((text) => connect(text, from, to)),
+      key: (event) => {
+        const edit = canvasEdit(event, stage, way);
+        if (edit) act(edit);
+        return edit !== undefined;
+      },
+    }),
+    [act, reveal, stage, way],
+  );
+  const stageNamed = (name: string | undefined) => journey?.stages.find((one) => one.name === name);
+  const openForm = (next: Chosen) => {
+    const owner = stageNamed(next.stage);
+    if (owner) reveal(owner.ways.find(({ number }) => number === next.way)?.path ?? [...owner.path, "title"]);
+  };
+  const add = (label: string, stageName?: string) => {
+    const edit = addBlock(label, stageNamed(stageName));
+    if (edit) act(edit);
+    else announce("An end stage cannot have transitions or timers.");
+  };
+  const drop = (event: DragEvent) => {
+    if (!event.dataTransfer.types.includes(BLOCK)) return;
+    event.preventDefault();
+    const card = event.target instanceof Element ? event.target.closest<HTMLElement>("[data-stage]") : null;
+    add(event.dataTransfer.getData(BLOCK), card?.dataset["stage"]);
+  };
+
+  return (
+    // Dragging is a shortcut for the palette's buttons.
+    // oxlint-disable-next-line jsx-a11y/no-static-element-interactions
+    <div
+      className={style.board}
+      onDragOver={(event) => event.dataTransfer.types.includes(BLOCK) && event.preventDefault()}
+      onDrop={drop}
+    >
+      {!journey ? (
+        <Empty title="The code cannot be read">Correct it in the Code tab to see the canvas.</Empty>
+      ) : journey.stages.length === 0 ? (
+        <div className={style.blank}>
+          <Empty
+            title="Start with the first stage"
+            action={
+              <Button look="primary" onClick={() => add("Stage")}>
+                <Icon name="plus" /> Add stage
+              </Button>
+            }
+          >
+            Customers enter when the entry trigger fires, and transitions move them from stage to stage.
+          </Empty>
+        </div>
+      ) : (
+        <Drawing
+          journey={journey}
+          as={narrow ? "table" : "drawing"}
+          figures={figures}
+          selected={chosen}
+          onSelect={select}
+          onOpen={openForm}
+          marks={marks}
+          edits={edits}
+          old={unreadable !== undefined}
+        />
+      )}
+      {unreadable && (
+        <p className={style.unreadable} role="status">
+          <Icon name="warning" size={14} /> Editing is paused until line {unreadable.line} of the code is corrected.{" "}
+          {unreadable.message}
+        </p>
+      )}
+    </div>
+  );
+}

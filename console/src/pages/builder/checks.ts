@@ -1,0 +1,122 @@
+// Checks that the builder makes itself: blank fields, which it can name better than the server, and manual-only stages.
+import { type Path, type Value, isMap, itemPaths, textOf, textsOf, valueAt } from "../../document";
+import { allActionPaths, kindOf } from "../../document/actions";
+import { parseCondition } from "../../document/condition";
+import { missingPart, rowsOf } from "../../document/condition-edit";
+import { triggerKindOf } from "./gestures";
+
+export interface Finding {
+  path: Path;
+  message: string;
+  warning: boolean;
+  /** A field has not been filled in yet. */
+  blank: boolean;
+  /** The server reports the same problem at this path, in a message that matches. */
+  replaces?: { path: Path; message: RegExp };
+}
+
+const CHOOSE_ENDPOINT = { to: "Choose an endpoint." };
+const requiredOfAction: Record<string, Record<string, string>> = {
+  email: { to: "Enter a recipient." },
+  task: { to: "Enter a queue." },
+  call: { to: "Enter the name that the worker subscribes to." },
+  signal: { type: "Enter a signal." },
+  webhook: CHOOSE_ENDPOINT,
+  update: CHOOSE_ENDPOINT,
+  create: CHOOSE_ENDPOINT,
+  convert: CHOOSE_ENDPOINT,
+  tag: CHOOSE_ENDPOINT,
+};
+
+export function check(root: Value): Finding[] {
+  const findings: Finding[] = [];
+  const has = (path: Path) => valueAt(root, path) !== undefined;
+  const require = (path: Path, message: string, warning = false) => {
+    if (textsOf(valueAt(root, path)).length === 0) findings.push({ path, message, warning, blank: true });
+  };
+  const ifPresent = (path: Path, message: string) => has(path) && require(path, message);
+
+  const wait = (path: Path) => {
+    ifPresent(path, "Enter a duration.");
+    for (const key of ["days", "weeks", "months", "years", "business"]) ifPresent([...path, key], "Enter a duration.");
+    ifPresent([...path, "date"], "Choose a date.");
+    ifPresent([...path, "field"], "Choose the field that holds the date.");
+  };
+  const rule = (path: Path) => {
+    for (const key of ["on", "all", "sequence", "absent"]) ifPresent([...path, key], "Enter a signal.");
+    for (const key of ["where", "when"]) {
+      const rows = rowsOf(parseCondition(textOf(valueAt(root, [...path, key]))));
+      const part = rows.map(missingPart).find((missing) => missing !== undefined);
+      if (part)
+        findings.push({
+          path: [...path, key],
+          message: `Enter a ${part} for each condition.`,
+          warning: false,
+          blank: true,
+        });
+    }
+  };
+  const deadlines = (owner: Path) => {
+    for (const deadline of itemPaths(root, [...owner, "deadline"])) wait([...deadline, "after"]);
+  };
+
+  require(["entry"], "Add an entry trigger, or no customer can enter.", true);
+  if (itemPaths(root, ["stages"]).length === 0) {
+    const replaces = { path: [], message: /at least one stage/ };
+    findings.push({ path: ["stages"], message: "Add a stage.", warning: false, blank: true, replaces });
+  }
+  for (const path of [...itemPaths(root, ["entry"]), ...itemPaths(root, ["exit"])]) rule(path);
+  deadlines([]);
+  wait(["goal", "within"]);
+  const variables = valueAt(root, ["variables"]);
+  for (const name of isMap(variables) ? Object.keys(variables) : [])
+    ifPresent(["variables", name, "from"], "Enter where the value comes from.");
+
+  for (const stage of itemPaths(root, ["stages"])) {
+    ifPresent([...stage, "end"], "Choose an outcome.");
+    wait([...stage, "stalled_after"]);
+    deadlines(stage);
+    for (const repeat of itemPaths(root, [...stage, "repeat"])) {
+      wait([...repeat, "every"]);
+      require([...repeat, "do"], "Add an action to repeat.", has([...repeat, "do"]));
+    }
+    const transitions = itemPaths(root, [...stage, "transitions"]);
+    for (const transition of transitions) {
+      rule(transition);
+      if (!has([...transition, "absent"])) wait([...transition, "after"]);
+      wait([...transition, "within"]);
+      ifPresent([...transition, "at"], "Enter a date, or the field that holds it.");
+      require([...transition, "to"], "Choose the next stage.");
+    }
+    const timed = itemPaths(root, [...stage, "deadline"]).some((deadline) => has([...deadline, "move"]));
+    if (transitions.length === 0 && !timed && !has([...stage, "end"]) && !has(["deadline"])) {
+      const message = has(["exit"])
+        ? "Add a transition, or customers only leave this stage through an exit rule."
+        : "Add a transition, or customers never leave this stage.";
+      const replaces = { path: stage, message: /dead end/ };
+      findings.push({ path: [...stage, "transitions"], message, warning: true, blank: true, replaces });
+    }
+    if (
+      transitions.length > 0 &&
+      !timed &&
+      transitions.every((path) => triggerKindOf(valueAt(root, path)) === "manual")
+    ) {
+      const message = "All transitions are manual, so customers wait here until somebody moves them.";
+      findings.push({ path: [...stage, "transitions"], message, warning: true, blank: false });
+    }
+  }
+
+  for (const action of allActionPaths(root)) {
+    const kind = kindOf(valueAt(root, action));
+    if (kind === undefined) continue;
+    const key = (name: string) => [...action, kind, name];
+    // The server only warns about these, except for a webhook.
+    for (const [name, message] of Object.entries(requiredOfAction[kind] ?? {}))
+      require(key(name), message, kind !== "webhook");
+    if (kind === "email" && !has(key("template"))) {
+      require(key("subject"), "Enter a subject, or choose a template.", true);
+      if (!has(key("html"))) require(key("text"), "Write the message, or choose a template.", true);
+    }
+  }
+  return findings;
+}

@@ -1,0 +1,87 @@
+// The generic edits behind the forms: set a value, and add, move or remove a list item.
+import {
+  type Change,
+  type Path,
+  Steps,
+  type Value,
+  add,
+  isMap,
+  itemPaths,
+  move,
+  plain,
+  remove,
+  set,
+  unset,
+  valueAt,
+  wrapping,
+} from "../../document";
+import { isActionKind } from "../../document/actions";
+import type { Chosen } from "../../parts/drawing";
+
+/** One user action, as changes to the text. It is one step in the undo history. */
+export interface Gesture {
+  changes: Change[];
+  /** What to select afterwards. */
+  chosen?: Chosen;
+  /** What to open and focus in the side panel afterwards. */
+  reveal?: Path;
+  /** Shown as a toast and announced to screen readers. */
+  notice?: string;
+  /** A stage ID changed, so the tests must follow. */
+  renamed?: { from: string; to: string };
+}
+
+export type Edit = (text: string) => Gesture;
+
+/** Removes a key, and then any map that this leaves empty. */
+function prune(text: string, path: Path): Change[] {
+  const steps = new Steps(text).do((now) => unset(now, path));
+  const parent = path.slice(0, -1);
+  const left = valueAt(plain(steps.text), parent);
+  const isAction = typeof parent.at(-2) === "number" && isActionKind(String(parent.at(-1)));
+  if (parent.length > 0 && !isAction && isMap(left) && Object.keys(left).length === 0)
+    steps.do((now) => prune(now, parent));
+  return steps.changes();
+}
+
+/** Sets a value, or removes its key if the value is undefined. */
+export const put =
+  (path: Path, value: Value | undefined): Edit =>
+  (text) => ({
+    changes: value === undefined ? prune(text, path) : wrapping(text, path, (now) => set(now, path, value)),
+  });
+
+/** Several edits as one undo step. The last one decides what is selected. */
+export const together =
+  (...edits: Edit[]): Edit =>
+  (text) => {
+    const steps = new Steps(text);
+    let result: Gesture = { changes: [] };
+    for (const edit of edits) {
+      const gesture = edit(steps.text);
+      steps.do(() => gesture.changes);
+      result = { ...result, ...gesture };
+    }
+    return { ...result, changes: steps.changes() };
+  };
+
+/** Adds an item at the end of a list and opens its form. */
+export const append =
+  (list: Path, item: Value): Edit =>
+  (text) => {
+    const index = itemPaths(plain(text), list).length;
+    return { changes: wrapping(text, list, (now) => add(now, list, index, item)), reveal: [...list, index] };
+  };
+
+export const moveItem =
+  (path: Path, by: -1 | 1): Edit =>
+  (text) => ({ changes: move(text, path, Number(path.at(-1)) + by) });
+
+/** Removes a list item. The last one takes the list's key with it. */
+export const removeItem =
+  (path: Path): Edit =>
+  (text) => {
+    if (typeof path.at(-1) !== "number") return { changes: prune(text, path) };
+    const list = path.slice(0, -1);
+    return { changes: itemPaths(plain(text), list).length > 1 ? remove(text, path) : unset(text, list) };
+  };

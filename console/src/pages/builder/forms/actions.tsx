@@ -1,0 +1,287 @@
+// Lists of actions, and the form of each kind.
+import type { ReactNode } from "react";
+import { Link } from "../../../address";
+import { type Path, isMap, itemPaths, textOf, titleOf, valueAt } from "../../../document";
+import { type ActionKind, actionKinds, isActionKind, kindOf } from "../../../document/actions";
+import { actionLabel } from "../../../document/labels";
+import { actionIcons } from "../../../parts/drawing";
+import { append, put, together } from "../edits";
+import { newAction } from "../gestures";
+import { useForm, useValue } from "./context";
+import { Chips, Field, Flag, Messages, More, Pick, Text, checkId, checkSignal, useProblemsAt } from "./fields";
+import style from "./forms.module.css";
+import { Input, Select } from "./input";
+import { Item, Section } from "./list";
+import { Pairs } from "./pairs";
+import { Duration } from "./wait";
+
+/** The path of an action's map, such as `stages[0].enter[1].email`. */
+interface Body {
+  path: Path;
+}
+
+const PERSONALISE = 'Insert values with {{ customer.name | default: "there" }}.';
+
+function Endpoint({ path }: Body) {
+  const { endpoints } = useForm().known;
+  return (
+    <Pick
+      path={[...path, "to"]}
+      label="Endpoint"
+      options={endpoints.map((name) => [name, name])}
+      hint={
+        <Link to={{ page: "settings", part: "endpoints" }}>
+          {endpoints.length === 0 ? "Add an endpoint" : "Manage endpoints"}
+        </Link>
+      }
+    />
+  );
+}
+
+function Delivery({ path }: Body) {
+  const [required] = useValue([...path, "required"]);
+  return (
+    <>
+      {path.at(-1) !== "email" && (
+        <p className={style.hint}>
+          The next two options apply if the contact policy names this {path.at(-1) === "call" ? "worker" : "endpoint"}.
+        </p>
+      )}
+      <Flag
+        path={[...path, "required"]}
+        label="Transactional"
+        hint="Sent despite unsubscribes, frequency caps, quiet hours and exits."
+      />
+      <Flag
+        path={[...path, "only_in_stage"]}
+        label="Cancel if the customer leaves the stage first"
+        fallback={path.includes("repeat") && required !== true}
+      />
+    </>
+  );
+}
+
+function Result({ path, kind }: Body & { kind: ActionKind }) {
+  const [awaited, setAwaited] = useValue([...path, "await"]);
+  const name = awaited === true ? kind : textOf(awaited);
+  const result = kind === "task" || kind === "call" ? ` and action.${name}.result` : "";
+  return (
+    <>
+      <Flag path={[...path, "await"]} label="Use the result in conditions" />
+      {awaited !== undefined && awaited !== false && (
+        <div className={style.inset}>
+          <Field
+            path={[...path, "await"]}
+            problems={[]}
+            label="Result name"
+            hint={`Conditions can test action.${name}.status${result}.`}
+          >
+            {(control) => (
+              <Input {...control} code whole value={name} validate={checkId} commit={(next) => setAwaited(next)} />
+            )}
+          </Field>
+        </div>
+      )}
+    </>
+  );
+}
+
+const content = ["subject", "text", "html"];
+
+function Email({ path }: Body) {
+  const { known, act } = useForm();
+  const [body] = useValue(path);
+  const key = (name: string) => [...path, name];
+  const has = (name: string) => valueAt(body, [name]) !== undefined;
+  const template = textOf(valueAt(body, ["template"]));
+  const subject = known.templates.find(({ name }) => name === template)?.subject;
+  const shows = (name: string) => template === "" || has(name);
+  const chooseTemplate = (name: string) => {
+    const dropped = (name === "" ? ["with"] : content).filter(has);
+    act((text) => ({
+      ...together(put(key("template"), name || undefined), ...dropped.map((other) => put(key(other), undefined)))(text),
+      ...(name !== "" && dropped.length > 0 && { notice: "The template replaces your message. Press Ctrl Z to undo." }),
+    }));
+  };
+  return (
+    <>
+      <Text path={key("to")} label="To" />
+      <Pick
+        path={key("template")}
+        label="Template"
+        options={[
+          ["", "None: write the message here"],
+          ...known.templates.map(({ name }) => [name, titleOf(name)] as const),
+        ]}
+        choose={chooseTemplate}
+        hint={
+          subject === undefined ? (
+            <Link to={{ page: "templates" }}>Manage templates</Link>
+          ) : (
+            <>
+              Subject: {subject} · <Link to={{ page: "template", name: template }}>Edit template</Link>
+            </>
+          )
+        }
+      />
+      {shows("subject") && <Text path={key("subject")} label="Subject" spellCheck />}
+      {shows("text") && <Text path={key("text")} label="Message" rows={5} spellCheck hint={PERSONALISE} />}
+      <More path={path} keys={["html", "with", "reply_to", "required", "only_in_stage", "internal", "await"]}>
+        {shows("html") && <Text code path={key("html")} label="HTML version" rows={4} />}
+        {(template !== "" || has("with")) && (
+          <Pairs
+            path={key("with")}
+            label="Template values"
+            noun="value"
+            hint="The template reads them as {{ vars.name }}."
+          />
+        )}
+        <Text path={key("reply_to")} label="Reply to" />
+        <Delivery path={path} />
+        <Flag
+          path={key("internal")}
+          label="Internal"
+          hint="Goes to staff, not to the customer."
+          fallback={has("to") && !textOf(valueAt(body, ["to"])).includes("{{")}
+        />
+        <Result path={path} kind="email" />
+      </More>
+    </>
+  );
+}
+
+function RecordFields({ path, kind }: Body & { kind: "update" | "create" | "convert" | "tag" }) {
+  const key = (name: string) => [...path, name];
+  const own = {
+    update: ["id", "fields"],
+    create: ["fields"],
+    convert: ["id", "into", "fields"],
+    tag: ["id", "add", "remove"],
+  }[kind];
+  return (
+    <>
+      <Endpoint path={path} />
+      <Text path={key("record")} label="Record type" placeholder="Lead, contact, deal…" />
+      {own.includes("id") && <Text path={key("id")} label="Record ID" hint="For example {{ customer.id }}." />}
+      {own.includes("into") && <Text path={key("into")} label="Convert into" />}
+      {own.includes("fields") && <Pairs path={key("fields")} label="Fields" hint={PERSONALISE} />}
+      {kind === "tag" && <Chips path={key("add")} label="Tags to add" />}
+      {kind === "tag" && <Chips path={key("remove")} label="Tags to remove" />}
+      <Pairs path={path} label="Other data" noun="value" except={["to", "record", "await", ...own]} />
+      <Result path={path} kind={kind} />
+    </>
+  );
+}
+
+const forms: Record<ActionKind, (body: Body) => ReactNode> = {
+  email: Email,
+  task: ({ path }) => (
+    <>
+      <Text path={[...path, "title"]} label="Title" spellCheck hint={PERSONALISE} />
+      <Text path={[...path, "to"]} label="Queue" placeholder="The team that does the task" />
+      <Duration path={[...path, "due"]} label="Due in" />
+      <Pairs path={path} label="Details" noun="detail" except={["title", "to", "due", "await"]} />
+      <Result path={path} kind="task" />
+    </>
+  ),
+  webhook: ({ path }) => (
+    <>
+      <Endpoint path={path} />
+      <Pairs path={[...path, "body"]} label="Body" hint={PERSONALISE} />
+      <More path={path} keys={["required", "only_in_stage", "await"]}>
+        <Delivery path={path} />
+        <Result path={path} kind="webhook" />
+      </More>
+    </>
+  ),
+  signal: ({ path }) => (
+    <>
+      <Text
+        code
+        path={[...path, "type"]}
+        label="Signal"
+        validate={(type) => (type.includes("{{") ? undefined : checkSignal(type))}
+      />
+      <Pairs path={[...path, "data"]} label="Properties" noun="property" />
+      <Pairs path={[...path, "attributes"]} label="Customer attributes to set" noun="attribute" />
+      <More path={path} keys={["to", "await"]}>
+        <Text
+          code
+          path={[...path, "to"]}
+          label="Send to"
+          placeholder="The same customer"
+          hint="For another customer: email={{ vars.agent }}"
+        />
+        <Result path={path} kind="signal" />
+      </More>
+    </>
+  ),
+  call: ({ path }) => (
+    <>
+      <Text code path={[...path, "to"]} label="Worker name" />
+      <Pairs path={path} label="Data" hint={PERSONALISE} except={["to", "required", "only_in_stage", "await"]} />
+      <Result path={path} kind="call" />
+      <More path={path} keys={["required", "only_in_stage"]}>
+        <Delivery path={path} />
+      </More>
+    </>
+  ),
+  update: ({ path }) => <RecordFields path={path} kind="update" />,
+  create: ({ path }) => <RecordFields path={path} kind="create" />,
+  convert: ({ path }) => <RecordFields path={path} kind="convert" />,
+  tag: ({ path }) => <RecordFields path={path} kind="tag" />,
+  log: ({ path }) => (
+    <>
+      <Text path={[...path, "text"]} label="Message" hint={PERSONALISE} />
+      <Pairs path={path} label="Other data" noun="value" except={["text", "await"]} />
+      <Result path={path} kind="log" />
+    </>
+  ),
+};
+
+function ActionFields({ path, kind }: Body & { kind: ActionKind }) {
+  const [body] = useValue(path);
+  const problems = useProblemsAt(path, false);
+  // The short form, as in `log: "a message"`.
+  if (body !== undefined && !isMap(body)) return <Text keep path={path} label="Message" hint={PERSONALISE} />;
+  const Fields = forms[kind];
+  return (
+    <>
+      <Messages problems={problems} />
+      <Fields path={path} />
+    </>
+  );
+}
+
+export function Actions({ path, title, hint }: { path: Path; title: string; hint?: string }) {
+  const { value, act } = useForm();
+  const add = (
+    <Select
+      data-secondary
+      className={style.picker}
+      aria-label={`Add to ${title.toLowerCase()}`}
+      value=""
+      options={[["", "Add action"], ...Object.entries(actionKinds).map(([kind, { verb }]) => [kind, verb] as const)]}
+      choose={(kind) => isActionKind(kind) && act(append(path, newAction(kind)))}
+    />
+  );
+  return (
+    <Section path={path} title={title} hint={hint} add={add}>
+      {itemPaths(value, path).map((item) => {
+        const action = valueAt(value, item);
+        const kind = kindOf(action);
+        return (
+          <Item
+            key={item.join(".")}
+            path={item}
+            noun="action"
+            icon={kind ? actionIcons[kind] : "question"}
+            title={actionLabel(action)}
+          >
+            {kind && <ActionFields key={kind} path={[...item, kind]} kind={kind} />}
+          </Item>
+        );
+      })}
+    </Section>
+  );
+}

@@ -1,0 +1,38 @@
+import { createContext, use } from "react";
+import { type Journey, type Path, type Value, valueAt } from "../../../document";
+import type { Chosen } from "../../../parts/drawing";
+import { type Edit, put } from "../edits";
+import type { Known } from "../use-known";
+import type { Problem } from "../use-problems";
+
+/** What every form needs. Forms hold no values of their own: they read `value` and edit the text through `act`. */
+export interface Form {
+  journey: Journey;
+  value: Value;
+  known: Known;
+  /** The IDs of other journeys; undefined once this one is published and its ID is fixed. */
+  takenIds: readonly string[] | undefined;
+  publishedStages: readonly string[];
+  problems: readonly Problem[];
+  /** The list items on this path are expanded. */
+  opened: Path;
+  open: (path: Path) => void;
+  /** `join` merges the edit with the previous undo step. */
+  act: (edit: Edit, join?: boolean) => void;
+  select: (chosen: Chosen | undefined) => void;
+  showProblem: (problem: Problem) => void;
+}
+
+export const FormContext = createContext<Form | undefined>(undefined);
+
+export function useForm(): Form {
+  const form = use(FormContext);
+  if (!form) throw new Error("a form is rendered outside the builder");
+  return form;
+}
+
+/** The value at a path and its setter. Setting undefined removes the key. */
+export function useValue(path: Path): [Value | undefined, (value: Value | undefined, join?: boolean) => void] {
+  const { value, act } = useForm();
+  return [valueAt(value, path), (next, join) => act(put(path, next), join)];
+}

@@ -1,0 +1,337 @@
+// Labelled fields that are bound to a path in the journey and show its problems.
+import { type ReactNode, useId, useState } from "react";
+import { type Path, textOf, textsOf, valueAt, within } from "../../../document";
+import { ID_RULE, isId, slug } from "../../../document/ids";
+import { titleOf } from "../../../document/labels";
+import { isSignalType } from "../../../document/schema";
+import { Button, Check, Icon, Spoken } from "../../../parts";
+import { InlineCode } from "../inline-code";
+import type { Problem } from "../use-problems";
+import { useForm, useValue } from "./context";
+import style from "./forms.module.css";
+import { Input, type InputProps, Select, Suggestions } from "./input";
+
+/** The problems at a path. `deep` includes those of values inside it. */
+export function useProblemsAt(path: Path, deep: boolean): Problem[] {
+  return useForm().problems.filter((p) => within(p.path, path) && (deep || p.path.length === path.length));
+}
+
+export function Messages({ id, problems }: { id?: string; problems: readonly Problem[] }) {
+  const { showProblem } = useForm();
+  if (problems.length === 0) return null;
+  return (
+    <div id={id} className={style.messages}>
+      {problems.map((problem) => (
+        <p key={problem.key} className={style.message} data-mild={problem.warning || problem.blank}>
+          <InlineCode>
+            {[problem.message, problem.help]
+              .filter(Boolean)
+              .join("; ")
+              .replace(/^[a-z]/, (c) => c.toUpperCase())}
+          </InlineCode>{" "}
+          {problem.inCode && (
+            <Button small look="quiet" onClick={() => showProblem(problem)}>
+              Show in code
+            </Button>
+          )}
+        </p>
+      ))}
+    </div>
+  );
+}
+
+export interface FieldProps {
+  path: Path;
+  label: string;
+  hint?: ReactNode;
+}
+
+/** The attributes that tie a control to its label and messages. */
+export interface Control {
+  id: string;
+  "aria-describedby": string | undefined;
+  "aria-invalid": boolean;
+}
+
+interface FrameProps extends FieldProps {
+  /** Shown at the end of the label's line. */
+  beside?: ReactNode;
+  /** Replaces the problems at the path, if those are shown elsewhere. */
+  problems?: readonly Problem[];
+  children: (control: Control) => ReactNode;
+}
+
+export function Field({ path, label, hint, beside, problems: given, children }: FrameProps) {
+  const id = useId();
+  const found = useProblemsAt(path, true);
+  const problems = given ?? found;
+  return (
+    <div className={style.field} data-path={path.join(".")} data-blank={problems.some((p) => p.blank) || undefined}>
+      <div className={style.label}>
+        <label htmlFor={id}>{label}</label>
+        {beside}
+      </div>
+      <div className={style.line}>
+        {children({
+          id,
+          "aria-describedby": problems.length > 0 ? `${id}-problems` : hint ? `${id}-hint` : undefined,
+          "aria-invalid": problems.some((p) => !p.warning && !p.blank),
+        })}
+      </div>
+      <Messages id={`${id}-problems`} problems={problems} />
+      {hint && (
+        <p id={`${id}-hint`} className={style.hint}>
+          {hint}
+        </p>
+      )}
+    </div>
+  );
+}
+
+interface TextProps extends FieldProps, Partial<Omit<InputProps, "value">> {
+  /** Clearing the field leaves the key in the journey, with a blank value. */
+  keep?: boolean;
+}
+
+export function Text({ path, label, hint, keep, ...input }: TextProps) {
+  const [value, setValue] = useValue(path);
+  return (
+    <Field path={path} label={label} hint={hint}>
+      {(control) => (
+        <Input
+          commit={(text, join) => setValue(text === "" && !keep ? undefined : text, join)}
+          {...input}
+          {...control}
+          value={textOf(value)}
+        />
+      )}
+    </Field>
+  );
+}
+
+export const checkId = (id: string) => (isId(id) ? undefined : ID_RULE);
+export const checkCount = (text: string) =>
+  /^(?:[1-9]\d{0,5})?$/.test(text) ? undefined : "Enter a whole number, 1 or more.";
+
+export function Count(props: FieldProps & { placeholder?: string }) {
+  const [, setValue] = useValue(props.path);
+  return (
+    <Text
+      {...props}
+      inputMode="numeric"
+      validate={checkCount}
+      commit={(text, join) => setValue(text === "" ? undefined : Number(text), join)}
+    />
+  );
+}
+
+interface PickProps extends FieldProps {
+  options: readonly (readonly [string, string])[];
+  /** The value that applies while the key is absent. */
+  fallback?: string;
+  choose?: (value: string) => void;
+}
+
+/** A drop-down. The empty option removes the key. */
+export function Pick({ options, fallback = "", choose, ...field }: PickProps) {
+  const [value, setValue] = useValue(field.path);
+  return (
+    <Field {...field}>
+      {(control) => (
+        <Select
+          {...control}
+          value={textOf(value) || fallback}
+          options={options}
+          choose={choose ?? ((next) => setValue(next || undefined))}
+        />
+      )}
+    </Field>
+  );
+}
+
+/** A checkbox. The key is only written while it differs from its default. */
+export function Flag({ path, label, hint, fallback = false }: FieldProps & { fallback?: boolean }) {
+  const [value, setValue] = useValue(path);
+  return (
+    <div className={style.flag} data-path={path.join(".")}>
+      <Check
+        label={label}
+        hint={hint}
+        checked={value === undefined ? fallback : value !== false}
+        onChange={({ target }) => setValue(target.checked === fallback ? undefined : target.checked)}
+      />
+      <Messages problems={useProblemsAt(path, true)} />
+    </div>
+  );
+}
+
+export const useStageOptions = () => useForm().journey.stages.map(({ name, title }) => [name, title] as const);
+
+/** An outcome: a usual one, one that the journey already has, or a new one. */
+export function Outcome({ path, fallback }: { path: Path; fallback?: string }) {
+  const { journey } = useForm();
+  const [value, setValue] = useValue(path);
+  const [custom, setCustom] = useState(false);
+  const used = [...journey.stages.map((s) => s.end), ...journey.exit.map((rule) => rule.outcome)];
+  const outcomes = [...new Set([fallback, "converted", "lost", ...used])].flatMap((outcome) => outcome || []);
+  return (
+    <Field path={path} label="Outcome" hint="Only Converted counts towards the conversion rate.">
+      {(control) => (
+        <>
+          <Select
+            {...control}
+            value={custom ? "+" : textOf(value) || (fallback ?? "")}
+            options={[...outcomes.map((outcome) => [outcome, titleOf(outcome)] as const), ["+", "Custom…"]]}
+            choose={(next) => {
+              setCustom(next === "+");
+              if (next !== "+") setValue(next);
+            }}
+          />
+          {custom && (
+            <Input
+              whole
+              aria-label="Custom outcome"
+              placeholder="Name"
+              value=""
+              validate={(name) => (/[a-z]/i.test(name) ? undefined : "Use at least one letter from A to Z.")}
+              commit={(name) => {
+                setValue(slug(name, "outcome"));
+                setCustom(false);
+              }}
+            />
+          )}
+        </>
+      )}
+    </Field>
+  );
+}
+
+interface ChipsProps extends FieldProps {
+  suggestions?: readonly string[];
+  placeholder?: string;
+  validate?: (value: string) => string | undefined;
+  /** `one`: a single value is written without brackets. */
+  one?: boolean;
+  /** Removing the last value leaves an empty list instead of removing the key. */
+  keep?: boolean;
+  /** The order matters, and a value may occur more than once. */
+  ordered?: boolean;
+}
+
+/** A list of short values. Whatever is typed becomes exactly one value. */
+export function Chips({ suggestions = [], placeholder, validate, one, keep, ordered, ...field }: ChipsProps) {
+  const [value, setValue] = useValue(field.path);
+  const [draft, setDraft] = useState("");
+  const [error, setError] = useState<string>();
+  const values = textsOf(value);
+  const write = (next: string[]) =>
+    setValue(next.length === 0 && !keep ? undefined : one && next.length === 1 ? next[0] : next);
+  const add = () => {
+    const typed = draft.trim();
+    const refusal = typed === "" ? undefined : validate?.(typed);
+    setError(refusal);
+    if (refusal !== undefined) return;
+    if (typed !== "" && (ordered || !values.includes(typed))) write([...values, typed]);
+    setDraft("");
+  };
+  return (
+    <Field {...field}>
+      {(control) => (
+        <>
+          <div className={`${style.control} ${style.chips}`}>
+            {values.map((text, index) => (
+              <span key={`${index} ${text}`} className={style.chip}>
+                {ordered && `${index + 1}. `}
+                {text}
+                <button type="button" onClick={() => write(values.filter((_, other) => other !== index))}>
+                  <Icon name="close" size={12} />
+                  <Spoken>Remove {text}</Spoken>
+                </button>
+              </span>
+            ))}
+            <input
+              {...control}
+              {...(error !== undefined && { "aria-invalid": true, "aria-describedby": `${control.id}-error` })}
+              list={`${control.id}-list`}
+              value={draft}
+              autoComplete="off"
+              spellCheck={false}
+              placeholder={values.length > 0 ? "Add another" : placeholder}
+              onChange={({ target }) => {
+                setDraft(target.value);
+                setError(undefined);
+              }}
+              onBlur={add}
+              onKeyDown={(event) => {
+                if (event.key !== "Enter" && event.key !== ",") return;
+                event.preventDefault();
+                add();
+              }}
+            />
+            <Suggestions id={`${control.id}-list`} values={suggestions.filter((text) => !values.includes(text))} />
+          </div>
+          {error !== undefined && (
+            <p id={`${control.id}-error`} className={style.message} role="alert">
+              {error}
+            </p>
+          )}
+        </>
+      )}
+    </Field>
+  );
+}
+
+export function checkSignal(type: string): string | undefined {
+  if (type === "" || isSignalType(type)) return undefined;
+  const dotted = type.replace(/\s+/g, ".");
+  if (isSignalType(dotted))
+    return `A signal name cannot contain spaces. Enter it as your app sends it, such as ${dotted}.`;
+  return "A signal name has up to 128 letters, digits, dots, hyphens and underscores.";
+}
+
+const SIGNAL_PLACEHOLDER = "Signal name";
+
+export function Signals({ hint, ...props }: FieldProps & { one?: boolean; ordered?: boolean }) {
+  const { known } = useForm();
+  // The hint takes the place of "Enter a signal", so that the form doesn't shift under the click that leaves the field.
+  const blank = useProblemsAt(props.path, true).some((problem) => problem.blank);
+  return (
+    <Chips
+      {...props}
+      hint={!blank && hint}
+      keep
+      suggestions={known.signals}
+      placeholder={SIGNAL_PLACEHOLDER}
+      validate={checkSignal}
+    />
+  );
+}
+
+export function Signal(props: FieldProps & { keep?: boolean }) {
+  const { known } = useForm();
+  return (
+    <Text {...props} code whole suggestions={known.signals} placeholder={SIGNAL_PLACEHOLDER} validate={checkSignal} />
+  );
+}
+
+/** An expression that yields a value, usually just a field. */
+export function Expression(props: TextProps) {
+  return <Text code suggestions={useForm().known.fields} {...props} />;
+}
+
+const zones = ["UTC", ...Intl.supportedValuesOf("timeZone").filter((zone) => zone !== "UTC")];
+
+export const Zone = (props: FieldProps & { placeholder: string }) => <Text {...props} whole suggestions={zones} />;
+
+/** Rarely needed fields. They are expanded while one of the keys has a problem, or had a value when the form opened. */
+export function More({ path, keys, children }: { path: Path; keys: readonly string[]; children: ReactNode }) {
+  const { value, problems } = useForm();
+  const [open, setOpen] = useState(keys.some((key) => valueAt(value, [...path, key]) !== undefined));
+  const troubled = keys.some((key) => problems.some((problem) => within(problem.path, [...path, key])));
+  return (
+    <details className={style.more} open={open || troubled} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>More options</summary>
+      <div className={style.fields}>{children}</div>
+    </details>
+  );
+}

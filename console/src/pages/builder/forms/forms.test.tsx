@@ -1,0 +1,104 @@
+import { renderToStaticMarkup } from "react-dom/server";
+import { expect, test, vi } from "vitest";
+import { type Path, type Value, isMap, itemPaths, read, valueAt } from "../../../document";
+import { actionKinds } from "../../../document/actions";
+import definition from "../../../document/journey.schema.json";
+import { type Schema, schemasAt } from "../../../document/schema";
+import { type Form, FormContext } from "./context";
+import { parseValue, showValue } from "./pairs";
+import { SidePanel } from "./panel";
+
+/** Has every kind of trigger, wait and action. It sets few optional keys: a form must offer them while they are absent. */
+const sample = `
+journey: sample
+goal: { stage: done }
+entry: [{ on: a }]
+exit: [{ on: b }]
+variables: { total: {} }
+stages:
+  - stage: open
+    enter: [${Object.keys(actionKinds).map((kind) => `{ ${kind}: { ${kind === "log" ? "to: x" : ""} } }`)}]
+    repeat: [{ every: { days: 1, weeks: 1, months: 1, years: 1 } }]
+    deadline: [{ after: { field: vars.x } }, { after: { date: 2027-01-01 } }, { after: { business: 8h } }]
+    transitions:
+      - { to: done, on: a }
+      - { to: done, all: [a] }
+      - { to: done, sequence: [a] }
+      - { to: done, absent: a }
+      - { to: done, at: vars.x }
+  - { stage: done, end: converted }
+`;
+
+const pathsIn = (value: Value | undefined, path: Path): Path[] => [
+  path,
+  ...(isMap(value)
+    ? Object.keys(value).map((key) => [...path, key])
+    : itemPaths(value, []).map((index) => [...path, ...index])
+  ).flatMap((child) => pathsIn(valueAt(value, child.slice(-1)), child)),
+];
+
+/** The paths of all fields that the side panel shows, with each selection and each list item expanded. */
+function renderedPaths(text: string): Path[] {
+  const reading = read(text);
+  if (!("journey" in reading)) throw new Error(reading.unreadable.message);
+  const { journey, value } = reading;
+  const known = { stages: [], endpoints: [], signals: [], variables: [], templates: [], fields: [] };
+  const callbacks = { open: vi.fn(), act: vi.fn(), select: vi.fn(), showProblem: vi.fn() };
+  const html = pathsIn(value, []).map((opened) => {
+    const stage = opened[0] === "stages" ? journey.stages[Number(opened[1])] : undefined;
+    const way = opened[2] === "transitions" ? stage?.ways[Number(opened[3])] : undefined;
+    const form: Form = { journey, value, known, takenIds: [], publishedStages: [], problems: [], opened, ...callbacks };
+    return renderToStaticMarkup(
+      <FormContext value={form}>
+        <SidePanel stage={stage} way={way} close={vi.fn()} />
+      </FormContext>,
+    );
+  });
+  const paths = new Set([...html.join("").matchAll(/data-path="([^"]+)"/g)].map((match) => match[1] ?? ""));
+  return [...paths].map((path) => path.split(".").map((step) => (/^\d+$/.test(step) ? Number(step) : step)));
+}
+
+/** Every object schema that lists keys, by where it is defined. */
+function objectsIn(schema: Schema, name: string): [string, Schema][] {
+  if (!schema.properties) return [];
+  return [
+    [name, schema],
+    ...Object.entries(schema.properties).flatMap(([key, child]) => objectsIn(child, `${name}.${key}`)),
+  ];
+}
+
+test("every key of the journey schema has a form field", () => {
+  const offered = new Map<Schema, Set<string>>();
+  for (const path of renderedPaths(sample)) {
+    for (const [index, key] of path.entries()) {
+      for (const owner of schemasAt(path.slice(0, index)))
+        offered.set(owner, (offered.get(owner) ?? new Set()).add(String(key)));
+    }
+  }
+  const objects = Object.entries({ Journey: definition, ...definition.$defs }).flatMap(([name, schema]) =>
+    objectsIn(schema as Schema, name),
+  );
+  const missing = objects.flatMap(([name, schema]) =>
+    Object.keys(schema.properties ?? {}).flatMap((key) => (offered.get(schema)?.has(key) ? [] : `${name}.${key}`)),
+  );
+  expect(objects.length).toBeGreaterThan(10);
+  expect(missing).toEqual([]);
+});
+
+test.each<Value>([
+  "plain",
+  "{{ customer.id }}",
+  "5",
+  5,
+  "007",
+  true,
+  "true",
+  '"quoted"',
+  " padded ",
+  "two\nlines",
+  ["a"],
+  { a: 1 },
+  "",
+])("the value %j keeps its type when it is shown and typed again", (value) =>
+  expect(parseValue(showValue(value))).toEqual(value),
+);

@@ -1,0 +1,263 @@
+// The form of the journey as a whole.
+import { type Path, isMap, renameKey, textOf, titleOf, valueAt } from "../../../document";
+import { blankRow, printCondition } from "../../../document/condition-edit";
+import { freeId } from "../../../document/ids";
+import { append, put, together } from "../edits";
+import { nameJourney } from "../gestures";
+import { ID_TAKEN } from "../use-problems";
+import { Tests } from "./conditions";
+import { useForm, useValue } from "./context";
+import {
+  Chips,
+  Expression,
+  Field,
+  Messages,
+  More,
+  Outcome,
+  Pick,
+  Signals,
+  Text,
+  Zone,
+  checkId,
+  useProblemsAt,
+  useStageOptions,
+} from "./fields";
+import style from "./forms.module.css";
+import { Input, Select } from "./input";
+import { AddButton, Item, Section } from "./list";
+import { Deadlines } from "./timers";
+import { Duration, Wait } from "./wait";
+
+function EntryTriggers() {
+  const { journey, act } = useForm();
+  return (
+    <Section
+      path={["entry"]}
+      title="Entry triggers"
+      add={<AddButton what="entry trigger" onClick={() => act(append(["entry"], { on: [] }))} />}
+    >
+      {journey.entry.map(({ path, label }) => (
+        <Item key={path.join(".")} path={path} noun="entry trigger" icon="signal" title={label}>
+          <Signals one path={[...path, "on"]} label="Signal" hint="A customer enters when this signal arrives." />
+          <Tests path={path} signal />
+        </Item>
+      ))}
+    </Section>
+  );
+}
+
+function ExitFields({ path }: { path: Path }) {
+  const { act, value } = useForm();
+  const key = (name: string) => [...path, name];
+  const onSignal = valueAt(value, key("on")) !== undefined;
+  const when = textOf(valueAt(value, key("when")));
+  const blank = printCondition(blankRow);
+  const toSignal = together(put(key("on"), []), put(key("when"), when === "" || when === blank ? undefined : when));
+  const toCondition = together(
+    put(key("when"), when || blank),
+    put(key("on"), undefined),
+    put(key("where"), undefined),
+  );
+  return (
+    <>
+      <Field path={key("trigger")} label="Trigger">
+        {(control) => (
+          <Select
+            {...control}
+            value={onSignal ? "on" : "when"}
+            options={[
+              ["on", "Signal received"],
+              ["when", "Condition is met"],
+            ]}
+            choose={(next) => act(next === "on" ? toSignal : toCondition)}
+          />
+        )}
+      </Field>
+      {onSignal && <Signals one path={key("on")} label="Signal" hint="A customer exits when this signal arrives." />}
+      <Tests path={path} signal={onSignal} required={!onSignal} />
+      <Outcome path={key("outcome")} fallback="exited" />
+    </>
+  );
+}
+
+function ExitRules() {
+  const { journey, act } = useForm();
+  return (
+    <Section
+      path={["exit"]}
+      title="Exit rules"
+      hint="Take a customer out of the journey from any stage."
+      add={<AddButton what="exit rule" onClick={() => act(append(["exit"], { on: [] }))} />}
+    >
+      {journey.exit.map(({ path, label, outcome }) => (
+        <Item
+          key={path.join(".")}
+          path={path}
+          noun="exit rule"
+          icon="stop"
+          title={label}
+          detail={`Outcome: ${titleOf(outcome ?? "exited")}`}
+        >
+          <ExitFields path={path} />
+        </Item>
+      ))}
+    </Section>
+  );
+}
+
+const variableTypes = [
+  ["any", "Any"],
+  ["text", "Text"],
+  ["number", "Number"],
+  ["bool", "True or false"],
+  ["time", "Date and time"],
+] as const;
+
+function Variables() {
+  const { value, act, open } = useForm();
+  const variables = valueAt(value, ["variables"]);
+  const names = isMap(variables) ? Object.keys(variables) : [];
+  const add = () => {
+    const path = ["variables", freeId("variable", names)];
+    act((text) => ({ ...put(path, { from: "" })(text), reveal: [...path, "name"] }));
+  };
+  return (
+    <Section
+      path={["variables"]}
+      title="Variables"
+      hint="Remember values from signals for use in conditions, waits and messages."
+      add={<AddButton what="variable" onClick={add} />}
+    >
+      {names.map((name, index) => {
+        const path = ["variables", name];
+        return (
+          // Keyed by position, so that the form keeps the focus when the variable is renamed.
+          // oxlint-disable-next-line react/no-array-index-key
+          <Item
+            key={index}
+            path={path}
+            noun={`variable ${name}`}
+            icon="code"
+            title={name}
+            detail={textOf(valueAt(value, [...path, "from"])) || undefined}
+          >
+            <div className={style.pair}>
+              <Field path={[...path, "name"]} label="Variable name">
+                {(control) => (
+                  <Input
+                    {...control}
+                    code
+                    whole
+                    value={name}
+                    validate={(next) => (names.includes(next) ? "Another variable has this name." : checkId(next))}
+                    commit={(next) => {
+                      act((text) => ({ changes: renameKey(text, path, next) }));
+                      open(["variables", next]);
+                    }}
+                  />
+                )}
+              </Field>
+              <Pick path={[...path, "type"]} label="Type" options={variableTypes} fallback="any" />
+            </div>
+            <Expression
+              keep
+              path={[...path, "from"]}
+              label="Value from"
+              placeholder="signal.data.…"
+              hint={`Use it elsewhere as vars.${name}.`}
+            />
+          </Item>
+        );
+      })}
+    </Section>
+  );
+}
+
+function GoalAndReentry() {
+  const { act } = useForm();
+  const [goal] = useValue(["goal", "stage"]);
+  const [mode = "after_exit"] = useValue(["reentry", "mode"]);
+  return (
+    <div className={style.fields}>
+      <div className={style.plain} data-path="reentry">
+        <Messages problems={useProblemsAt(["reentry"], false)} />
+        <Pick
+          path={["reentry", "mode"]}
+          label="Re-entry"
+          fallback="after_exit"
+          options={[
+            ["after_exit", "Allowed after exiting"],
+            ["never", "Never"],
+            ["concurrent", "Allowed at any time"],
+          ]}
+          choose={(next) => act(put(["reentry"], { mode: next }))}
+        />
+        {mode === "after_exit" && <Duration path={["reentry", "wait"]} label="Wait before re-entry" />}
+      </div>
+      <div className={style.plain} data-path="goal">
+        <Messages problems={useProblemsAt(["goal"], false)} />
+        <Pick
+          path={["goal", "stage"]}
+          label="Goal"
+          options={[["", "None"], ...useStageOptions()]}
+          choose={(stage) => act(stage === "" ? put(["goal"], undefined) : put(["goal", "stage"], stage))}
+        />
+        {goal !== undefined && <Wait optional path={["goal", "within"]} label="Reach the goal within" />}
+      </div>
+      <Zone path={["zone"]} label="Time zone" placeholder="UTC" />
+    </div>
+  );
+}
+
+export function JourneyForm() {
+  const { journey, act, takenIds } = useForm();
+  return (
+    <>
+      <div className={style.fields}>
+        <Text
+          path={["title"]}
+          label="Name"
+          placeholder={journey.title}
+          spellCheck
+          commit={(title, join) => act((text) => nameJourney(text, title, takenIds), join)}
+        />
+        <Text
+          code
+          whole
+          path={["journey"]}
+          label="ID"
+          readOnly={!takenIds}
+          hint={takenIds ? "Follows the name until you publish." : "The ID of a published journey cannot change."}
+          validate={(id) => (takenIds?.includes(id) ? ID_TAKEN : checkId(id))}
+        />
+      </div>
+      <EntryTriggers />
+      <ExitRules />
+      <Variables />
+      <Deadlines path={["deadline"]} title="Journey deadlines" hint="Limit how long a customer stays in the journey." />
+      <GoalAndReentry />
+      <More path={[]} keys={["description", "identify_by", "instance_key", "lookback"]}>
+        <Text path={["description"]} label="Description" rows={2} spellCheck />
+        <Chips
+          path={["identify_by"]}
+          label="Identify customers by"
+          suggestions={["email"]}
+          validate={checkId}
+          hint="Identifier names, the most trusted first."
+        />
+        <Expression
+          path={["instance_key"]}
+          label="Separate run for each"
+          placeholder="signal.data.…"
+          hint="Lets a customer be in the journey once per order, cart or event."
+        />
+        <Duration
+          path={["lookback"]}
+          label="Look back"
+          initialUnit="m"
+          hint="Also use data that arrived this long before entry, up to 24 hours."
+        />
+      </More>
+    </>
+  );
+}

@@ -1,0 +1,137 @@
+// Maps that are edited as rows of name and value: webhook bodies, record fields, the data of a test signal.
+import { useState } from "react";
+import { type Path, type Value, type ValueMap, isMap, renameKey, textOf, within } from "../../../document";
+import { isNumber } from "../../../document/condition";
+import { Button, Icon, IconButton } from "../../../parts";
+import { put } from "../edits";
+import { useForm, useValue } from "./context";
+import { type FieldProps, Messages, Text } from "./fields";
+import style from "./forms.module.css";
+import { Input } from "./input";
+
+/** Typed text as a value: numbers, booleans and JSON keep their type, and anything else is text. */
+export function parseValue(text: string): Value {
+  if (!isNumber(text) && !/^(?:true$|false$|null$|["[{])/.test(text)) return text;
+  try {
+    return JSON.parse(text) as Value;
+  } catch {
+    return text;
+  }
+}
+
+/** The reverse of `parseValue`. Text that would be read as another type is shown in quotes. */
+export const showValue = (value: Value): string =>
+  typeof value === "string" && parseValue(value) === value && !/\n|^\s|\s$/.test(value) ? value : JSON.stringify(value);
+
+interface PairRowsProps {
+  entries: ValueMap;
+  /** Undefined removes the name. */
+  set: (name: string, value: Value | undefined, join?: boolean) => void;
+  rename: (from: string, to: string) => void;
+  /** What a row is called: "field". */
+  noun: string;
+  checkName?: (name: string) => string | undefined;
+  /** Values are expressions, which are always text. */
+  expressions?: boolean;
+  path?: Path;
+}
+
+export function PairRows({ entries, set, rename, noun, checkName, expressions, path }: PairRowsProps) {
+  // A new row is not in the map until it has a name.
+  const [adding, setAdding] = useState(false);
+  const rows: [string, Value | undefined][] = Object.entries(entries);
+  if (adding) rows.push(["", undefined]);
+  return (
+    <div className={style.conditions}>
+      {rows.map(([name, value], index) => (
+        // Keyed by position, so that a row keeps the focus when it is named.
+        // oxlint-disable-next-line react/no-array-index-key
+        <div key={index} className={style.entry} data-path={path && [...path, name].join(".")}>
+          <div className={style.line}>
+            <Input
+              code
+              whole
+              // The user has just asked for this row.
+              // oxlint-disable-next-line jsx-a11y/no-autofocus
+              autoFocus={value === undefined}
+              aria-label={`Name of ${noun} ${index + 1}`}
+              placeholder="Name"
+              value={name}
+              validate={(next) =>
+                next === ""
+                  ? "Enter a name."
+                  : Object.hasOwn(entries, next)
+                    ? "This name is already used."
+                    : checkName?.(next)
+              }
+              commit={(next) => {
+                if (value === undefined) set(next, "");
+                else rename(name, next);
+                setAdding(false);
+              }}
+            />
+            <Input
+              code={expressions}
+              className={style.wider}
+              aria-label={`Value of ${noun} ${index + 1}`}
+              placeholder="Value"
+              readOnly={value === undefined}
+              value={value === undefined ? "" : expressions ? textOf(value) : showValue(value)}
+              commit={(text, join) => set(name, expressions ? text : parseValue(text), join)}
+            />
+          </div>
+          <IconButton
+            small
+            icon="close"
+            label={`Remove ${noun} ${index + 1}`}
+            onClick={() => (value === undefined ? setAdding(false) : set(name, undefined))}
+          />
+        </div>
+      ))}
+      <div className={style.buttons}>
+        <Button small look="quiet" onClick={() => setAdding(true)}>
+          <Icon name="plus" size={14} /> Add {noun}
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+interface PairsProps extends FieldProps, Partial<Pick<PairRowsProps, "noun" | "checkName" | "expressions">> {
+  /** Keys of the map that have fields of their own. */
+  except?: readonly string[];
+}
+
+export function Pairs({ path, label, hint, except, noun = "field", checkName, expressions }: PairsProps) {
+  const { act, problems } = useForm();
+  const [value, setValue] = useValue(path);
+  if (value !== undefined && !isMap(value))
+    return (
+      <Text
+        path={path}
+        label={label}
+        hint={hint}
+        commit={(text, join) => setValue(text === "" ? undefined : parseValue(text), join)}
+      />
+    );
+  const entries = Object.fromEntries(Object.entries(value ?? {}).filter(([name]) => !except?.includes(name)));
+  const own = problems.filter(
+    (p) => within(p.path, path) && (!except || Object.hasOwn(entries, p.path[path.length] ?? "")),
+  );
+  return (
+    <div className={style.field} role="group" aria-label={label} data-path={except ? undefined : path.join(".")}>
+      <div className={style.label}>{label}</div>
+      {hint && <p className={style.hint}>{hint}</p>}
+      <PairRows
+        path={path}
+        entries={entries}
+        noun={noun}
+        expressions={expressions}
+        checkName={(name) => (except?.includes(name) ? "This name has its own field in this form." : checkName?.(name))}
+        set={(name, next, join) => act(put([...path, name], next), join)}
+        rename={(from, to) => act((text) => ({ changes: renameKey(text, [...path, from], to) }))}
+      />
+      <Messages problems={own} />
+    </div>
+  );
+}

@@ -1,0 +1,63 @@
+// The side panel: the form of the selected transition or stage, or else the journey's settings.
+import type { Ref } from "react";
+import type { Stage, Way } from "../../../document";
+import { IconButton } from "../../../parts";
+import { removeStage, removeWay } from "../gestures";
+import { useForm } from "./context";
+import { Messages, useProblemsAt } from "./fields";
+import style from "./forms.module.css";
+import { JourneyForm } from "./journey";
+import { StageForm, TransitionForm } from "./stage";
+import { DeadlineFields } from "./timers";
+
+interface SidePanelProps {
+  ref?: Ref<HTMLElement>;
+  stage: Stage | undefined;
+  way: Way | undefined;
+  close: () => void;
+}
+
+export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
+  const { act, select } = useForm();
+  const path = way?.path ?? stage?.path ?? [];
+  const problems = useProblemsAt(path, false);
+  const noun = way ? (way.deadline ? "deadline" : "transition") : "stage";
+  return (
+    <section ref={ref} className={style.panel} aria-label="Side panel">
+      <div className={style.head}>
+        {stage && way && (
+          <IconButton
+            small
+            icon="back"
+            label={`Back to ${stage.title}`}
+            onClick={() => select({ stage: stage.name })}
+          />
+        )}
+        <h2>{stage ? (way ? `${stage.title}: ${noun}` : stage.title) : "Journey settings"}</h2>
+        {stage && (
+          <IconButton
+            small
+            icon="trash"
+            label={`Delete this ${noun}`}
+            onClick={() => act((text) => (way ? removeWay(text, stage, way) : removeStage(text, stage.name)))}
+          />
+        )}
+        <IconButton small icon="close" label="Close panel" onClick={close} />
+      </div>
+      <div key={path.join(".")} className={style.body} data-path={path.join(".")}>
+        <Messages problems={problems} />
+        {!stage ? (
+          <JourneyForm />
+        ) : !way ? (
+          <StageForm stage={stage} />
+        ) : way.deadline ? (
+          <div className={style.fields}>
+            <DeadlineFields path={way.path} />
+          </div>
+        ) : (
+          <TransitionForm stage={stage} way={way} />
+        )}
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,75 @@
+// The list of problems, and the banner that confirms a publication.
+import { Link } from "../../address";
+import type { Journey } from "../../document";
+import { IconButton, Tag } from "../../parts";
+import { many } from "../../words/numbers";
+import type { PublishResponse } from "../../wire";
+import style from "./builder.module.css";
+import { InlineCode } from "./inline-code";
+import type { Problem, Problems } from "./use-problems";
+
+export function Published({ response, close }: { response: PublishResponse; close: () => void }) {
+  const { journey, version, live, lagging, unchanged } = response;
+  return (
+    <div className={style.published} role="status">
+      <Tag tone={live ? "good" : "warn"} icon={live ? "check" : "clock"}>
+        {unchanged
+          ? `Version ${version} was already live`
+          : live
+            ? `Version ${version} is live`
+            : `Version ${version} is published; waiting for ${many(lagging.length, "shard")}`}
+      </Tag>
+      {lagging.slice(0, 3).map(({ shard, why }) => (
+        <span key={shard}>
+          Shard {shard}: {why}
+        </span>
+      ))}
+      <Link to={{ page: "journey", name: journey }}>View journey</Link>
+      <IconButton small icon="close" label="Dismiss" onClick={close} />
+    </div>
+  );
+}
+
+/** Where a problem is, in the builder's terms. */
+export function locationOf({ path, mark, inCode, line }: Problem, journey: Journey | undefined): string {
+  if (inCode) return `Line ${line}`;
+  if (!mark) return path[0] === "stages" ? "Canvas" : "Journey settings";
+  const title = journey?.stages.find(({ name }) => name === mark.stage)?.title ?? mark.stage;
+  return mark.way === undefined ? title : `${title}, transition ${mark.way}`;
+}
+
+interface ProblemListProps {
+  problems: Problems;
+  journey: Journey | undefined;
+  show: (problem: Problem) => void;
+}
+
+export function ProblemList({ problems: { list, failed }, journey, show }: ProblemListProps) {
+  return (
+    <section className={style.problems} aria-label="Problems">
+      {failed !== undefined && (
+        <p>{failed}. You can keep editing; the journey is checked again after your next change.</p>
+      )}
+      {list.length === 0 && failed === undefined && <p>No problems.</p>}
+      <ul>
+        {list.map((problem) => (
+          <li key={problem.key}>
+            <button type="button" onClick={() => show(problem)}>
+              <Tag tone={problem.warning ? "warn" : "bad"} icon="warning">
+                {locationOf(problem, journey)}
+              </Tag>
+              <span>
+                <InlineCode>{problem.message}</InlineCode>
+                {problem.help !== "" && (
+                  <small>
+                    <InlineCode>{problem.help}</InlineCode>
+                  </small>
+                )}
+              </span>
+            </button>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,149 @@
+// The palette. Clicking a block adds it to the selected stage; a block can also be dragged onto a card.
+import { type Stage, read } from "../../document";
+import { type ActionKind, actionKinds } from "../../document/actions";
+import { Button, Check, Icon, type IconName } from "../../parts";
+import { actionIcons } from "../../parts/drawing";
+import style from "./builder.module.css";
+import { type Edit, append, together } from "./edits";
+import { type TriggerKind, newAction, newStage, newWay, triggerKinds } from "./gestures";
+
+interface Block {
+  label: string;
+  icon: IconName;
+  /** It cannot be added to an end stage. */
+  waits?: boolean;
+  add: (target: Stage | undefined) => Edit;
+}
+
+function stagesOf(text: string) {
+  const reading = read(text);
+  return "journey" in reading ? reading.journey.stages : [];
+}
+
+const stageBlock = (label: string, icon: IconName, outcome?: string): Block => ({
+  label,
+  icon,
+  add: (target) => (text) => {
+    const added = newStage(text, target?.name, outcome);
+    return together(
+      () => added,
+      (now) => {
+        const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
+        return { changes: [], reveal: stage && [...stage.path, "title"] };
+      },
+    )(text);
+  },
+});
+
+/** Applies an edit to the target stage, or to a new stage if there is no target. */
+const inStage =
+  (edit: (stage: Stage) => Edit): Block["add"] =>
+  (target) =>
+  (text) => {
+    if (target) return edit(target)(text);
+    const added = newStage(text);
+    return together(
+      () => added,
+      (now) => {
+        const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
+        return stage ? edit(stage)(now) : { changes: [] };
+      },
+    )(text);
+  };
+
+const transitionBlock = (kind: TriggerKind, icon: IconName): Block => ({
+  label: triggerKinds[kind],
+  icon,
+  waits: true,
+  add: inStage((stage) => (text) => newWay(text, stage.name, "", kind)),
+});
+
+const groups: Record<string, Block[]> = {
+  Stages: [
+    stageBlock("Stage", "stage"),
+    stageBlock("End: converted", "check", "converted"),
+    stageBlock("End: lost", "stop", "lost"),
+  ],
+  Transitions: [
+    transitionBlock("on", "signal"),
+    transitionBlock("after", "clock"),
+    transitionBlock("at", "calendar"),
+    transitionBlock("when", "condition"),
+  ],
+  Timers: [
+    {
+      label: "Repeat",
+      icon: "repeat",
+      waits: true,
+      add: inStage((stage) => append([...stage.path, "repeat"], { every: "", do: [] })),
+    },
+    {
+      label: "Deadline or reminder",
+      icon: "flag",
+      waits: true,
+      add: inStage((stage) => append([...stage.path, "deadline"], { after: "" })),
+    },
+  ],
+  Actions: (Object.keys(actionKinds) as ActionKind[]).map((kind) => ({
+    label: actionKinds[kind].verb,
+    icon: actionIcons[kind],
+    add: inStage((stage) => append([...stage.path, "enter"], newAction(kind))),
+  })),
+};
+
+/** The drag data type. Its value is a block's label. */
+export const BLOCK = "application/x-sojourn-block";
+
+const fits = (block: Block, target: Stage | undefined) => !block.waits || target?.end === undefined;
+
+/** The edit that adds a block to a stage, or undefined if it does not fit there. */
+export function addBlock(label: string, target: Stage | undefined): Edit | undefined {
+  const block = Object.values(groups)
+    .flat()
+    .find((one) => one.label === label);
+  return block && fits(block, target) ? block.add(target) : undefined;
+}
+
+interface PaletteProps {
+  target: Stage | undefined;
+  act: (edit: Edit) => void;
+  /** Whether cards show customer counts; undefined for an unpublished journey. */
+  counting: boolean | undefined;
+  setCounting: (counting: boolean) => void;
+  showShortcuts: () => void;
+}
+
+export function Palette({ target, act, counting, setCounting, showShortcuts }: PaletteProps) {
+  return (
+    <section className={style.palette} aria-label="Palette">
+      {Object.entries(groups).map(([group, blocks]) => (
+        <div key={group} className={style.blocks}>
+          <h2>{group}</h2>
+          {blocks.map((block) => (
+            <button
+              key={block.label}
+              type="button"
+              draggable
+              disabled={!fits(block, target)}
+              title={
+                group === "Stages" || !target ? undefined : `Click to add to ${target.title}, or drag onto a stage`
+              }
+              onClick={() => act(block.add(target))}
+              onDragStart={({ dataTransfer }) => dataTransfer.setData(BLOCK, block.label)}
+            >
+              <Icon name={block.icon} /> {block.label}
+            </button>
+          ))}
+        </div>
+      ))}
+      <div className={style.paletteEnd}>
+        {counting !== undefined && (
+          <Check label="Customer counts" checked={counting} onChange={(event) => setCounting(event.target.checked)} />
+        )}
+        <Button small look="quiet" onClick={showShortcuts}>
+          Shortcuts
+        </Button>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,81 @@
+// Keyboard shortcuts: those of the whole page, those of the canvas, and the dialog that lists them.
+import { useEffect, useEffectEvent } from "react";
+import type { Stage, Way } from "../../document";
+import { Dialog } from "../../parts";
+import style from "./dialogs.module.css";
+import type { Edit } from "./edits";
+import { newStage, newWay, removeStage, removeWay, reorder } from "./gestures";
+
+export function usePageShortcuts(actions: Record<"nextProblem" | "save" | "undo" | "redo" | "help", () => void>) {
+  const press = useEffectEvent((event: KeyboardEvent) => {
+    if (document.querySelector("dialog[open]")) return;
+    const control = event.ctrlKey || event.metaKey;
+    const key = event.key.toLowerCase();
+    const target = event.composedPath()[0];
+    const inCode = target instanceof HTMLElement && target.isContentEditable;
+    const field = target instanceof HTMLElement && target.matches("input, textarea, select") ? target : undefined;
+    if (event.key === "F8") actions.nextProblem();
+    else if (control && key === "s") {
+      field?.blur();
+      actions.save();
+    } else if (control && (key === "z" || key === "y") && !inCode) {
+      if (key === "y" || event.shiftKey) actions.redo();
+      else actions.undo();
+    } else if (event.key === "?" && !inCode && !field) actions.help();
+    else return;
+    event.preventDefault();
+  });
+  useEffect(() => {
+    const listener = (event: KeyboardEvent) => press(event);
+    window.addEventListener("keydown", listener);
+    return () => window.removeEventListener("keydown", listener);
+  }, []);
+}
+
+/** The edit that a key makes on the canvas, if any. */
+export function canvasEdit(event: KeyboardEvent, stage: Stage | undefined, way: Way | undefined): Edit | undefined {
+  if (event.ctrlKey || event.metaKey) return undefined;
+  const letter = event.altKey || event.shiftKey ? "" : event.key.toLowerCase();
+  if (letter === "n") return (text) => newStage(text, stage?.name);
+  if (!stage) return undefined;
+  if (letter === "t") return (text) => newWay(text, stage.name);
+  if (event.key === "F2") return () => ({ changes: [], reveal: [...stage.path, "title"] });
+  if (event.key === "Delete" || event.key === "Backspace")
+    return (text) => (way ? removeWay(text, stage, way) : removeStage(text, stage.name));
+  if (way && event.altKey && (event.key === "ArrowUp" || event.key === "ArrowDown"))
+    return (text) => reorder(text, stage, way, event.key === "ArrowUp" ? -1 : 1);
+  return undefined;
+}
+
+const shortcuts: readonly (readonly [string, string])[] = [
+  ["→ ←", "Follow a transition, go back"],
+  ["↑ ↓", "Previous or next stage"],
+  ["Shift ↑ ↓", "Previous or next transition"],
+  ["Enter", "Edit the selection"],
+  ["N", "Add a stage"],
+  ["T", "Add a transition"],
+  ["Alt ↑ ↓", "Move the transition up or down"],
+  ["F2", "Rename the stage"],
+  ["Del", "Delete the selection"],
+  ["F8", "Go to the next problem"],
+  ["Ctrl Z, Ctrl Shift Z", "Undo, redo"],
+  ["Ctrl S", "Save the draft"],
+  ["Ctrl Space", "Show suggestions in the code"],
+  ["0, 1, +, −", "Fit to screen, actual size, zoom in, zoom out"],
+  ["?", "Show these shortcuts"],
+];
+
+export const Shortcuts = ({ close }: { close: () => void }) => (
+  <Dialog title="Shortcuts" close={close}>
+    <dl className={style.keys}>
+      {shortcuts.map(([key, action]) => (
+        <div key={key}>
+          <dt>
+            <kbd>{key}</kbd>
+          </dt>
+          <dd>{action}</dd>
+        </div>
+      ))}
+    </dl>
+  </Dialog>
+);

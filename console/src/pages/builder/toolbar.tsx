@@ -1,0 +1,109 @@
+// The bar above the builder: title and save status, the Canvas and Code tabs, and the main actions.
+import { type ReactNode, useEffect } from "react";
+import { Link } from "../../address";
+import { Button, Choice, Icon, IconButton, Tag, buttonClass } from "../../parts";
+import { many } from "../../words/numbers";
+import style from "./builder.module.css";
+import { type Tried, TriedTag } from "./tried";
+import type { Problems } from "./use-problems";
+
+export type View = "canvas" | "code";
+
+interface ToolbarProps {
+  title: string;
+  /** The journey's ID, once it is published. */
+  name: string | undefined;
+  /** The version the draft is based on. */
+  version: number;
+  liveVersion: number | undefined;
+  view: View;
+  showView: (view: View) => void;
+  /** These three are undefined while they are unavailable. */
+  undo: (() => void) | undefined;
+  redo: (() => void) | undefined;
+  publish: (() => void) | undefined;
+  problems: Problems;
+  listingProblems: boolean;
+  toggleProblems: () => void;
+  showSettings: () => void;
+  tried: Tried | undefined;
+  testing: boolean;
+  toggleTesting: () => void;
+  /** The save status. */
+  children: ReactNode;
+}
+
+function ProblemCount({ problems: { list, errors, pending, failed } }: { problems: Problems }) {
+  if (failed !== undefined) {
+    return (
+      <Tag tone="held" icon="warning">
+        Not checked
+      </Tag>
+    );
+  }
+  if (list.length > 0) {
+    return (
+      <Tag tone={list.some(({ warning, blank }) => !warning && !blank) ? "bad" : "warn"} icon="warning">
+        {errors > 0 ? many(errors, "problem") : many(list.length, "warning")}
+      </Tag>
+    );
+  }
+  return pending ? (
+    "Checking…"
+  ) : (
+    <Tag tone="good" icon="check">
+      No problems
+    </Tag>
+  );
+}
+
+export function Toolbar(props: ToolbarProps) {
+  const { title, name, version, liveVersion, undo, redo, publish } = props;
+  useEffect(() => {
+    document.title = `Edit ${title} · Sojourn`;
+  }, [title]);
+  return (
+    <div className={style.toolbar}>
+      <Link to={{ page: "journeys" }} className={buttonClass({ look: "quiet" })}>
+        <Icon name="back" /> Journeys
+      </Link>
+      <div className={style.heading}>
+        <div>
+          <h1 tabIndex={-1}>{title}</h1>
+          {name === undefined ? <span>Draft</span> : <Link to={{ page: "journey", name }}>Version {version}</Link>}
+          {liveVersion !== undefined && liveVersion > 0 && liveVersion !== version && (
+            <Tag tone="warn" icon="warning">
+              Version {liveVersion} is live
+            </Tag>
+          )}
+        </div>
+        {props.children}
+      </div>
+      <Choice
+        label="View"
+        value={props.view}
+        options={[
+          ["canvas", "Canvas"],
+          ["code", "Code"],
+        ]}
+        choose={props.showView}
+      />
+      <div className={style.tools}>
+        <IconButton icon="undo" label="Undo (Ctrl Z)" disabled={!undo} onClick={undo} />
+        <IconButton icon="redo" label="Redo (Ctrl Shift Z)" disabled={!redo} onClick={redo} />
+        <Button look="quiet" aria-expanded={props.listingProblems} onClick={props.toggleProblems}>
+          <ProblemCount problems={props.problems} />
+        </Button>
+        <Button onClick={props.showSettings}>
+          <Icon name="settings" /> Journey settings
+        </Button>
+        <Button aria-pressed={props.testing} onClick={props.toggleTesting}>
+          <Icon name="play" size={14} /> Test <TriedTag tried={props.tried} />
+        </Button>
+        <Button look="primary" disabled={!publish} onClick={publish}>
+          Publish…
+        </Button>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,102 @@
+// The steps that a test can take next, as buttons.
+import { type FormEvent, useId, useState } from "react";
+import { type Journey, type Value, isMap, titleOf } from "../../document";
+import { durationWords, units } from "../../document/duration";
+import { Button, Icon, type IconName } from "../../parts";
+import type { NextSignal, TriedNext } from "../../wire";
+import { stageTitle } from "../../wire/journey";
+import { Suggestions } from "./forms/input";
+import { type Step, written } from "./trial";
+import style from "./try.module.css";
+
+/** A step that sends the signal with the data its conditions ask for. */
+function signalStep(signal: NextSignal): Step {
+  const step: Step = { signal: signal.type };
+  for (const key of ["data", "attributes"] as const) {
+    const value = JSON.parse(signal[key] || "null") as Value;
+    if (isMap(value) && Object.keys(value).length > 0) step[key] = value;
+  }
+  return step;
+}
+
+interface NextProps {
+  next: TriedNext | undefined;
+  /** The test's virtual time. */
+  clock: bigint;
+  journey: Journey;
+  known: readonly string[];
+  add: (step: Step) => void;
+}
+
+export function NextSteps({ next, clock, journey, known, add }: NextProps) {
+  const id = useId();
+  const [custom, setCustom] = useState(false);
+  const option = (icon: IconName, words: string, step: Step) => (
+    <li key={words}>
+      <Button small onClick={() => add(step)}>
+        <Icon name={icon} size={14} /> {words}
+      </Button>
+    </li>
+  );
+  const submit = (step: (field: (name: string) => string) => Step) => (event: FormEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const data = new FormData(event.currentTarget);
+    add(step((name) => String(data.get(name)).trim()));
+    event.currentTarget.reset();
+  };
+  const wait = next?.due !== undefined && next.due > clock ? written(next.due - clock) : undefined;
+  return (
+    <ul className={style.next} aria-label="Next step">
+      {next?.signals.map((signal) => option("signal", `Send ${signal.type}`, signalStep(signal)))}
+      {wait !== undefined && option("clock", `Skip ahead ${durationWords(wait)}`, { after: wait })}
+      {next?.results.flatMap(({ action }) => {
+        const name = action?.awaited ?? action?.place ?? "";
+        return ["done", "failed"].map((is) =>
+          option("action", `Mark ${titleOf(name)} ${is}`, { result: { action: name, is } }),
+        );
+      })}
+      {next?.byHand.map((stage) => option("hand", `Move to ${stageTitle(journey, stage)}`, { override: stage }))}
+      <li>
+        <Button small look="quiet" aria-expanded={custom} onClick={() => setCustom(!custom)}>
+          Other step…
+        </Button>
+      </li>
+      {custom && (
+        <>
+          <li>
+            <form onSubmit={submit((field) => ({ signal: field("signal") }))}>
+              <input
+                required
+                name="signal"
+                aria-label="Signal to send"
+                placeholder="Signal name"
+                list={id}
+                autoComplete="off"
+                spellCheck={false}
+              />
+              <Suggestions id={id} values={known} />
+              <Button small type="submit">
+                Send
+              </Button>
+            </form>
+          </li>
+          <li>
+            <form onSubmit={submit((field) => ({ after: `${Number(field("count"))}${field("unit")}` }))}>
+              <input required name="count" aria-label="Time to skip" type="number" min={1} max={9999} />
+              <select name="unit" aria-label="Time to skip: unit" defaultValue="d">
+                {Object.entries(units).map(([unit, { name }]) => (
+                  <option key={unit} value={unit}>
+                    {name}s
+                  </option>
+                ))}
+              </select>
+              <Button small type="submit">
+                Skip ahead
+              </Button>
+            </form>
+          </li>
+        </>
+      )}
+    </ul>
+  );
+}

@@ -1,0 +1,194 @@
+// One step of a test: what the test customer does, and what the journey does in response.
+import { useState } from "react";
+import { type Journey, type Path, type Value, type ValueMap, isMap, textOf, titleOf, valueAt } from "../../document";
+import { actionKinds, isActionKind } from "../../document/actions";
+import { durationWords } from "../../document/duration";
+import { Button, Icon, IconButton, type IconName, Spoken } from "../../parts";
+import { actionIcons } from "../../parts/drawing";
+import { moment, toDate } from "../../words/times";
+import { type TriedAction, type TriedStep, readJson } from "../../wire";
+import { stageTitle } from "../../wire/journey";
+import { itemsOf } from "../../wire/timeline";
+import { Input } from "./forms/input";
+import { PairRows, parseValue, showValue } from "./forms/pairs";
+import { InlineCode } from "./inline-code";
+import type { Step } from "./trial";
+import style from "./try.module.css";
+
+function causesOf(step: Step, journey: Journey): { icon: IconName; words: string }[] {
+  const text = (...path: string[]) => textOf(valueAt(step, path));
+  const all: [string, IconName, string][] = [
+    ["after", "clock", `Skip ahead ${durationWords(text("after"))}`],
+    ["at", "clock", `Skip to ${text("at")}`],
+    ["signal", "signal", text("signal")],
+    ["result", "action", `${titleOf(text("result", "action"))} ${text("result", "is")}`],
+    ["override", "hand", `Move to ${stageTitle(journey, text("override"))}`],
+    ["hold", "pause", `Pause: ${text("hold")}`],
+    ["resume", "play", `Resume: ${text("resume")}`],
+    ["stop", "stop", `Stop: ${text("stop")}`],
+  ];
+  const causes = all.filter(([key]) => text(key) !== "").map(([, icon, words]) => ({ icon, words }));
+  return causes.length > 0 ? causes : [{ icon: "question", words: "Check" }];
+}
+
+interface Result {
+  at?: bigint;
+  icon?: IconName;
+  text: string;
+  tone?: string;
+}
+
+function actionResults({ at, action, subject, error, warnings }: TriedAction): Result[] {
+  if (!action || !isActionKind(action.kind)) return [];
+  const { kind, to } = action;
+  const body = readJson(action.body) as Value | undefined;
+  const field = (key: string) => textOf(valueAt(body, [key]));
+  const about = {
+    email: subject || field("subject") || titleOf(field("template")),
+    task: field("title"),
+    signal: field("type"),
+    log: field("text"),
+  }[kind as string];
+  const text = `${actionKinds[kind].verb}${about ? ` “${about}”` : ""}${to === "" ? "" : ` (${to})`}`;
+  return [
+    { at, icon: actionIcons[kind], ...(error === "" ? { text } : { text: `${text} fails: ${error}`, tone: "bad" }) },
+    ...warnings.map((warning): Result => ({ icon: "warning", text: warning, tone: "warn" })),
+  ];
+}
+
+/** What happened during a step, oldest first, with a line for each action. */
+function resultsOf(tried: TriedStep, journey: Journey): Result[] {
+  const results = tried.entries.flatMap((entry): Result[] => {
+    const parts = entry.parts.map((part) => ({
+      ...part,
+      events: part.events.filter(
+        ({ what }) => what.case !== "action" && !(what.case === "seen" && what.value.place.includes("deadline/")),
+      ),
+    }));
+    const effects = itemsOf([{ ...entry, parts }], () => journey)
+      .flatMap((item) => item.effects)
+      .filter(({ tone }) => tone !== "quiet");
+    const actions = tried.actions.filter(({ execution, number }) =>
+      entry.parts.some((part) => part.execution === execution && part.events.some((event) => event.number === number)),
+    );
+    return [
+      ...effects.map(({ text, tone }) => ({ at: entry.at, text: text.charAt(0).toUpperCase() + text.slice(1), tone })),
+      ...actions.flatMap(actionResults),
+    ];
+  });
+  if (results.length === 0) {
+    const text = tried.receipt === "no_match" ? "No entry trigger matches this signal" : "Nothing happens";
+    results.push({ at: tried.at, text, tone: "quiet" });
+  }
+  if (tried.refused !== "") results.push({ text: `Refused: ${tried.refused}`, tone: "bad" });
+  return [...results, ...tried.failures.map((text): Result => ({ icon: "cross", text, tone: "bad" }))];
+}
+
+function StepData({
+  title,
+  noun,
+  value,
+  change,
+}: {
+  title: string;
+  noun: string;
+  value: Value | undefined;
+  change: (value: ValueMap | undefined) => void;
+}) {
+  const entries = isMap(value) ? value : {};
+  const write = (pairs: [string, Value | undefined][]) => {
+    const kept = pairs.filter((pair): pair is [string, Value] => pair[1] !== undefined);
+    change(kept.length > 0 ? Object.fromEntries(kept) : undefined);
+  };
+  return (
+    <div role="group" aria-label={title}>
+      <h3>{title}</h3>
+      <PairRows
+        entries={entries}
+        noun={noun}
+        set={(name, next) => write(Object.entries({ ...entries, [name]: next }))}
+        rename={(from, to) => write(Object.entries(entries).map(([name, other]) => [name === from ? to : name, other]))}
+      />
+    </div>
+  );
+}
+
+interface StepLineProps {
+  step: Step;
+  tried: TriedStep | undefined;
+  journey: Journey;
+  /** When the test started. Dates in other years show the year. */
+  start: bigint;
+  change: (key: Path, value: Value | undefined) => void;
+  /** Only the last step can be removed. */
+  remove: (() => void) | undefined;
+}
+
+export function StepLine({ step, tried, journey, start, change, remove }: StepLineProps) {
+  const [editing, setEditing] = useState(false);
+  const failed = (tried?.failures.length ?? 0) > 0;
+  const gives = valueAt(step, ["result", "gives"]);
+  return (
+    <li className={style.step} data-failed={failed}>
+      <div className={style.cause}>
+        {causesOf(step, journey).map(({ icon, words }) => (
+          <span key={words}>
+            <Icon name={icon} size={14} /> {words}
+          </span>
+        ))}
+        {step["signal"] !== undefined && (
+          <Button small look="quiet" aria-expanded={editing} onClick={() => setEditing(!editing)}>
+            {editing ? "Hide data" : "Edit data"}
+          </Button>
+        )}
+        {valueAt(step, ["result", "is"]) === "done" && (
+          <div className={style.gives}>
+            <Input
+              aria-label="Result"
+              placeholder="Result"
+              value={gives === undefined ? "" : showValue(gives)}
+              commit={(text) => change(["result", "gives"], text === "" ? undefined : parseValue(text))}
+            />
+          </div>
+        )}
+      </div>
+      <div>
+        {tried &&
+          resultsOf(tried, journey).map(({ at, icon, text, tone }, index) => (
+            <p key={`${index} ${text}`} className={style.result}>
+              {at === undefined ? <span /> : <time dateTime={toDate(at).toISOString()}>{moment(at, start)}</time>}
+              <span data-tone={tone}>
+                {icon && <Icon name={icon} size={14} />}{" "}
+                {tone === "bad" || tone === "warn" ? <InlineCode>{text}</InlineCode> : text}
+              </span>
+            </p>
+          ))}
+      </div>
+      <div className={style.state}>
+        {step["expect"] !== undefined && tried && !failed && (
+          <span data-tone="good" title="As expected">
+            <Icon name="check" size={14} />
+            <Spoken>As expected</Spoken>
+          </span>
+        )}
+        {remove && <IconButton small icon="undo" label="Remove this step" onClick={remove} />}
+      </div>
+      {editing && (
+        <div className={style.data}>
+          <StepData
+            title="Signal properties"
+            noun="property"
+            value={step["data"]}
+            change={(data) => change(["data"], data)}
+          />
+          <StepData
+            title="Customer attributes"
+            noun="attribute"
+            value={step["attributes"]}
+            change={(data) => change(["attributes"], data)}
+          />
+        </div>
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,165 @@
+// Saves the draft a second after each change, and when the builder is left.
+import { useCallback, useEffect, useRef, useState } from "react";
+import { type Draft, Journeys, call, refreshAll, troubleOf, useAnswer } from "../../wire";
+import { type OpenedDraft, type Slot, type Work, deleteDraft, dropLocal, same, saveLocal, storeDraft } from "./drafts";
+
+export type SaveState =
+  /** There are no changes to the version. */
+  | { is: "unchanged"; revision: bigint }
+  | { is: "saved"; at: number; revision: bigint }
+  /** Saved in this browser only; `why` says why the server does not have it. */
+  | { is: "local"; at: number; why?: string }
+  | { is: "lost" }
+  /** Somebody else changed the draft, or deleted it if `theirs` is undefined. */
+  | { is: "conflict"; theirs: Draft | undefined };
+
+export interface Autosave {
+  state: SaveState;
+  /** There are changes that the server does not have yet. */
+  pending: boolean;
+  /** The ID under which the draft is stored. */
+  name: string | undefined;
+  /** The version the draft is based on; 0 for an unpublished journey. */
+  base: { version: number; work: Work };
+  /** Somebody else saved a newer draft, and there are no unsaved changes here. */
+  newer: Draft | undefined;
+  save: () => void;
+  /** Resolves a conflict in favour of this draft. */
+  overwrite: (theirs: Draft | undefined) => void;
+  /** Forgets unsaved changes, before the builder is reloaded. */
+  abandon: () => void;
+  /** Deletes the draft. Returns false if somebody else has changed it. */
+  discard: () => Promise<boolean>;
+  /** Deletes the draft once it has been published. */
+  published: (version: number, work: Work) => Promise<void>;
+}
+
+const PAUSE = 1_000;
+/** Constant editing is still saved this often. */
+const LONGEST_PAUSE = 5_000;
+const RETRY = 10_000;
+
+export function useAutosave(workspace: string, session: string, opened: OpenedDraft, work: Work): Autosave {
+  const [state, setState] = useState<SaveState>(
+    opened.at === 0
+      ? { is: "unchanged", revision: 0n }
+      : opened.local
+        ? { is: "local", at: opened.at }
+        : { is: "saved", at: opened.at, revision: opened.revision },
+  );
+  const [name, setName] = useState(opened.name);
+  const [confirmed, setConfirmed] = useState<Work>(opened);
+  const [base, setBase] = useState({ version: opened.base, work: opened.before });
+  // The state of the saving itself, which outlives a render and even the page.
+  const live = useRef({
+    base,
+    work,
+    slot: { name: opened.name, revision: opened.revision } as Slot,
+    /** What the server has; undefined if it has no draft. */
+    stored: (opened.at === 0 || opened.local ? undefined : opened) as Work | undefined,
+    /** When the oldest unsaved change was made. */
+    changedAt: undefined as number | undefined,
+    abandoned: false,
+    queue: Promise.resolve(),
+  });
+
+  const backUp = useCallback(() => {
+    const { work, slot, base } = live.current;
+    return saveLocal(workspace, { ...work, ...slot, base: base.version, before: base.work, at: Date.now() });
+  }, [workspace]);
+
+  const save = useCallback((): Promise<void> => {
+    const now = live.current;
+    now.changedAt = undefined;
+    const backedUp = !now.abandoned && backUp();
+    const send = async () => {
+      if (now.abandoned) return;
+      const { work, slot, base } = now;
+      const unchanged = same(work, base.work);
+      const at = Date.now();
+      try {
+        const result = await (unchanged
+          ? deleteDraft(workspace, slot)
+          : storeDraft(workspace, slot, work, base.version));
+        if ("conflict" in result) {
+          setState({ is: "conflict", theirs: result.conflict });
+          return;
+        }
+        now.slot = unchanged && base.version === 0 ? { name: undefined, revision: 0n } : result.slot;
+        now.stored = unchanged ? undefined : work;
+        dropLocal(workspace, slot.name);
+        if (!same(now.work, work)) backUp();
+        setName(now.slot.name);
+        setConfirmed(work);
+        // A deleted draft may still be in a cached response, so its last revision is remembered.
+        setState(
+          unchanged ? { is: "unchanged", revision: slot.revision } : { is: "saved", at, revision: now.slot.revision },
+        );
+        if (now.slot.name !== slot.name) void refreshAll();
+      } catch (error) {
+        setState(backedUp ? { is: "local", at, why: troubleOf(error).title } : { is: "lost" });
+      }
+    };
+    now.queue = now.queue.then(send);
+    return now.queue;
+  }, [workspace, backUp]);
+
+  useEffect(() => {
+    const now = live.current;
+    now.work = work;
+    if (state.is === "conflict" || same(work, now.stored ?? now.base.work)) return undefined;
+    const failed = state.is === "lost" || (state.is === "local" && state.why !== undefined);
+    now.changedAt ??= Date.now();
+    const pause = Math.min(PAUSE, now.changedAt + LONGEST_PAUSE - Date.now());
+    const timer = setTimeout(() => void save(), failed ? RETRY : pause);
+    return () => clearTimeout(timer);
+  }, [work, save, state]);
+
+  useEffect(() => {
+    const now = live.current;
+    const unsaved = () => !now.abandoned && !same(now.work, now.stored ?? now.base.work);
+    const hide = () => void (unsaved() && backUp());
+    window.addEventListener("pagehide", hide);
+    return () => {
+      window.removeEventListener("pagehide", hide);
+      if (unsaved()) void save().then(refreshAll);
+    };
+  }, [backUp, save]);
+
+  const onServer = useAnswer(
+    ["draft on server", session, name],
+    (signal) => call(Journeys.method.getDraft, { workspace, journey: name ?? "" }, signal),
+    { when: name !== undefined && state.is !== "conflict" },
+  ).data?.draft;
+  const settled = state.is === "saved" || state.is === "unchanged";
+
+  const abandon = () => {
+    live.current.abandoned = true;
+    dropLocal(workspace, live.current.slot.name);
+  };
+  return {
+    state,
+    pending: !same(work, confirmed),
+    name,
+    base,
+    newer: settled && onServer && onServer.revision > state.revision && !same(onServer, work) ? onServer : undefined,
+    save: () => void save(),
+    overwrite: (theirs) => {
+      live.current.slot = { ...live.current.slot, revision: theirs?.revision ?? 0n };
+      void save();
+    },
+    abandon,
+    discard: async () => {
+      await live.current.queue;
+      const result = await deleteDraft(workspace, live.current.slot);
+      if ("conflict" in result) setState({ is: "conflict", theirs: result.conflict });
+      else abandon();
+      return "slot" in result;
+    },
+    published: async (version, published) => {
+      live.current.base = { version, work: published };
+      await save();
+      setBase({ version, work: published });
+    },
+  };
+}

@@ -1,0 +1,146 @@
+// The problems of a journey, from the server's lint and the builder's own checks, located in the code, on cards and at fields.
+import { useEffect, useMemo, useState } from "react";
+import { type Path, type Span, type Value, pathOf, read, spanOf, valueAt, within } from "../../document";
+import { isActionKind } from "../../document/actions";
+import { schemasAt } from "../../document/schema";
+import type { Mark } from "../../parts/drawing";
+import type { Remark } from "../../parts/editor";
+import { Journeys, type Problem as ServerProblem, call, troubleOf } from "../../wire";
+import { type Finding, check } from "./checks";
+
+export interface Problem extends Remark, Finding {
+  key: string;
+  line: number;
+  /** The stage and transition it concerns. */
+  mark?: Mark;
+  /** No form shows the key it concerns, so it has to be fixed in the code. */
+  inCode: boolean;
+}
+
+interface Validated {
+  text: string;
+  problems: readonly ServerProblem[];
+  /** Why the server could not check the text. */
+  failed?: string;
+}
+
+/** Validates 250 ms after the last change. Only the response for the newest text counts. */
+function useValidated(workspace: string, text: string): Validated | undefined {
+  const [validated, setValidated] = useState<Validated>();
+  useEffect(() => {
+    const control = new AbortController();
+    const timer = setTimeout(() => {
+      call(Journeys.method.validate, { workspace, text }, control.signal).then(
+        ({ problems }) => setValidated({ text, problems }),
+        (error: unknown) => {
+          if (!control.signal.aborted)
+            setValidated((last) => ({ text, problems: last?.problems ?? [], failed: troubleOf(error).title }));
+        },
+      );
+    }, 250);
+    return () => {
+      clearTimeout(timer);
+      control.abort();
+    };
+  }, [workspace, text]);
+  return validated;
+}
+
+/** The server counts columns in characters, the browser in UTF-16 code units. */
+function wordAt(text: string, line: number, column: number): Span {
+  let start = 0;
+  for (let at = 1; at < line; at += 1) {
+    const next = text.indexOf("\n", start);
+    if (next < 0) break;
+    start = next + 1;
+  }
+  const end = text.indexOf("\n", start);
+  const words = text.slice(start, end < 0 ? undefined : end);
+  const before = [...words].slice(0, Math.max(0, column - 1)).join("").length;
+  const word = /^[^\s,}\]]*/.exec(words.slice(before))?.[0].length ?? 0;
+  return { from: start + before, to: start + before + Math.max(1, word) };
+}
+
+/** The span of a value, or of the first line of its nearest parent if the key is absent. */
+function nearestSpan(text: string, path: Path): Span {
+  for (let length = path.length; length > 0; length -= 1) {
+    const span = spanOf(text, path.slice(0, length));
+    if (span) return { from: span.from, to: Math.min(span.to, `${text}\n`.indexOf("\n", span.from)) };
+  }
+  return { from: 0, to: 0 };
+}
+
+/** The part of a server path that the forms show: without unknown keys, and without an index into a single value. */
+function formPath(path: Path, root: Value): { path: Path; inCode: boolean } {
+  const known: (string | number)[] = [];
+  let inAction = false;
+  for (const step of path) {
+    if (typeof step === "number" && !Array.isArray(valueAt(root, known))) continue;
+    if (!inAction && schemasAt([...known, step]).length === 0) return { path: known, inCode: true };
+    inAction ||= typeof known.at(-1) === "number" && isActionKind(String(step));
+    known.push(step);
+  }
+  return { path: known, inCode: known.length === 0 };
+}
+
+/** Whether a finding already says what the server's message says. */
+function covers({ path: own, blank, replaces }: Finding, path: Path, message: string): boolean {
+  if (replaces) return within(path, replaces.path) && replaces.message.test(message);
+  return blank && (within(path, own) || (within(own, path) && message.includes(`\`${own.at(-1)}\``)));
+}
+
+function locate(text: string, problem: Finding & Partial<Problem>, index: number): Problem {
+  const { path, message, warning } = problem;
+  const { from, to } = problem.from === undefined ? nearestSpan(text, path) : (problem as Span);
+  const reading = read(text);
+  const stage = "journey" in reading ? reading.journey.stages.find((s) => within(path, s.path)) : undefined;
+  const way = stage?.ways.find((w) => within(path, w.path));
+  return {
+    help: "",
+    inCode: false,
+    ...problem,
+    from,
+    to,
+    key: `${index} ${path.join(".")} ${message}`,
+    line: text.slice(0, from).split("\n").length,
+    ...(stage && { mark: { stage: stage.name, way: way?.number, text: message.replaceAll("`", ""), warning } }),
+  };
+}
+
+function serverProblems({ text, problems }: Validated): Problem[] {
+  const reading = read(text);
+  const { journey, value } = "journey" in reading ? reading : { journey: undefined, value: null };
+  const own = journey ? check(value) : [];
+  return problems.flatMap(({ path, line, column, message, help, warning }, index) => {
+    const place = formPath(pathOf(path, journey), value);
+    if (own.some((finding) => covers(finding, place.path, message))) return [];
+    const span = line === 0 ? undefined : wordAt(text, line, column);
+    return [locate(text, { ...place, ...span, message, help, warning, blank: false }, index)];
+  });
+}
+
+export interface Problems {
+  /** Errors first, then in the order of the text. */
+  list: readonly Problem[];
+  errors: number;
+  /** The server has not responded yet. */
+  pending: boolean;
+  /** Why the server could not check the text. */
+  failed: string | undefined;
+}
+
+export const ID_TAKEN = "Another journey or draft already uses this ID.";
+
+export function useProblems(workspace: string, text: string, idTaken: boolean): Problems {
+  const validated = useValidated(workspace, text);
+  const fromServer = useMemo(() => (validated ? serverProblems(validated) : []), [validated]);
+  return useMemo(() => {
+    const reading = read(text);
+    const own = "value" in reading ? check(reading.value) : [];
+    if (idTaken) own.push({ path: ["journey"], message: ID_TAKEN, warning: false, blank: false });
+    const list = [...own.map((finding, index) => locate(text, finding, index)), ...fromServer].toSorted(
+      (a, b) => Number(a.warning) - Number(b.warning) || a.from - b.from,
+    );
+    return { list, errors: list.filter((p) => !p.warning).length, pending: !validated, failed: validated?.failed };
+  }, [text, idTaken, fromServer, validated]);
+}

@@ -1,0 +1,85 @@
+// What is selected on the canvas and open in the side panel. The selection is part of the URL.
+import { type RefObject, useCallback, useEffect, useMemo, useState } from "react";
+import { flushSync } from "react-dom";
+import { type Placed, go, read as readAddress } from "../../address";
+import { type Journey, type Path, read, within } from "../../document";
+import type { Chosen } from "../../parts/drawing";
+import type { EditorHandle } from "../../parts/editor";
+
+export type BuilderPlace = Extract<Placed, { page: "builder" }>;
+
+/** Changes the builder's URL without adding a history entry. */
+export function updatePlace(change: Partial<BuilderPlace>) {
+  const place = readAddress(location.pathname, location.hash);
+  if (place.page === "builder") go({ ...place, ...change }, true);
+}
+
+/** `applied`, or `applied/2` for its second transition. */
+const writeAt = (chosen: Chosen | undefined) =>
+  chosen && (chosen.way === undefined ? chosen.stage : `${chosen.stage}/${chosen.way}`);
+
+function readAt(at: string | undefined): Chosen | undefined {
+  const [stage, way] = (at ?? "").split("/");
+  if (!stage) return undefined;
+  return way !== undefined && /^\d+$/.test(way) ? { stage, way: Number(way) } : { stage };
+}
+
+/** The selection whose form shows a path. Deadlines are edited in their stage's form. */
+function ownerOf(text: string, path: Path): Chosen | undefined {
+  const reading = read(text);
+  const stage = "journey" in reading ? reading.journey.stages.find((s) => within(path, s.path)) : undefined;
+  return stage && { stage: stage.name, way: stage.ways.find((w) => !w.deadline && within(path, w.path))?.number };
+}
+
+const CONTROL = ":is(input, select, textarea):not([data-secondary])";
+
+/** Focuses the field for a path. In a group of fields, the first blank one is preferred. */
+function focusField(panel: HTMLElement, path: Path) {
+  let target = panel;
+  for (let length = path.length; length > 0 && target === panel; length -= 1)
+    target = panel.querySelector(`[data-path="${CSS.escape(path.slice(0, length).join("."))}"]`) ?? panel;
+  const details = target.closest("details");
+  if (details) details.open = true;
+  const control =
+    target.querySelector<HTMLElement>(`[data-blank] ${CONTROL}`) ?? target.querySelector<HTMLElement>(CONTROL);
+  if (target !== panel) target.scrollIntoView({ block: "nearest" });
+  control?.focus();
+  if (control instanceof HTMLInputElement) control.select();
+}
+
+export function useSelection(
+  at: string | undefined,
+  journey: Journey | undefined,
+  editor: RefObject<EditorHandle | null>,
+  panel: RefObject<HTMLElement | null>,
+) {
+  const chosen = useMemo(() => readAt(at), [at]);
+  const stage = journey?.stages.find((s) => s.name === chosen?.stage);
+  const way = stage?.ways.find((w) => w.number === chosen?.way);
+  const [panelOpen, setPanelOpen] = useState(true);
+  // The list items on this path are expanded.
+  const [opened, open] = useState<Path>(["entry", 0]);
+
+  const select = useCallback((next: Chosen | undefined) => {
+    updatePlace({ at: writeAt(next) });
+    if (next) setPanelOpen(true);
+  }, []);
+
+  const reveal = useCallback(
+    (path: Path) => {
+      flushSync(() => {
+        select(ownerOf(editor.current?.text() ?? "", path));
+        setPanelOpen(true);
+        open(path);
+      });
+      if (panel.current) focusField(panel.current, path);
+    },
+    [select, editor, panel],
+  );
+
+  useEffect(() => {
+    editor.current?.mark(way?.span ?? stage?.span);
+  }, [stage, way, editor]);
+
+  return { chosen, stage, way, select, reveal, opened, open, panelOpen, setPanelOpen };
+}

@@ -1,0 +1,26 @@
+// The journey's text, which is the builder's only state, and the model parsed from it.
+import { useDeferredValue, useMemo, useState } from "react";
+import { type Journey, type Value, read } from "../../document";
+import type { TextState } from "../../parts/editor";
+
+export function useSource(initial: string) {
+  const [state, setState] = useState<TextState>({ text: initial, gesture: false, undo: false, redo: false });
+  // While somebody types code the canvas may lag behind; after a gesture it updates at once.
+  const deferred = useDeferredValue(state.text);
+  const shown = state.gesture ? state.text : deferred;
+  const reading = useMemo(() => read(shown), [shown]);
+  // While the text cannot be parsed, the canvas and the forms show its last readable state.
+  const [readable, setReadable] = useState<{ journey: Journey; value: Value }>();
+  if ("journey" in reading && readable !== reading) setReadable(reading);
+  const { journey, value = null } = ("journey" in reading ? reading : readable) ?? {};
+  return {
+    text: state.text,
+    shown,
+    canUndo: state.undo,
+    canRedo: state.redo,
+    onText: setState,
+    journey,
+    value,
+    unreadable: "unreadable" in reading ? reading.unreadable : undefined,
+  };
+}

@@ -1,0 +1,143 @@
+// The metrics of the selected stage, with links to the records they count.
+import { Fragment } from "react";
+import { type Filter, Link, type Placed } from "../../address";
+import type { Journey } from "../../document/model";
+import { Button, buttonClass, Panel } from "../../parts";
+import { number } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import { span } from "../../words/times";
+import type { ReportResponse } from "../../wire";
+import style from "./journeys.module.css";
+
+type JourneyPlace = Extract<Placed, { page: "journey" }>;
+
+/** The filter that each count links to. */
+const flagged: Record<"held" | "overdue" | "stalled" | "incident", Filter> = {
+  held: { status: ["held"] },
+  overdue: { overdue: ["yes"] },
+  stalled: { stalled: ["yes"] },
+  incident: { incident: ["yes"] },
+};
+
+export default function StagePanel({
+  place,
+  journey,
+  report,
+  at,
+  close,
+}: {
+  place: JourneyPlace;
+  journey: Journey;
+  report: ReportResponse | undefined;
+  at: string;
+  close: () => void;
+}) {
+  const stage = journey.stages.find((one) => one.name === at);
+  if (!stage) return null;
+  const figures = report?.stages.find((one) => one.stage === at);
+  const title = (name: string) => journey.stages.find((one) => one.name === name)?.title ?? titleOf(name);
+  const flows = (key: "from" | "to", other: "from" | "to") =>
+    (report?.flows ?? [])
+      .filter((flow) => flow[key] === at)
+      .toSorted((a, b) => Number(b.count - a.count))
+      .map((flow) => ({ name: flow[other], count: flow.count, moved: `${flow.from}:${flow.to}` }));
+  const groups = [
+    ["Came from", flows("to", "from")],
+    ["Went to", flows("from", "to")],
+  ] as const;
+  const ended = stage.end !== undefined;
+  const filter = {
+    journey: [place.name],
+    stage: [at],
+    ...(!ended && { status: ["active", "held"] }),
+    ...(place.version !== undefined && { version: [String(place.version)] }),
+  };
+  const flags = (
+    [
+      ["held", "Paused", figures?.held ?? 0n],
+      ["overdue", "Overdue", figures?.overdue ?? 0n],
+      ["stalled", "Stalled", figures?.stalled ?? 0n],
+      ["incident", "With an incident", figures?.incidents ?? 0n],
+    ] as const
+  ).filter(([, , count]) => count > 0n);
+  return (
+    <Panel
+      title={stage.title}
+      beside={
+        <>
+          <Link to={{ page: "executions", filter }} className={buttonClass({ small: true, look: "primary" })}>
+            View records
+          </Link>
+          <Button small look="quiet" onClick={close}>
+            Close
+          </Button>
+        </>
+      }
+    >
+      <div className={style.stage}>
+        <dl>
+          <dt>{ended ? `Exited as ${stage.end?.replaceAll("_", " ")}` : "In progress"}</dt>
+          <dd>{number((ended ? figures?.entered : figures?.here) ?? 0n)}</dd>
+          {!ended &&
+            flags.map(([key, words, count]) => (
+              <Fragment key={key}>
+                <dt>{words}</dt>
+                <dd>
+                  <Link to={{ page: "executions", filter: { ...filter, ...flagged[key] } }}>{number(count)}</Link>
+                </dd>
+              </Fragment>
+            ))}
+          {!ended && figures && figures.here > 0n && (
+            <>
+              <dt>Median time in stage</dt>
+              <dd>{span(figures.hereMedianSeconds)}</dd>
+              <dt>Longest</dt>
+              <dd>{span(figures.hereLongestSeconds)}</dd>
+            </>
+          )}
+        </dl>
+        {!ended && (
+          <dl>
+            <dt>Entered</dt>
+            <dd>{number(figures?.entered ?? 0n)}</dd>
+            {figures && figures.completed > 0n && (
+              <>
+                <dt>Median duration</dt>
+                <dd>{span(figures.medianSeconds)}</dd>
+                <dt>90th percentile</dt>
+                <dd>{span(figures.p90Seconds)}</dd>
+              </>
+            )}
+          </dl>
+        )}
+        {groups.map(
+          ([words, rows]) =>
+            rows.length > 0 && (
+              <div key={words}>
+                <h3>{words}</h3>
+                <dl>
+                  {rows.map(({ name, count, moved }) => (
+                    <div key={name} className={style.flow}>
+                      <dt>{name === "" ? "Entry" : title(name)}</dt>
+                      <dd>
+                        {name === "" ? (
+                          number(count)
+                        ) : (
+                          <Link
+                            to={{ page: "executions", filter: { journey: [place.name], moved: [moved] } }}
+                            title="View these records"
+                          >
+                            {number(count)}
+                          </Link>
+                        )}
+                      </dd>
+                    </div>
+                  ))}
+                </dl>
+              </div>
+            ),
+        )}
+      </div>
+    </Panel>
+  );
+}

@@ -1,0 +1,5 @@
+// YAML parsing for highlighting and indentation. It is loaded when the code is first shown.
+import { yaml } from "@codemirror/lang-yaml";
+import { bracketMatching, indentOnInput, indentUnit } from "@codemirror/language";
+
+export const syntax = [indentOnInput(), indentUnit.of("  "), bracketMatching(), yaml()];
