@@ -30,8 +30,8 @@ function printRow(row: Row): string {
       return `${field} == ${operator}`.trim();
     case "in":
     case "not_in": {
-      // `[]` would be valid, and never match.
-      const test = `${field} in [${operand || ","}]`.trim();
+      // An empty list would be valid, and never match.
+      const test = `${field} in ${operand && `[${operand}]`}`.trim();
       return operator === "in" ? test : `!(${test})`;
     }
     case "contains":

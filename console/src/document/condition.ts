@@ -149,14 +149,13 @@ function parseRow(source: string): Row | undefined {
     return row(field, not ? "not_contains" : operator, literal.value);
   }
 
-  const membership = String.raw`(?:(${FIELD})\s+)?in\s*\[(.*)\]`;
+  const membership = String.raw`(?:(${FIELD})\s+)?in(?:\s*\[(.*)\])?`;
   const negated = find(String.raw`!\(\s*${membership}\s*\)`);
   match = negated ?? find(membership);
   if (match) {
-    const [field, list = ""] = match;
+    const [field, list] = match;
     const operator = negated ? "not_in" : "in";
-    if (list.trim() === "") return undefined;
-    if (list === ",") return row(field, operator);
+    if (list === undefined) return row(field, operator);
     const outline = topLevel(list);
     const items = outline === undefined ? [undefined] : split(list, outline, ",").map(parseLiteral);
     const values = items.flatMap((item) => (item && item.value !== "" && !item.value.includes(",") ? item.value : []));

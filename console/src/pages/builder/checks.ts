@@ -43,7 +43,12 @@ export function check(root: Value): Finding[] {
     ifPresent([...path, "field"], "Choose the field that holds the date.");
   };
   const rule = (path: Path) => {
-    for (const key of ["on", "all", "sequence", "absent"]) ifPresent([...path, key], "Enter a signal.");
+    for (const key of ["on", "all", "sequence", "absent"]) {
+      if (!has([...path, key]) || textsOf(valueAt(root, [...path, key])).length > 0) continue;
+      // Without the signal, the server also objects to the keys that depend on it.
+      const replaces = { path, message: /^`(?:within|where|after)` / };
+      findings.push({ path: [...path, key], message: "Enter a signal.", warning: false, blank: true, replaces });
+    }
     for (const key of ["where", "when"]) {
       const rows = rowsOf(parseCondition(textOf(valueAt(root, [...path, key]))));
       const part = rows.map(missingPart).find((missing) => missing !== undefined);

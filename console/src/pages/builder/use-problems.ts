@@ -85,7 +85,7 @@ function formPath(path: Path, root: Value): { path: Path; inCode: boolean } {
 
 /** Whether a finding already says what the server's message says. */
 function covers({ path: own, blank, replaces }: Finding, path: Path, message: string): boolean {
-  if (replaces) return within(path, replaces.path) && replaces.message.test(message);
+  if (replaces && within(path, replaces.path) && replaces.message.test(message)) return true;
   return blank && (within(path, own) || (within(own, path) && message.includes(`\`${own.at(-1)}\``)));
 }
 

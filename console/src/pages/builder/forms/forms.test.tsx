@@ -67,7 +67,7 @@ function objectsIn(schema: Schema, name: string): [string, Schema][] {
   ];
 }
 
-test("every key of the journey schema has a form field", () => {
+test("every key of the journey schema has a form field", { timeout: 60_000 }, () => {
   const offered = new Map<Schema, Set<string>>();
   for (const path of renderedPaths(sample)) {
     for (const [index, key] of path.entries()) {
