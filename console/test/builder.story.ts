@@ -22,6 +22,8 @@ afterEach(everybodyLeaves);
 async function published(workspace: string): Promise<string> {
   const endpoint = { name: "scoring", url: `${inject("console")}/score` };
   await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
+  for (const name of ["welcome", "reminder"])
+    await api.templates.put({ workspace, name, text: `Subject: ${name}\n\nHello`, actor: "Ada" });
   await api.journeys.publish({ workspace, text: colour, actor: "Ada" });
   return `/w/${workspace}/journeys/loan`;
 }
@@ -247,6 +249,22 @@ describe("the builder", () => {
     const { journey, tests } = await api.journeys.get({ workspace: "try", journey: "loan" });
     expect(journey?.versions.at(-1)?.note).toBe("They need more time");
     expect(tests).toContain("stage: applied");
+    expect(user.errors).toEqual([]);
+  });
+
+  test("a template that cannot be rendered fails in the test panel, and is reported once", async () => {
+    const address = await published("template");
+    await api.templates.put({
+      workspace: "template",
+      name: "welcome",
+      text: "Subject: Hi\n\nDear {{ customer.name }}",
+    });
+    const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
+    await user.open(`${address}/edit#try=1`);
+    await user.click(user.button("Send web.form.submitted"));
+    const steps = user.page.getByRole("list", { name: "Steps of ada" });
+    await steps.getByText(/Send email .* fails: .*customer\.name/).waitFor();
+    expect(await steps.getByText(/customer\.name/).count()).toBe(1);
     expect(user.errors).toEqual([]);
   });
 

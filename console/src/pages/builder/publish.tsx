@@ -230,6 +230,7 @@ export default function Publish({
             : `Customers enter on ${journey.entry.map((rule) => rule.label).join(", or ")}.`}
         </p>
       )}
+      {first && <TriedTag tried={tried} />}
       {plan && !plan.valid && (
         <ul className={style.warnings} role="alert">
           {plan.problems

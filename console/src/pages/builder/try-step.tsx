@@ -7,7 +7,7 @@ import { Button, Icon, IconButton, type IconName, Spoken } from "../../parts";
 import { actionIcons } from "../../parts/drawing";
 import { moment, toDate } from "../../words/times";
 import { type TriedAction, type TriedStep, readJson } from "../../wire";
-import { stageTitle } from "../../wire/journey";
+import { stageOf, stageTitle } from "../../wire/journey";
 import { itemsOf } from "../../wire/timeline";
 import { Input } from "./forms/input";
 import { PairRows, parseValue, showValue } from "./forms/pairs";
@@ -51,19 +51,51 @@ function actionResults({ at, action, subject, error, warnings }: TriedAction): R
   }[kind as string];
   const text = `${actionKinds[kind].verb}${about ? ` “${about}”` : ""}${to === "" ? "" : ` (${to})`}`;
   return [
-    { at, icon: actionIcons[kind], ...(error === "" ? { text } : { text: `${text} fails: ${error}`, tone: "bad" }) },
+    {
+      at,
+      icon: actionIcons[kind],
+      ...(error === "" ? { text } : { text: `${text} fails: ${explain(error)}`, tone: "bad" }),
+    },
     ...warnings.map((warning): Result => ({ icon: "warning", text: warning, tone: "warn" })),
   ];
 }
 
-/** What happened during a step, oldest first, with a line for each action. */
+/** Why something failed, with advice for the usual cause. */
+function explain(message: string): string {
+  const reason = message.replace(/^action not owed: /, "").replace("has never arrived", "is not set");
+  if (!reason.endsWith("is not set")) return reason;
+  return `${reason}. Give it a value with Edit data, or add a fallback such as \`| default: "there"\`.`;
+}
+
+/** The action at a place such as `stage/registered/enter/0`. */
+function actionAt(journey: Journey, place: string) {
+  const [, stage, ...rest] = place.split("/");
+  const key = (steps: readonly (string | number)[]) =>
+    steps
+      .filter((step) => step !== "do" && step !== "escalate")
+      .join("/")
+      .replace("transitions", "transition");
+  return stageOf(journey, stage ?? "")?.actions.find(({ path }) => key(path.slice(2)) === key(rest));
+}
+
+/** What happened during a step, oldest first, with a line for each action and each incident. */
 function resultsOf(tried: TriedStep, journey: Journey): Result[] {
+  // A failure is reported by the action, its result, an incident and the test. It is shown once.
+  const errors = tried.actions.map(({ error }) => error).filter((error) => error !== "");
+  const isShown = (text: string) => errors.some((error) => text.includes(error));
   const results = tried.entries.flatMap((entry): Result[] => {
+    const incidents = entry.parts
+      .flatMap(({ events }) => events)
+      .flatMap(({ what }) => (what.case === "incident" && !isShown(what.value.message) ? [what.value] : []));
+    errors.push(...incidents.map(({ message }) => message));
     const parts = entry.parts.map((part) => ({
       ...part,
-      events: part.events.filter(
-        ({ what }) => what.case !== "action" && !(what.case === "seen" && what.value.place.includes("deadline/")),
-      ),
+      events: part.events.filter(({ what }) => {
+        if (what.case === "settled")
+          return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
+        if (what.case === "seen") return !what.value.place.includes("deadline/");
+        return what.case !== "action" && what.case !== "incident";
+      }),
     }));
     const effects = itemsOf([{ ...entry, parts }], () => journey)
       .flatMap((item) => item.effects)
@@ -74,6 +106,11 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
     return [
       ...effects.map(({ text, tone }) => ({ at: entry.at, text: text.charAt(0).toUpperCase() + text.slice(1), tone })),
       ...actions.flatMap(actionResults),
+      ...incidents.map(({ place, message }): Result => {
+        const action = actionAt(journey, place);
+        const text = `${action ? `“${action.label}” fails` : "Incident"}: ${explain(message)}`;
+        return { at: entry.at, icon: "cross", text, tone: "bad" };
+      }),
     ];
   });
   if (results.length === 0) {
@@ -81,7 +118,10 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
     results.push({ at: tried.at, text, tone: "quiet" });
   }
   if (tried.refused !== "") results.push({ text: `Refused: ${tried.refused}`, tone: "bad" });
-  return [...results, ...tried.failures.map((text): Result => ({ icon: "cross", text, tone: "bad" }))];
+  return [
+    ...results,
+    ...tried.failures.filter((text) => !isShown(text)).map((text): Result => ({ icon: "cross", text, tone: "bad" })),
+  ];
 }
 
 function StepData({
