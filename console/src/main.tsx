@@ -4,10 +4,10 @@ import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { Frame } from "./frame/frame";
 import { applyLook } from "./look/theme";
-import { trustOwnWorkers } from "./trusted";
+import { installTrustedTypes } from "./trusted";
 import { queries } from "./wire";
 
-trustOwnWorkers();
+installTrustedTypes();
 applyLook();
 const root = document.getElementById("root");
 if (root) {

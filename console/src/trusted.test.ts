@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
+import { emailHtml } from "./parts/email/inert";
 import { ownScript } from "./trusted";
 
 const origin = "http://127.0.0.1:7411";
+
+test("text does not become markup outside the email preview", () => {
+  expect(() => emailHtml("<b>x</b>")).toThrow(TypeError);
+});
 
 test("only workers that were built with the page are scripts", () => {
   expect(ownScript("/assets/layout-1a2b.js", origin)).toBe(`${origin}/assets/layout-1a2b.js`);

@@ -1,7 +1,12 @@
-// The policy `default` of Trusted Types: it admits the workers that were built with the page, and nothing else. So a
-// text never becomes markup or script, also after a programming error.
+// The default Trusted Types policy. It admits the console's own workers and the email that is being parsed for preview, and nothing
+// else, so that a programming error cannot turn text into markup or script.
+import { emailHtml } from "./parts/email/inert";
+
 interface Factory {
-  createPolicy(name: string, rules: { createScriptURL: (url: string) => string }): unknown;
+  createPolicy(
+    name: string,
+    rules: { createScriptURL: (url: string) => string; createHTML: (html: string) => string },
+  ): unknown;
 }
 
 export function ownScript(url: string, origin: string): string {
@@ -10,7 +15,10 @@ export function ownScript(url: string, origin: string): string {
   throw new TypeError(`not a script of the console: ${url}`);
 }
 
-export function trustOwnWorkers() {
+export function installTrustedTypes() {
   const factory = (globalThis as { trustedTypes?: Factory }).trustedTypes;
-  factory?.createPolicy("default", { createScriptURL: (url) => ownScript(url, location.origin) });
+  factory?.createPolicy("default", {
+    createScriptURL: (url) => ownScript(url, location.origin),
+    createHTML: emailHtml,
+  });
 }

@@ -23,6 +23,9 @@ const pages = {
   "ada@example.com": `${here}/customers#email=ada@example.com`,
   Customers: `${here}/customers`,
   "Email templates": `${here}/templates`,
+  welcome: `${here}/templates/welcome`,
+  Inbox: `${here}/inbox`,
+  "Suppression list": `${here}/suppressions`,
   Tasks: `${here}/tasks`,
   "Unmatched signals": `${here}/signals`,
   "Incoming webhooks": `${here}/hooks`,
@@ -54,7 +57,7 @@ test("the keyboard alone reaches everything, and the focus is always seen", asyn
   await user.open(`${here}/customers#email=ada@example.com`);
   await user.button("Move…").waitFor();
   const names: string[] = [];
-  for (let at = 0; at < 25; at += 1) {
+  for (let at = 0; at < 30; at += 1) {
     await user.page.keyboard.press("Tab");
     const { name, seen } = await user.page.evaluate(() => {
       const element = document.activeElement as HTMLElement;

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../src/wire";
+import { Suppressions } from "../src/wire/suppressions";
 import { Tasks } from "../src/wire/tasks";
 import { Templates } from "../src/wire/templates";
 import { Views } from "../src/wire/views";
@@ -31,6 +32,7 @@ export interface Api {
   journeys: Client<typeof Journeys>;
   paths: Client<typeof Paths>;
   signals: Client<typeof Signals>;
+  suppressions: Client<typeof Suppressions>;
   tasks: Client<typeof Tasks>;
   templates: Client<typeof Templates>;
   views: Client<typeof Views>;
@@ -56,6 +58,7 @@ export function apiOf(url: string): Api {
     journeys: createClient(Journeys, transport),
     paths: createClient(Paths, transport),
     signals: createClient(Signals, transport),
+    suppressions: createClient(Suppressions, transport),
     tasks: createClient(Tasks, transport),
     templates: createClient(Templates, transport),
     views: createClient(Views, transport),
@@ -69,8 +72,15 @@ const ended = (child: ChildProcess) =>
   });
 
 /** Starts `sojourn dev` on free ports of this machine, and waits until it answers. */
-export async function startSojourn(...flags: string[]): Promise<Sojourn> {
-  const child = spawn(binary(), ["dev", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...flags], {
+export const startSojourn = (...flags: string[]) => start(["dev", ...flags]);
+
+/** Starts `sojourn serve`, which has no inbox, in `folder` and with settings from `env`. */
+export const startServing = (folder: string, env: Record<string, string>, ...flags: string[]) =>
+  start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);
+
+async function start(command: string[], env: Record<string, string> = {}): Promise<Sojourn> {
+  const child = spawn(binary(), [...command, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"], {
+    env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let printed = "";
@@ -78,12 +88,13 @@ export async function startSojourn(...flags: string[]): Promise<Sojourn> {
     const hear = (bytes: Buffer) => {
       printed += bytes.toString();
       // of several nodes the first one
-      const [, grpc, http] = /gRPC on ([^\s,]+), HTTP on ([^\s,]+)/.exec(printed) ?? [];
-      if (grpc && http && printed.includes("Ctrl-C")) done({ url: `http://${grpc}`, page: `http://${http}` });
+      const [, grpc, http] = /gRPC on ([^\s,]+)(?:,| and) HTTP on ([^\s,]+)/.exec(printed) ?? [];
+      if (grpc && http && /Ctrl-C|sojourn serves.*\n/.test(printed))
+        done({ url: `http://${grpc}`, page: `http://${http}` });
     };
     child.stdout.on("data", hear);
     child.stderr.on("data", hear);
-    child.once("exit", () => fail(new Error(`sojourn dev ended: ${printed}`)));
+    child.once("exit", () => fail(new Error(`sojourn ended: ${printed}`)));
   });
   return {
     ...addresses,

@@ -1,4 +1,4 @@
-// Work that journeys have for people, what their e-mails say, and signals of applications with a form of their own.
+// Tasks and incoming webhooks.
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
@@ -70,46 +70,6 @@ test("somebody takes a task and answers it, and the customer moves on", async ()
   // the other customer leaves while their task is open
   await send(api, [{ who: "ben@example.com", type: "loan.withdrawn" }], space);
   await rows.first().getByText("Journey ended as lost").waitFor();
-});
-
-/** The tags and texts of HTML: without attributes, and without the marks that only the preview has. */
-const bare = (html: string) =>
-  html
-    .replaceAll(/<\/?(?:span|thead|tbody|a)\b[^>]*>/g, "")
-    .replaceAll(/<(\w+)[^>]*>/g, "<$1>")
-    .replaceAll(/\s+/g, "");
-
-test("somebody writes an e-mail, sees it as readers will, and overwrites nobody", async () => {
-  const space = `mail-${run}`;
-  const user = await User.with(browser, inject("console"));
-  await user.open(`/w/${space}/journeys`);
-  await user.click(user.link("Email templates"));
-  await user.click(user.button("New template…"));
-  await user.type("welcome");
-  await user.press("Enter");
-  await user.page.getByLabel("Subject", { exact: true }).fill("Welcome, {{ customer.name }}");
-  const message = user.page.getByLabel("Message");
-  await message.fill(
-    "# Hello\n\nYour code is **{{ vars.code }}**,\n[confirm *it*](https://a.example/{{ vars.code }}).\n\n- a_b_c\n- `d`\n\n  e\n\n> f\n\n| g | h |\n|---|---|\n| 1 | 2 |\n\nBye  \nKim",
-  );
-  expect(await user.barriers()).toEqual([]);
-  const seen = await user.page.locator("[data-message]").innerHTML();
-  await user.click(user.button("Save template"));
-  await user.sees("Template welcome is saved");
-  const [template] = (await api.templates.list({ workspace: space, name: "welcome" })).templates;
-  expect(template?.subject).toBe("Welcome, {{ customer.name }}");
-  expect(bare(seen)).toBe(bare(/<body>(.*)<\/body>/s.exec(template?.html ?? "")?.[1] ?? ""));
-  // somebody else saves another text meanwhile
-  await message.fill("Mine");
-  await api.templates.put({ workspace: space, name: "welcome", text: "Subject: Hi\n\nTheirs", actor: "Ada" });
-  await user.sees("Ada saved another text");
-  expect(await user.barriers()).toEqual([]);
-  await user.click(user.button("Keep mine, to replace it"));
-  await user.click(user.button("Save template"));
-  await user.sees(/^saved now by Kim$/);
-  const [last] = (await api.templates.list({ workspace: space, name: "welcome" })).templates;
-  expect(last?.text).toBe("Subject: Welcome, {{ customer.name }}\n\nMine");
-  expect(user.errors).toEqual([]);
 });
 
 test("somebody makes a hook for an application, and sees what became of what it sent", async () => {

@@ -11,7 +11,7 @@ export const shows = ["customers", "time", "flow"] as const;
 export type Show = (typeof shows)[number];
 export const kinds = ["all", "moves", "signals", "actions", "by-hand"] as const;
 export type Kind = (typeof kinds)[number];
-export const settingsParts = ["me", "endpoints", "licences"] as const;
+export const settingsParts = ["me", "messaging", "endpoints", "licences"] as const;
 export type SettingsPart = (typeof settingsParts)[number];
 
 export const pathViews = [
@@ -96,6 +96,9 @@ export type Place =
   // of e-mails; one of them may not be saved yet
   | { page: "templates" }
   | { page: "template"; name: string }
+  // `at`: the open message; `to`: part of the recipient
+  | { page: "inbox"; at?: string; to?: string }
+  | { page: "suppressions"; search?: string; reason?: string }
   | { page: "executions"; filter: Filter; order?: Order; newest?: boolean }
   | { page: "execution"; id: string; kinds?: Kind }
   | { page: "customer"; customer?: Identifier; kinds?: Kind; source?: string; journey?: string }
@@ -159,6 +162,10 @@ function pathAndPairs(place: Place): [path: string, pairs: Pair[]] {
       return ["/templates", []];
     case "template":
       return [`/templates/${name(place.name)}`, []];
+    case "inbox":
+      return ["/inbox", pairsOf({ at: place.at, to: place.to })];
+    case "suppressions":
+      return ["/suppressions", pairsOf({ search: place.search, reason: place.reason })];
     case "tasks":
       return ["/tasks", pairsOf({ queue: place.queue, mine: place.mine })];
     case "signals": {
@@ -303,6 +310,10 @@ function known(path: string[], taker: Taker): Place | undefined {
     };
   }
   if (first === "templates") return second === undefined ? { page: "templates" } : { page: "template", name: second };
+  if (first === "inbox" && second === undefined) return { page: "inbox", at: taker.text("at"), to: taker.text("to") };
+  if (first === "suppressions" && second === undefined) {
+    return { page: "suppressions", search: taker.text("search"), reason: taker.text("reason") };
+  }
   if (first === "tasks" && second === undefined) {
     return { page: "tasks", queue: taker.text("queue"), mine: taker.one("mine", ["yes"]) && true };
   }

@@ -4,7 +4,8 @@ import { Announcer, Button, Icon, type IconName, IconButton, Spoken, TroubleBox,
 import { clockSeconds, clockTime, micros } from "../words/times";
 import { myName } from "../words/me";
 import { refusal } from "../words/trouble";
-import { useConnection } from "../wire";
+import { useConnection, useRead } from "../wire";
+import { Templates } from "../wire/templates";
 import style from "./frame.module.css";
 import { fetchAhead, pages } from "./pages";
 import { Search } from "./search";
@@ -43,7 +44,7 @@ const entries: Entry[] = [
     to: { page: "journeys" },
     words: "Journeys",
     icon: "journeys",
-    pages: ["journeys", "journey", "builder", "templates", "template"],
+    pages: ["journeys", "journey", "builder"],
   },
   {
     to: { page: "executions", filter: {} },
@@ -53,7 +54,11 @@ const entries: Entry[] = [
   },
   { to: { page: "customer" }, words: "Customers", icon: "customers", pages: ["customer"] },
   { to: { page: "tasks" }, words: "Tasks", icon: "tasks", pages: ["tasks"] },
-  { to: { page: "signals" }, words: "Signals", icon: "signals", pages: ["signals", "hooks"] },
+  { to: { page: "templates" }, words: "Templates", icon: "email", pages: ["templates", "template"] },
+  { to: { page: "inbox" }, words: "Inbox", icon: "inbox", pages: ["inbox"] },
+  { to: { page: "suppressions" }, words: "Suppression list", icon: "blocked", pages: ["suppressions"] },
+  { to: { page: "signals" }, words: "Signals", icon: "signals", pages: ["signals"] },
+  { to: { page: "hooks" }, words: "Integrations", icon: "plug", pages: ["hooks"] },
   { to: { page: "cluster" }, words: "Cluster", icon: "cluster", pages: ["cluster"] },
   { to: { page: "settings", part: "me" }, words: "Settings", icon: "settings", pages: ["settings"] },
 ];
@@ -61,6 +66,7 @@ const entries: Entry[] = [
 function Navigation({ open, close }: { open: boolean; close: () => void }) {
   const place = usePlace();
   const problems = useProblems(place.workspace);
+  const inbox = useRead(Templates.method.listInbox, { workspace: place.workspace, limit: 1 }, { every: false }).data;
   return (
     <nav id="navigation" aria-label="Pages" className={`${style.nav} ${open ? style.open : ""}`}>
       <Link to={{ page: "home" }} className={style.brand} onClick={close}>
@@ -69,7 +75,7 @@ function Navigation({ open, close }: { open: boolean; close: () => void }) {
       </Link>
       <ul>
         {entries
-          .filter((entry) => pages[entry.to.page])
+          .filter(({ to }) => pages[to.page] && (to.page !== "inbox" || inbox?.enabled))
           .map(({ to, words, icon, pages: own, has = () => true }) => (
             <li key={words}>
               <Link to={to} aria-current={own.includes(place.page) && has(place) ? "page" : undefined} onClick={close}>

@@ -2,16 +2,23 @@
 
 export type Cell = string | number | undefined;
 
-/** A text that a spreadsheet would take for a formula gets an apostrophe before it: it stays a text. */
-function written(cell: Cell): string {
+/** Keeps a spreadsheet from running a text as a formula. */
+type Escape = (text: string) => string;
+
+const withApostrophe: Escape = (text) => `'${text}`;
+
+/** `="text"`, as the command line writes it. Imports restore the original. */
+export const asTextFormula: Escape = (text) => `="${text.replaceAll('"', '""')}"`;
+
+function written(cell: Cell, escape: Escape): string {
   if (cell === undefined) return "";
   if (typeof cell === "number") return String(cell);
-  const text = /^[=+\-@\t\r]/.test(cell) ? `'${cell}` : cell;
+  const text = /^[=+\-@\t\r]/.test(cell) ? escape(cell) : cell;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-export const csvOf = (rows: readonly (readonly Cell[])[]): string =>
-  rows.map((row) => `${row.map(written).join(",")}\r\n`).join("");
+export const csvOf = (rows: readonly (readonly Cell[])[], escape = withApostrophe): string =>
+  rows.map((row) => `${row.map((cell) => written(cell, escape)).join(",")}\r\n`).join("");
 
 /** Gives the browser a file to keep. */
 export function save(name: string, text: string) {

@@ -77,6 +77,22 @@ export function SelectField({ label, hint, error, ...others }: Labelled & Compon
   );
 }
 
+/** A search box whose label is its placeholder. */
+export function SearchField({ label, value, set }: { label: string; value: string; set: (value: string) => void }) {
+  return (
+    <input
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      autoComplete="off"
+      spellCheck={false}
+      className={`${style.input} ${style.search}`}
+      value={value}
+      onChange={({ target }) => set(target.value)}
+    />
+  );
+}
+
 export function Check({ label, hint, ...others }: { label: ReactNode; hint?: ReactNode } & ComponentProps<"input">) {
   return (
     <label className={style.check}>

@@ -6,6 +6,7 @@ export * from "./dialog";
 export * from "./field";
 export * from "./icon";
 export * from "./more";
+export * from "./notice";
 export * from "./page";
 export * from "./panel";
 export * from "./table";

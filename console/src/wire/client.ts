@@ -41,9 +41,10 @@ export async function call<I extends DescMessage, O extends DescMessage>(
 export async function change<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
+  wait = patience,
 ): Promise<MessageShape<O>> {
   try {
-    return await call(method, request);
+    return await call(method, request, undefined, wait);
   } catch (error) {
     throw new Failed(troubleOf(error, true));
   }

@@ -16,6 +16,12 @@ const textOf = ({ name, value }: Identifier) => `${name}=${value}`.toLowerCase()
 /** First identifiers of those that were found by another one: looking for them costs the server more than reading them. */
 const keys = new Map<string, Identifier>();
 
+/** Reads `name=value`; anything else is an email address. */
+export function identifierOf(text: string): Identifier {
+  const [, name, value] = /^([a-z][a-z0-9_.-]*)\s*=\s*(\S.*)$/i.exec(text.trim()) ?? [];
+  return name && value ? { name, value } : { name: "email", value: text.trim() };
+}
+
 /** One customer, by any identifier. */
 export async function getCustomer(
   workspace: string,
@@ -39,12 +45,12 @@ export async function getCustomer(
 }
 
 /** A text once it has not changed for a moment. */
-function useSettled(text: string): string {
+export function useSettled(text: string, delay = 150): string {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), 150);
+    const timer = setTimeout(() => setSettled(text), delay);
     return () => clearTimeout(timer);
-  }, [text]);
+  }, [text, delay]);
   return settled;
 }
 

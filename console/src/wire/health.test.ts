@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { ClusterStatusSchema, HealthLevel, NodeState } from "./generated/sojourn/v1/cluster_pb";
-import { problemsOf, wellOf } from "./health";
+import { problemsOf, upgradeOf, wellOf } from "./health";
 
 const node = (id: bigint, more: object = {}) => ({
   info: { id, name: `node-${id}`, state: NodeState.ACTIVE },
@@ -62,4 +62,10 @@ test("what only the server knows is shown too, and nothing twice", () => {
     { grave: true, text: "It is suspended", advice: "Run “begin”." },
     { grave: false, text: "1 of 3 replicas" },
   ]);
+});
+
+test("an upgrade is unfinished while a node supports more than the cluster uses", () => {
+  const nodes = [node(1n, { maxFeatureLevel: 8 }), node(2n, { maxFeatureLevel: 7 }), node(3n, { reachable: false })];
+  expect(upgradeOf(status({ featureLevel: 7, nodes }))).toEqual({ level: 8, behind: ["node-2"] });
+  expect(upgradeOf(status({ featureLevel: 8, nodes: nodes.slice(0, 1) }))).toBeUndefined();
 });

@@ -8,6 +8,8 @@ import {
   type ShardStatus,
 } from "./generated/sojourn/v1/cluster_pb";
 
+import { relayOf } from "./relay";
+
 export interface Ailment {
   grave: boolean;
   /** What is wrong. */
@@ -32,7 +34,7 @@ const first = (shards: ShardStatus[]) => {
 const clockLimit = 500_000n;
 
 /** Of the server's problems, those that the console says itself, with a link to the node or shard. */
-const reportedAbove = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused"]);
+const reportedAbove = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused", "relay_failing"]);
 
 const sentence = (text: string) => (text.charAt(0).toUpperCase() + text.slice(1)).replaceAll(/`([^`]*)`/g, "“$1”");
 
@@ -104,6 +106,14 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
       advice: status.change.note || "Resume or cancel it.",
     });
   }
+  const { failure, waiting = 0n } = relayOf(status) ?? {};
+  if (failure) {
+    problems.push({
+      grave: true,
+      text: "The email provider (SMTP) is failing",
+      advice: `${sentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} waiting` : ""}.`,
+    });
+  }
   const explained = closed.length > 0 || wanting.length > 0 || nodes.some((node) => !node.reachable);
   for (const { kind, level, text, advice } of status.problems) {
     if (reportedAbove.has(kind) || (explained && kind === "under_replicated")) continue;
@@ -116,4 +126,12 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
 export function wellOf(status: ClusterStatus): string {
   const nodes = status.nodes.filter(isIn).length;
   return nodes === 1 ? "Running on a single node, without redundancy" : `All ${nodes} nodes are responding`;
+}
+
+/** Set while some node supports a higher feature level than the cluster uses. `behind`: the nodes that don't support it yet. */
+export function upgradeOf(status: ClusterStatus): { level: number; behind: string[] } | undefined {
+  const known = status.nodes.filter((node) => isIn(node) && node.maxFeatureLevel > 0);
+  const level = Math.max(0, ...known.map((node) => node.maxFeatureLevel));
+  if (level <= status.featureLevel) return undefined;
+  return { level, behind: known.filter((node) => node.maxFeatureLevel < level).map((node) => node.info?.name ?? "") };
 }

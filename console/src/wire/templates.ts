@@ -1,2 +1,9 @@
-// Templates of e-mails.
-export { type Template, Templates } from "./generated/sojourn/v1/templates_pb";
+// Email templates, the inbox and the contact policy.
+export {
+  type ContactPolicy,
+  type InboxMessage,
+  type PreviewTemplateRequestSchema,
+  type SendTestEmailResponse,
+  type Template,
+  Templates,
+} from "./generated/sojourn/v1/templates_pb";

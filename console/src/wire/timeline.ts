@@ -3,7 +3,7 @@
 import type { Journey } from "../document";
 import { list, many } from "../words/numbers";
 import { placeOf, placeWords, titleOf } from "../words/states";
-import { dayKey } from "../words/times";
+import { at as atTime, dayKey } from "../words/times";
 import type { ExecutionEvents, TimelineEntry } from "./generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "./generated/sojourn/v1/types_pb";
 import { type ActionLabels, describeAction } from "./actions";
@@ -125,7 +125,7 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
     case "skipped":
       return say(`${actionOf(what.value.action).name} skipped${by(what.value.by)}`);
     case "attempted":
-      return say(`attempt failed: ${what.value.error}`, "warn");
+      return say(`waiting: ${what.value.error} (next attempt ${atTime(what.value.next)})`, "warn");
     case "settled": {
       const outcome = what.value.outcome?.outcome;
       const { name, done } = actionOf(what.value.action);

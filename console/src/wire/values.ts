@@ -48,6 +48,18 @@ export function readJson(bytes: Uint8Array): unknown {
   }
 }
 
+/** Why a typed text is not a JSON object. An empty text counts as one. */
+export function jsonObjectError(text: string): string | undefined {
+  try {
+    const value: unknown = JSON.parse(text.trim() || "{}");
+    return typeof value === "object" && value !== null && !Array.isArray(value)
+      ? undefined
+      : "Enter a JSON object: { … }";
+  } catch (error) {
+    return error instanceof Error ? error.message : "This is not valid JSON.";
+  }
+}
+
 export const jsonText = (bytes: Uint8Array) => {
   const value = readJson(bytes);
   return typeof value === "string" ? value : JSON.stringify(value, undefined, 2);

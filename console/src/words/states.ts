@@ -6,6 +6,10 @@ export function titleOf(name: string): string {
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
+/** A message from the server, capitalised and with a full stop. */
+export const sentence = (text: string) =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`.replaceAll(/`([^`]*)`/g, "“$1”");
+
 /** A journey without a title of its own comes with its name as the title. */
 export const journeyTitle = ({ name, title }: { name: string; title: string }): string =>
   title === "" || title === name ? titleOf(name) : title;

@@ -39,6 +39,7 @@ import {
 import style from "./cluster.module.css";
 import { type Deed, deedsFor, deedWords, PlanChange } from "./plan";
 import { OneShard, Shards } from "./shards";
+import { Upgrade } from "./upgrade";
 
 function Problems({ status }: { status: ClusterStatus }) {
   const problems = problemsOf(status);
@@ -205,6 +206,7 @@ function Nodes({ status, plan }: { status: ClusterStatus; plan: (deed: Deed, nod
     { key: "owns", title: "Shards owned", number: true, render: ({ owns }) => number(owns) },
     { key: "replicas", title: "Replicas", number: true, render: ({ replicas }) => number(replicas) },
     { key: "clock", title: "Clock offset", number: true, render: (node) => clock(status, node) },
+    { key: "level", title: "Supports level", number: true, render: ({ maxFeatureLevel }) => maxFeatureLevel || "–" },
     { key: "address", title: "gRPC", render: ({ info }) => <code>{info?.grpc}</code> },
     {
       key: "deeds",
@@ -282,7 +284,10 @@ export default function ClusterPage({ place }: { place: Extract<Placed, { page: 
     <Page
       title="Cluster"
       named="Cluster"
-      beside={status && `as seen by ${nodeName(status, status.node)} at ${clockSeconds(status.at)}`}
+      beside={
+        status &&
+        `feature level ${status.featureLevel} · as seen by ${nodeName(status, status.node)} at ${clockSeconds(status.at)}`
+      }
       actions={
         status && (
           <>
@@ -298,6 +303,7 @@ export default function ClusterPage({ place }: { place: Extract<Placed, { page: 
         {(seen) => (
           <>
             <Problems status={seen} />
+            <Upgrade status={seen} />
             {seen.change && seen.change.id !== "" && <UnderWay status={seen} now={seen.change} />}
             <Nodes status={seen} plan={(deed, node) => setPlan({ deed, node })} />
             <Shards status={seen} chosen={place.shard} choose={choose} />

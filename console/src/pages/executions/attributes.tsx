@@ -1,7 +1,7 @@
 // A customer's attributes. An edit is sent as a signal, so it shows in the timeline and can trigger transitions.
 import { useState } from "react";
 import type { Identifier } from "../../address";
-import { Button, Decision, Panel, Quiet, SelectField, Spoken, TextField, Time, useBatch } from "../../parts";
+import { Button, Decision, Panel, Quiet, SelectField, TextField, Time, useBatch } from "../../parts";
 import { Failed, refusal } from "../../words/trouble";
 import {
   attributeEdit,
@@ -13,6 +13,7 @@ import {
   type Value,
   valueText,
 } from "../../wire";
+import { isConsentAttribute } from "../../wire/consent";
 import { sourceOf } from "../../wire/timeline";
 import style from "./executions.module.css";
 
@@ -53,6 +54,7 @@ function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editi
   const [name, setName] = useState(initial.name ?? "");
   const [type, setType] = useState(typeOf(initial.value));
   const [text, setText] = useState(initial.value && initial.value.kind.case !== "null" ? valueText(initial.value) : "");
+  const reserved = isConsentAttribute(name.trim());
   const json = toJson(type, text);
   const attributes = `{${JSON.stringify(name.trim())}:${json}}`;
   const { act } = useBatch([{ item: attributes, key: attributes, label: name }], async (item, id) => {
@@ -65,14 +67,20 @@ function EditAttribute({ workspace, customer, close, ...initial }: Owner & Editi
     <Decision
       title={initial.name === undefined ? "Add attribute" : `Edit ${initial.name}`}
       verb="Save attribute"
-      ready={json !== undefined}
+      ready={json !== undefined && !reserved}
       needs={name.trim() === "" ? ["a name"] : []}
       close={close}
       act={() => act().finally(refreshAll)}
       done={`${name.trim()} saved`}
     >
       {initial.name === undefined && (
-        <TextField label="Name" data-first value={name} onChange={({ target }) => setName(target.value)} />
+        <TextField
+          label="Name"
+          error={reserved ? "Use Unsubscribe or Resubscribe to change consent." : undefined}
+          data-first
+          value={name}
+          onChange={({ target }) => setName(target.value)}
+        />
       )}
       <SelectField label="Type" value={type} onChange={({ target }) => setType(target.value as ValueType)}>
         {Object.entries(types).map(([key, label]) => (
@@ -113,13 +121,15 @@ interface Props extends Owner {
 
 export function Attributes({ attributes, entries, ...owner }: Props) {
   const [editing, setEditing] = useState<Editing>();
-  const rows = Object.entries(attributes).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const rows = Object.entries(attributes)
+    .filter(([name]) => !isConsentAttribute(name))
+    .toSorted(([a], [b]) => (a < b ? -1 : 1));
   return (
     <Panel
       title="Attributes"
       beside={
-        <Button small look="quiet" onClick={() => setEditing({})}>
-          Add<Spoken> attribute</Spoken>…
+        <Button small look="quiet" aria-label="Add attribute" onClick={() => setEditing({})}>
+          Add…
         </Button>
       }
     >

@@ -17,6 +17,7 @@ import {
 } from "../../wire";
 import { useJourneys } from "../../wire/journey";
 import { Attributes } from "./attributes";
+import { Consent } from "./consent";
 import style from "./executions.module.css";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
@@ -171,6 +172,7 @@ function Known({ place, customer }: { place: Extract<Placed, { page: "customer" 
           command={`sojourn execution timeline --customer ${quoted(textOf(key))}`}
         />
         <div className={style.cards}>
+          <Consent workspace={workspace} customer={key} record={known} />
           {rest.length > 0 && (
             <Panel title="Other journeys">
               <ul className={style.known}>

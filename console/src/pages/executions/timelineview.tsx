@@ -161,7 +161,7 @@ function Entry({ item, journeyTitle }: { item: Item; journeyTitle?: (name: strin
           </span>
           <span className={style.what}>
             {item.title}
-            {item.entries.length > 1 && <small> {many(item.entries.length, "attempt")}</small>}
+            {item.entries.length > 1 && <small> {many(item.entries.length, "event")}</small>}
           </span>
           <span className={style.effects}>
             {item.note && <span>{item.note}</span>}

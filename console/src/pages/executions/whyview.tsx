@@ -2,7 +2,7 @@
 import { useMemo, useState } from "react";
 import { Link } from "../../address";
 import type { Journey } from "../../document";
-import { Button, Icon, type IconName, Shown, Spoken, Tag, Time, type Tone } from "../../parts";
+import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../parts";
 import { many } from "../../words/numbers";
 import { placeWords, titleOf } from "../../words/states";
 import { at as atTime, exact, since } from "../../words/times";
@@ -252,6 +252,34 @@ function Incident({
   );
 }
 
+/** Actions that have not been carried out yet. The timeline says why one was put off. */
+function Pending({ execution }: { execution: Execution }) {
+  const paused = execution.status === Status.HELD || execution.journeyState === "held";
+  const cutShort = !isInside(execution) && execution.status !== Status.COMPLETED;
+  const note = (isEmail: boolean, next: bigint | undefined) => {
+    if (isEmail && paused) return " · paused";
+    if (next === undefined) return "";
+    // The server may not withdraw a message until its turn comes.
+    return isEmail && cutShort
+      ? ` · checked again ${atTime(next)}, and withdrawn if no longer wanted`
+      : ` · next attempt ${atTime(next)}`;
+  };
+  if (execution.owed.length === 0) return null;
+  return (
+    <ul className={style.pending} aria-label="Pending actions">
+      {execution.owed.map(({ number, action, next }) => (
+        <li key={String(number)}>
+          <Tag tone="quiet" icon="clock">
+            Pending
+          </Tag>{" "}
+          {actionName(action)}
+          <Quiet>{note(action?.kind === "email", next)}</Quiet>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 /** One execution: where it is, why it waits, what can be done. `link`: its title leads to its own page. */
 export function ExecutionCard({ workspace, id, link }: { workspace: string; id: string; link?: boolean }) {
   const read = useRead(Executions.method.why, { execution: { workspace, id } });
@@ -307,6 +335,7 @@ export function ExecutionCard({ workspace, id, link }: { workspace: string; id: 
               </div>
               <Incident workspace={workspace} execution={execution} journey={journey} clear={() => setDeed("clear")} />
               <p className={style.summary}>{summary(why, journey)}</p>
+              <Pending execution={execution} />
               <Ways why={why} journey={journey} />
               {deed && (
                 <ByHand

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Filter, Link, type Place, type Placed } from "../../address";
 import { buttonClass, type Column, Empty, Icon, Page, Panel, Shown, Table, Tag } from "../../parts";
-import { many, number, percent } from "../../words/numbers";
+import { list, many, number, percent } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
 import { now } from "../../words/times";
 import {
@@ -23,6 +23,7 @@ import {
   Signals,
   type StageCount,
   Status,
+  upgradeOf,
   useAnswer,
   useCount,
   useRead,
@@ -30,6 +31,7 @@ import {
   wellOf,
 } from "../../wire";
 import { Tasks } from "../../wire/tasks";
+import { type Delivery, EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
 
 const inside: Filter = { status: ["active", "held"] };
@@ -73,7 +75,7 @@ function failedBy(executions: readonly Execution[]): Map<string, number> {
   return counts;
 }
 
-function useMatters(workspace: string): Matter[] | undefined {
+function useMatters(workspace: string, delivery: Delivery | undefined): Matter[] | undefined {
   const incidents = useCount(workspace, { incident: ["yes"] }).data;
   const stalled = useCount(workspace, { ...inside, stalled: ["yes"] }).data;
   const failed = useAnswer(
@@ -93,6 +95,24 @@ function useMatters(workspace: string): Matter[] | undefined {
     words: text,
     more: advice,
   }));
+  if (delivery?.via === "none" && delivery.senders.length > 0) {
+    matters.push({
+      key: "no relay",
+      tone: "bad",
+      to: { page: "journeys" },
+      words: "Emails are being skipped",
+      more: `No email provider is configured. This affects ${list(delivery.senders.map(journeyTitle))}.`,
+    });
+  }
+  if (upgradeOf(cluster)) {
+    matters.push({
+      key: "upgrade",
+      tone: "warn",
+      to: { page: "cluster" },
+      words: "The upgrade is not finished",
+      more: "New features stay off until it is",
+    });
+  }
   const failing = (endpoints?.states ?? []).filter((state) => state.breaker !== Breaker.CLOSED);
   for (const { name, error, waiting, disabled } of failing) {
     matters.push({
@@ -200,7 +220,8 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
     { every: 10_000 },
   ).data?.stages;
   const overdue = useCount(workspace, { ...inside, overdue: ["yes"] }).data;
-  const matters = useMatters(workspace);
+  const delivery = useDelivery(workspace, journeys);
+  const matters = useMatters(workspace, delivery);
   const sum = (each: (name: string) => bigint) => journeys.reduce((total, { name }) => total + each(name), 0n);
   const ends = (name: string) => {
     const report = reports.get(name);
@@ -342,6 +363,7 @@ export default function Home({ place }: { place: Extract<Placed, { page: "home" 
           }
         </Shown>
       </Panel>
+      {delivery && <EmailPanel delivery={delivery} />}
     </Page>
   );
 }

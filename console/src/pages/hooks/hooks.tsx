@@ -48,8 +48,9 @@ export default function HooksPage({ place }: { place: Extract<Placed, { page: "h
       beside={hooks.length > 0 && many(hooks.length, "webhook")}
       actions={
         <>
-          <Link to={{ page: "signals" }} className={buttonClass()}>
-            Signals
+          <Link to={{ page: "settings", part: "endpoints" }} className={buttonClass()}>
+            {" "}
+            Outgoing endpoints
           </Link>
           <Button onClick={() => setOpen(true)}>New webhook…</Button>
         </>

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Condition, groupOf, othersOf } from "../../address";
 import { Button, Chip, type Column, Panel, Shown, Table } from "../../parts";
-import { number } from "../../words/numbers";
+import { number, rate } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../wire";
 import { type Compared, type Two, usePathReports } from "../../wire/paths";
@@ -11,6 +11,7 @@ import { AddCondition, Worded } from "./conditions";
 import { END } from "./names";
 import style from "./paths.module.css";
 import { Pair, Step } from "./steps";
+import { useGoals } from "./use-goals";
 import type { ViewProps } from "./view";
 
 interface Difference {
@@ -156,9 +157,9 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
     key: String(index),
     title,
     number: true,
-    render: ({ figures, times, cases, of }) => (
+    render: ({ key, figures, times, cases, of }) => (
       <>
-        {shown(figures[index], times)}{" "}
+        {key === "goal" && cases ? rate(cases[index], compared.cases[index]) : shown(figures[index], times)}{" "}
         {cases && of && (
           <small>
             <Behind place={place} of={[...sides[index], of]}>
@@ -220,14 +221,15 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
 
 function Comparison(props: ViewProps) {
   const { place } = props;
+  const { goals, ready } = useGoals(place);
   const read = usePathReports(
     place,
     ["compare"],
     {
       compare: { group: groupOf(place.group), with: groupOf(place.with) },
-      ...(place.goal !== undefined && { goals: [place.goal] }),
+      goals,
     },
-    { keep: 2 },
+    { keep: 2, when: ready },
   );
   return (
     <Shown read={read} lines={8}>

@@ -4,12 +4,13 @@ import { type Column, Panel, Table } from "../../parts";
 import { Lines } from "../../parts/chart/lines";
 import { number, rate } from "../../words/numbers";
 import { zoneName } from "../../words/times";
-import { conversionSteps, Journeys, useRead } from "../../wire";
+
 import { type Pivot, type PivotCell, type PivotKey, usePathReports } from "../../wire/paths";
 import { Behind } from "./behind";
 import { axes, conditionOf, figureTitle, isTime, labelOf, valueOf, wordsOf } from "./figures";
 import type { Names } from "./names";
 import style from "./paths.module.css";
+import { useGoals } from "./use-goals";
 import type { ViewProps } from "./view";
 
 interface Row {
@@ -32,12 +33,7 @@ export function figuresOf({ rows = "activity", columns = "month", figure = "cust
 
 export function useFigures(place: ViewProps["place"]) {
   const { rows, columns } = figuresOf(place);
-  const { workspace, stages: journey, goal } = place;
-  // Without a chosen goal, a journey converts the same executions here as on Home and Journeys.
-  const own = journey !== undefined && goal === undefined;
-  const report = useRead(Journeys.method.report, { workspace, journey }, { when: own, every: 30_000 });
-  const goals = goal !== undefined ? [goal] : own && report.data ? conversionSteps(report.data) : [];
-  const ready = !own || report.data !== undefined || report.trouble !== undefined;
+  const { goals, ready } = useGoals(place);
   return usePathReports(
     place,
     ["pivot"],

@@ -54,7 +54,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
           <Link to={behind({ reached: at })} title="View customers">
             <b>{number(reached)}</b>
           </Link>{" "}
-          {portion(reached, first)}
+          ({portion(reached, first)})
         </span>
         {times.length > 0 && <Quiet>{times.join(", ")}</Quiet>}
         <span className={own.tools}>

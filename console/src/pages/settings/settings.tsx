@@ -1,14 +1,22 @@
-import { useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import { Link, type Placed, type SettingsPart, settingsParts } from "../../address";
 import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../look/theme";
-import { Choice, Page, Panel, Quiet, TextField } from "../../parts";
+import { Choice, Page, Panel, Quiet, TextField, Waiting } from "../../parts";
 import { myName, setMyName } from "../../words/me";
 import { zoneName } from "../../words/times";
 import { Endpoints } from "./endpoints";
 import { Licences } from "./licences";
 import style from "./settings.module.css";
 
-const partWords: Record<SettingsPart, string> = { me: "Profile", endpoints: "Endpoints", licences: "Licences" };
+// Loaded on demand, because it needs the YAML library.
+const Messaging = lazy(() => import("./messaging"));
+
+const partWords: Record<SettingsPart, string> = {
+  me: "Profile",
+  messaging: "Messaging",
+  endpoints: "Endpoints",
+  licences: "Licences",
+};
 
 const themes: readonly (readonly [Theme, string])[] = [
   ["system", "System"],
@@ -77,6 +85,11 @@ export default function SettingsPage({ place }: { place: Extract<Placed, { page:
         ))}
       </nav>
       {place.part === "me" && <Me />}
+      {place.part === "messaging" && (
+        <Suspense fallback={<Waiting />}>
+          <Messaging workspace={place.workspace} />
+        </Suspense>
+      )}
       {place.part === "endpoints" && <Endpoints place={place} />}
       {place.part === "licences" && <Licences />}
     </Page>

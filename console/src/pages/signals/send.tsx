@@ -5,7 +5,7 @@ import { Button, Icon, Panel, TextArea, TextField, TroubleBox } from "../../part
 import { newId } from "../../words/ids";
 
 import { Failed, fieldErrors, type Trouble } from "../../words/trouble";
-import { change, type Fate, type Receipt, refreshAll, Signals } from "../../wire";
+import { change, type Fate, identifierOf, jsonObjectError, type Receipt, refreshAll, Signals } from "../../wire";
 import { useTitles } from "../../wire/titles";
 import style from "./signals.module.css";
 
@@ -69,17 +69,6 @@ function ReceiptView({ workspace, receipt }: { workspace: string; receipt: Recei
   );
 }
 
-function jsonProblem(text: string): string | undefined {
-  try {
-    const value: unknown = JSON.parse(text === "" ? "{}" : text);
-    return typeof value === "object" && value !== null && !Array.isArray(value)
-      ? undefined
-      : "Enter a JSON object: { … }";
-  } catch (error) {
-    return error instanceof Error ? error.message : "This is not valid JSON.";
-  }
-}
-
 export function Send({ workspace, type: first, types }: { workspace: string; type: string; types: readonly string[] }) {
   const [type, setType] = useState(first);
   const [customer, setCustomer] = useState("");
@@ -89,14 +78,14 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
   const [trouble, setTrouble] = useState<Trouble>();
   const [busy, setBusy] = useState(false);
   const id = useRef<string>(undefined);
-  const invalid = { data: jsonProblem(data), attributes: jsonProblem(attributes) };
+  const invalid = { data: jsonObjectError(data), attributes: jsonObjectError(attributes) };
   const { errors, rest } = fieldErrors(trouble, {
     type: "signal.type",
     customer: "signal.identifiers",
     data: "signal.data",
     attributes: "signal.attributes",
   });
-  const cut = customer.indexOf("=");
+
   const changed = () => {
     // Another content is another signal.
     id.current = undefined;
@@ -108,16 +97,13 @@ export function Send({ workspace, type: first, types }: { workspace: string; typ
     setBusy(true);
     setTrouble(undefined);
     setReceipt(undefined);
-    const identifier =
-      cut > 0
-        ? { name: customer.slice(0, cut).trim(), value: customer.slice(cut + 1).trim() }
-        : { name: "email", value: customer.trim() };
+
     try {
       const signal = {
         id: id.current,
         source: "console",
         type: type.trim(),
-        identifiers: [identifier],
+        identifiers: [identifierOf(customer)],
         data: new TextEncoder().encode(data || "{}"),
         attributes: new TextEncoder().encode(attributes),
       };

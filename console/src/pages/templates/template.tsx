@@ -1,5 +1,5 @@
-// One template: its text, and what readers see.
-import { type FormEvent, type ReactNode, useState } from "react";
+// The template editor.
+import { type FormEvent, useState } from "react";
 import { go, Link, type Placed } from "../../address";
 import {
   announce,
@@ -11,49 +11,21 @@ import {
   Panel,
   Quiet,
   Shown,
-  Spoken,
   TextArea,
   TextField,
   Time,
   TroubleBox,
   useWho,
 } from "../../parts";
-import { Failed, type Trouble } from "../../words/trouble";
+import { Failed, fieldErrors, refusal, type Trouble } from "../../words/trouble";
 import { change, keyOf, queries, refreshAll, useRead } from "../../wire";
 import { type Template, Templates } from "../../wire/templates";
 import { type Draft, partsOf, textOf, useDraft } from "./draft";
-import { Markdown } from "./markdown";
+import { Preview } from "./preview";
 import style from "./templates.module.css";
+import { UseInJourney } from "./use-in-journey";
 
-const look = {
-  value: (written: string) => <span className={style.value}>{written}</span>,
-  link: (address: string, words: ReactNode) => (
-    <span className={style.link} title={address}>
-      {words}
-    </span>
-  ),
-  image: (address: string, words: string) => (
-    <span className={style.image} title={address}>
-      {words || "image"}
-    </span>
-  ),
-};
-
-function Preview({ subject, body }: Pick<Draft, "subject" | "body">) {
-  return (
-    <div className={style.preview}>
-      <p className={style.subject}>
-        <Spoken>Subject: </Spoken>
-        {subject
-          .split(/(\{\{.*?\}\})/)
-          .map((part, at) => (at % 2 === 1 ? <span key={at}>{look.value(part)}</span> : part))}
-      </p>
-      <div className={style.message} data-message>
-        <Markdown text={body} {...look} />
-      </div>
-    </div>
-  );
-}
+const starter = { subject: "", body: 'Dear {{ customer.name | default: "there" }},\n\n', revision: 0n };
 
 function Delete({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
   const who = useWho({ why: false });
@@ -69,9 +41,9 @@ function Delete({ workspace, name, close }: { workspace: string; name: string; c
         void refreshAll();
         go({ page: "templates" });
       }}
-      done={`Template ${name} is deleted`}
+      done={`Template ${name} deleted`}
     >
-      <p>E-mails of journeys that name it fail from then on.</p>
+      <p>Journey emails that use this template will fail.</p>
       {who.fields}
     </Decision>
   );
@@ -83,18 +55,19 @@ function Newer({ theirs, take, replace }: { theirs: Template; take: () => void; 
     <div className={style.newer} role="alert">
       <p>
         <Icon name="warning" />
-        <b>{theirs.actor || "Somebody"} saved another text</b> <Time at={theirs.savedAt} />. Yours is not saved.
+        <b>{theirs.actor || "Someone"} saved a newer version</b> <Time at={theirs.savedAt} />. Your changes are not
+        saved.
       </p>
       <details>
-        <summary>Show that text</summary>
+        <summary>Show their version</summary>
         <pre>{theirs.text}</pre>
       </details>
       <div className={style.buttons}>
         <Button small onClick={take}>
-          Go on with that text
+          Use their version
         </Button>
         <Button small onClick={replace}>
-          Keep mine, to replace it
+          Keep mine
         </Button>
       </div>
     </div>
@@ -113,10 +86,12 @@ function Editor({ workspace, name, saved }: EditorProps) {
   const [busy, setBusy] = useState(false);
   const [trouble, setTrouble] = useState<Trouble>();
   const begun = { ...partsOf(saved?.text ?? ""), revision: saved?.revision ?? 0n };
-  const shown = draft ?? (saved ? begun : { subject: "", body: "Dear {{ customer.name }},\n\n", revision: 0n });
+  const shown = draft ?? (saved ? begun : starter);
   const changed = saved ? textOf(shown) !== textOf(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
+  const { errors, rest } = fieldErrors(trouble, { body: "text" });
   const edit = (part: Partial<Draft>) => {
+    setTrouble(undefined);
     const next = { ...shown, ...part };
     const same = saved !== undefined && next.subject === begun.subject && next.body === begun.body;
     keep(same ? undefined : next);
@@ -133,19 +108,11 @@ function Editor({ workspace, name, saved }: EditorProps) {
       queries.setQueryData(keyOf(Templates.method.list, { workspace, name }), { templates });
       if (answer.saved) {
         keep(undefined);
-        announce(`Template ${name} is saved`);
+        announce(`Template ${name} saved`);
       } else if (!answer.template) {
         // saving it again makes it again
         keep({ ...shown, revision: 0n });
-        setTrouble({
-          title: "Somebody deleted this template meanwhile",
-          advice: "Nothing was saved. Save it again to have it back.",
-          fields: [],
-          cause: "",
-          unknown: false,
-          passing: false,
-          missing: false,
-        });
+        setTrouble(refusal("Someone deleted this template", "Nothing was saved. Save again to restore it."));
       }
     } catch (error) {
       if (!(error instanceof Failed)) throw error;
@@ -156,7 +123,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
   };
   return (
     <div className={style.two}>
-      <Panel title="Text" beside={changed && <Quiet>not saved yet</Quiet>}>
+      <Panel title="Content" beside={changed && <Quiet>Unsaved changes</Quiet>}>
         <form className={style.form} onSubmit={(event) => void save(event)}>
           {newer && (
             <Newer
@@ -177,32 +144,31 @@ function Editor({ workspace, name, saved }: EditorProps) {
             rows={16}
             spellCheck
             value={shown.body}
+            error={errors.body}
             onChange={({ target }) => edit({ body: target.value })}
             hint={
               <>
-                Markdown: <code>**bold**</code>, <code>[words](https://…)</code>, <code>- item</code>. Filled when it is
-                sent: <code>{"{{ customer.name }}"}</code>, <code>{"{{ vars.code }}"}</code>. A link to{" "}
-                <code>unsubscribe:</code> lets readers unsubscribe.
+                Markdown: <code>**bold**</code>, <code>[text](https://…)</code>, <code>- item</code>. Values:{" "}
+                <code>{'{{ customer.name | default: "there" }}'}</code>, <code>{"{{ vars.code }}"}</code>. Opt-out link:{" "}
+                <code>[Unsubscribe](unsubscribe:)</code>.
               </>
             }
           />
           {who.fields}
-          {trouble && <TroubleBox trouble={trouble} />}
+          {rest && <TroubleBox trouble={rest} />}
           <div className={style.buttons}>
             <Button
               type="submit"
               look="primary"
               disabled={busy || !changed || newer !== undefined || shown.subject.trim() === "" || who.needs.length > 0}
             >
-              {trouble?.unknown ? "Ask again" : "Save template"}
+              {trouble?.unknown ? "Try again" : "Save template"}
             </Button>
             {draft && changed && saved && !newer && <Button onClick={() => keep(undefined)}>Discard changes</Button>}
           </div>
         </form>
       </Panel>
-      <Panel title="Preview">
-        <Preview subject={shown.subject} body={shown.body} />
-      </Panel>
+      <Preview workspace={workspace} text={textOf({ ...shown, subject: shown.subject.trim() || "(no subject)" })} />
     </div>
   );
 }
@@ -211,6 +177,7 @@ export default function TemplatePage({ place }: { place: Extract<Placed, { page:
   const { workspace, name } = place;
   const read = useRead(Templates.method.list, { workspace, name });
   const saved = read.data?.templates[0];
+  const [using, setUsing] = useState(false);
   const [deleting, setDeleting] = useState(false);
   return (
     <Page
@@ -222,7 +189,7 @@ export default function TemplatePage({ place }: { place: Extract<Placed, { page:
             saved <Time at={saved.savedAt} /> by {saved.actor}
           </>
         ) : (
-          read.data && "a new template"
+          read.data && "new template"
         )
       }
       actions={
@@ -231,12 +198,14 @@ export default function TemplatePage({ place }: { place: Extract<Placed, { page:
             All templates
           </Link>
           {saved && <Button onClick={() => setDeleting(true)}>Delete…</Button>}
+          {saved && <Button onClick={() => setUsing(true)}>Use in a journey…</Button>}
         </>
       }
     >
       <Shown read={read} lines={8}>
         {() => <Editor key={`${workspace}/${name}`} workspace={workspace} name={name} saved={saved} />}
       </Shown>
+      {using && <UseInJourney workspace={workspace} name={name} close={() => setUsing(false)} />}
       {deleting && <Delete workspace={workspace} name={name} close={() => setDeleting(false)} />}
     </Page>
   );

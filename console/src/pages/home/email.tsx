@@ -1,0 +1,90 @@
+// Where the cluster's email goes, and whether it is getting there.
+import { Link } from "../../address";
+import { Panel, Quiet, Tag, Time } from "../../parts";
+import { number } from "../../words/numbers";
+import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useAnswer, useRead } from "../../wire";
+import { relayOf, type RelaySummary } from "../../wire/relay";
+import { Templates } from "../../wire/templates";
+import style from "./home.module.css";
+
+export type Delivery =
+  | { via: "relay"; relay: RelaySummary }
+  | { via: "inbox" }
+  // `senders`: the live journeys whose email is skipped.
+  | { via: "none"; senders: JourneyInfo[] };
+
+export function useDelivery(workspace: string, journeys: readonly JourneyInfo[]): Delivery | undefined {
+  const status = useRead(Cluster.method.getStatus, {}).data;
+  const inbox = useRead(Templates.method.listInbox, { workspace, limit: 1 }, { every: false }).data;
+  const relay = status && relayOf(status);
+  const live = journeys.filter(({ state }) => state !== JourneyState.DROPPED);
+  const senders = useAnswer(
+    ["email senders", workspace, live.map(({ name, liveVersion }) => `${name} ${liveVersion}`)],
+    async (signal) => {
+      const found: JourneyInfo[] = [];
+      for (const journey of live) {
+        const { values } = await call(Journeys.method.get, { workspace, journey: journey.name, values: true }, signal);
+        // An action is an object whose only key is its kind.
+        if (/\{\s*"email"\s*:\s*\{/.test(values)) found.push(journey);
+      }
+      return found;
+    },
+    { when: status !== undefined && !relay && inbox?.enabled === false, every: false },
+  ).data;
+  if (inbox?.enabled) return { via: "inbox" };
+  if (relay) return { via: "relay", relay };
+  return senders && { via: "none", senders };
+}
+
+function Relay({ relay: { urls, sent, bounced, waiting, failure } }: { relay: RelaySummary }) {
+  return (
+    <>
+      {failure ? (
+        <Tag tone="bad" icon="warning">
+          Failing (started <Time at={failure.since} />)
+        </Tag>
+      ) : (
+        <Tag tone={sent > 0n ? "good" : "quiet"} icon={sent > 0n ? "check" : "dot"}>
+          {sent > 0n ? "Sending" : "Nothing sent yet"}
+        </Tag>
+      )}
+      <code>{urls.join(", ")}</code>
+      <span>
+        <b>{number(waiting)}</b> waiting
+      </span>
+      <span>
+        <b>{number(sent)}</b> sent and <b>{number(bounced)}</b> bounced{" "}
+        <Quiet>since the last restart, in all workspaces</Quiet>
+      </span>
+    </>
+  );
+}
+
+export function EmailPanel({ delivery }: { delivery: Delivery }) {
+  return (
+    <Panel title="Email provider (SMTP)">
+      <p className={style.provider}>
+        {delivery.via === "relay" ? (
+          <Relay relay={delivery.relay} />
+        ) : delivery.via === "inbox" ? (
+          <>
+            <Tag tone="accent" icon="inbox">
+              Test mode
+            </Tag>
+            <span>Email is collected instead of delivered.</span>
+            <Link to={{ page: "inbox" }}>View messages</Link>
+          </>
+        ) : (
+          <>
+            <Tag tone="quiet" icon="blocked">
+              Not configured
+            </Tag>
+            <span>
+              Emails are skipped until <code>email.relay</code> is set in the server’s configuration.
+            </span>
+          </>
+        )}
+      </p>
+    </Panel>
+  );
+}

@@ -1,0 +1,126 @@
+// The mail that `dev` and `demo` collect instead of sending.
+import { useEffect } from "react";
+import { go, Link, type Placed } from "../../address";
+import { buttonClass, Empty, Page, Panel, Quiet, SearchField, Shown, Tag, Time } from "../../parts";
+import { EmailView } from "../../parts/email/email";
+import { many, number } from "../../words/numbers";
+import { useRead, useSettled } from "../../wire";
+import { type InboxMessage, Templates } from "../../wire/templates";
+import { useTitles } from "../../wire/titles";
+import style from "./inbox.module.css";
+
+type InboxPlace = Extract<Placed, { page: "inbox" }>;
+
+const most = 200;
+
+function Message({ workspace, id }: { workspace: string; id: string }) {
+  const read = useRead(Templates.method.getInboxMessage, { workspace, id }, { every: false });
+  const titles = useTitles(workspace);
+  const { customer, execution, journey = "" } = read.data?.message ?? {};
+  return (
+    <Panel
+      title="Message"
+      beside={
+        <>
+          {customer && (
+            <Link to={{ page: "customer", customer: { name: customer.name, value: customer.value } }}>
+              Open customer
+            </Link>
+          )}
+          {execution && <Link to={{ page: "execution", id: execution }}>Open record in {titles.journey(journey)}</Link>}
+        </>
+      }
+    >
+      <Shown read={read} lines={8}>
+        {({ message }) => message?.email && <EmailView email={message.email} />}
+      </Shown>
+    </Panel>
+  );
+}
+
+function Messages({ place, messages, more }: { place: InboxPlace; messages: readonly InboxMessage[]; more: boolean }) {
+  const open = place.at ?? messages[0]?.id;
+  return (
+    <div className={style.split}>
+      <Panel flush>
+        <ul className={style.list} aria-label="Messages">
+          {messages.map(({ id, email, receivedAt, test }) => (
+            <li key={id}>
+              <Link to={{ ...place, at: id }} aria-current={id === open ? "true" : undefined}>
+                <b>{email?.subject || "(no subject)"}</b>
+                <Quiet>
+                  <Time at={receivedAt} />
+                </Quiet>
+                <Quiet>{email?.to}</Quiet>
+                {test && <Tag tone="accent">Test</Tag>}
+              </Link>
+            </li>
+          ))}
+        </ul>
+        {more && (
+          <p className={style.note}>Showing the latest {number(messages.length)}. Search to find older messages.</p>
+        )}
+      </Panel>
+      {open !== undefined && <Message workspace={place.workspace} id={open} />}
+    </div>
+  );
+}
+
+export default function InboxPage({ place }: { place: InboxPlace }) {
+  const { workspace, to = "", at } = place;
+  const read = useRead(Templates.method.listInbox, { workspace, to: useSettled(to.trim()), limit: most }, { keep: 2 });
+  const { enabled = false, messages: listed = [], more: hasMore } = read.data ?? {};
+  // Pin the message being read, so that new mail doesn't replace it.
+  const newest = to === "" ? listed[0]?.id : undefined;
+  useEffect(() => {
+    if (at === undefined && newest !== undefined) go({ ...place, at: newest }, true);
+  }, [at, newest, place]);
+  return (
+    <Page
+      title="Inbox"
+      named="Inbox"
+      beside={
+        enabled && `${many(listed.length, "message")}${hasMore ? " or more" : ""} · collected here, not delivered`
+      }
+      actions={
+        enabled && (
+          <SearchField
+            label="Search by recipient"
+            value={to}
+            set={(next) => go({ ...place, to: next || undefined, at: undefined }, true)}
+          />
+        )
+      }
+    >
+      <Shown read={read} lines={8}>
+        {({ messages, more }) =>
+          messages.length > 0 ? (
+            <Messages place={place} messages={messages} more={more} />
+          ) : (
+            <Panel>
+              {!enabled ? (
+                <Empty title="This server doesn’t collect email">
+                  The inbox is available in <code>sojourn dev</code> and <code>sojourn demo</code> when no email
+                  provider is configured.
+                </Empty>
+              ) : to === "" ? (
+                <Empty
+                  title="No email yet"
+                  action={
+                    <Link to={{ page: "templates" }} className={buttonClass({ look: "primary" })}>
+                      Open templates
+                    </Link>
+                  }
+                >
+                  Emails from journeys and test sends appear here instead of being delivered.
+                </Empty>
+              ) : (
+                <Empty title={`No messages to “${to}”`} />
+              )}
+            </Panel>
+          )
+        }
+      </Shown>
+    </Page>
+  );
+}

@@ -1,0 +1,332 @@
+// Frequency caps, quiet hours, and which endpoints and calls contact customers.
+import { type FormEvent, type ReactNode, useId, useState } from "react";
+import {
+  announce,
+  Button,
+  Check,
+  IconButton,
+  Notice,
+  Panel,
+  Quiet,
+  SelectField,
+  Shown,
+  TextField,
+  Time,
+  TroubleBox,
+  useWho,
+} from "../../parts";
+import { sentence } from "../../words/states";
+import { zoneName } from "../../words/times";
+import { Failed, refusal, type Trouble } from "../../words/trouble";
+import { call, change, Journeys, keyOf, queries, troubleOf, useRead } from "../../wire";
+import { type ContactPolicy, Templates } from "../../wire/templates";
+import { type Cap, type Policy, type QuietHours, readPolicy, type Unit, units, writePolicy } from "./policy";
+import style from "./settings.module.css";
+
+interface NamesProps {
+  legend: string;
+  names: readonly string[];
+  chosen: readonly string[];
+  /** Always checked. */
+  locked?: readonly string[];
+  set: (chosen: string[]) => void;
+}
+
+const Names = ({ legend, names, chosen, locked = [], set }: NamesProps) => (
+  <fieldset className={style.names}>
+    <legend>{legend}</legend>
+    {names.map((name) => (
+      <Check
+        key={name}
+        label={name === "email" ? "Email" : name}
+        checked={chosen.includes(name) || locked.includes(name)}
+        disabled={locked.includes(name)}
+        onChange={({ target }) => set(target.checked ? [...chosen, name] : chosen.filter((other) => other !== name))}
+      />
+    ))}
+  </fieldset>
+);
+
+interface RulesProps<T> {
+  noun: string;
+  rules: readonly T[];
+  blank: T;
+  names: readonly string[];
+  set: (rules: T[]) => void;
+  children: (rule: T, edit: (part: Partial<T>) => void) => ReactNode;
+}
+
+function Rules<T extends { of: string[] }>({ noun, rules, blank, names, set, children }: RulesProps<T>) {
+  return (
+    <>
+      {rules.map((rule, at) => {
+        const edit = (part: Partial<T>) => set(rules.with(at, { ...rule, ...part }));
+        return (
+          // Rules have no identity other than their position.
+          // oxlint-disable-next-line react/no-array-index-key
+          <fieldset key={at} className={style.rule} aria-label={`${noun} ${at + 1}`}>
+            {children(rule, edit)}
+            <Names legend="Applies to" names={names} chosen={rule.of} set={(of) => edit({ of } as Partial<T>)} />
+            <IconButton
+              icon="trash"
+              small
+              label={`Remove ${noun.toLowerCase()} ${at + 1}`}
+              onClick={() => set(rules.toSpliced(at, 1))}
+            />
+            {rule.of.length === 0 && <Notice tone="bad">Select at least one channel.</Notice>}
+          </fieldset>
+        );
+      })}
+      <Button small onClick={() => set([...rules, blank])}>
+        Add {noun.toLowerCase()}
+      </Button>
+    </>
+  );
+}
+
+function Channels({ names, chosen, locked, set }: Omit<NamesProps, "legend">) {
+  const [typed, setTyped] = useState("");
+  const name = typed.trim();
+  const addable = name !== "" && name !== "email" && !chosen.includes(name);
+  const add = () => {
+    if (addable) set([...chosen, name]);
+    setTyped("");
+  };
+  return (
+    <>
+      {names.length > 0 && (
+        <Names legend="These contact customers" names={names} chosen={chosen} locked={locked} set={set} />
+      )}
+      <div className={style.inline}>
+        <TextField
+          label="Name of a call"
+          placeholder="send_sms"
+          value={typed}
+          onChange={({ target }) => setTyped(target.value)}
+          onKeyDown={(event) => {
+            if (event.key !== "Enter") return;
+            event.preventDefault();
+            add();
+          }}
+        />
+        <Button disabled={!addable} onClick={add}>
+          Add channel
+        </Button>
+      </div>
+    </>
+  );
+}
+
+interface Draft {
+  policy: Policy;
+  /** The saved policy that the edits started from. */
+  base: ContactPolicy | undefined;
+}
+
+function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPolicy | undefined }) {
+  const who = useWho({ why: false });
+  const zones = useId();
+  const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
+  const [draft, setDraft] = useState<Draft>();
+  const [result, setResult] = useState<{ busy?: boolean; trouble?: Trouble; warnings?: string[] }>({});
+  const stored = readPolicy(saved?.text ?? "");
+  const { policy, base } = draft ?? { policy: stored, base: saved };
+  const edit = (part: Partial<Policy>) => setDraft({ policy: { ...policy, ...part }, base });
+  const rules = [...policy.caps, ...policy.quiet];
+  const named = [stored, policy].flatMap(({ channels, caps, quiet }) => [
+    ...channels,
+    ...[...caps, ...quiet].flatMap(({ of }) => of),
+  ]);
+  const others = [...new Set([...endpoints.map(({ name }) => name), ...named])]
+    .filter((name) => name !== "email")
+    .toSorted();
+  const names = ["email", ...others];
+
+  const save = async (event: FormEvent) => {
+    event.preventDefault();
+    setResult({ busy: true });
+    const key = keyOf(Templates.method.getContactPolicy, { workspace });
+    try {
+      const latest = await call(Templates.method.getContactPolicy, { workspace });
+      const text = writePolicy(base?.text ?? "", policy);
+      if (![base?.text ?? "", text].includes(latest.policy?.text ?? "")) {
+        queries.setQueryData(key, latest);
+        throw new Failed(
+          refusal(
+            `${latest.policy?.actor || "Someone else"} changed these settings while you were editing`,
+            "Nothing was saved. Discard your changes to see theirs.",
+          ),
+        );
+      }
+      const response = await change(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
+      queries.setQueryData(key, { policy: response.policy });
+      setDraft(undefined);
+      setResult({ warnings: response.warnings });
+      announce("Messaging settings saved");
+    } catch (error) {
+      setResult({ trouble: error instanceof Failed ? error.trouble : troubleOf(error) });
+    }
+  };
+
+  return (
+    <form className={style.sections} onSubmit={(event) => void save(event)}>
+      <Panel title="Frequency caps">
+        <div className={style.section}>
+          <Quiet>
+            Limit how many messages one customer gets across all journeys. Messages over a cap are skipped; required
+            messages are always sent.
+          </Quiet>
+          <Rules<Cap>
+            noun="Cap"
+            rules={policy.caps}
+            names={names}
+            blank={{ of: ["email"], atMost: "3", amount: "7", unit: "d" }}
+            set={(caps) => edit({ caps })}
+          >
+            {(cap, change) => (
+              <>
+                <TextField
+                  label="Maximum messages"
+                  type="number"
+                  min={0}
+                  required
+                  value={cap.atMost}
+                  onChange={({ target }) => change({ atMost: target.value })}
+                />
+                <TextField
+                  label="Within"
+                  type="number"
+                  min={1}
+                  required
+                  value={cap.amount}
+                  onChange={({ target }) => change({ amount: target.value })}
+                />
+                <SelectField
+                  label="Unit"
+                  value={cap.unit}
+                  onChange={({ target }) => change({ unit: target.value as Unit })}
+                >
+                  {Object.entries(units).map(([unit, label]) => (
+                    <option key={unit} value={unit}>
+                      {label}
+                    </option>
+                  ))}
+                </SelectField>
+              </>
+            )}
+          </Rules>
+        </div>
+      </Panel>
+      <Panel title="Quiet hours">
+        <div className={style.section}>
+          <Quiet>
+            Messages wait until quiet hours end, unless they are required. A customer’s <code>time_zone</code> attribute
+            overrides the default time zone.
+          </Quiet>
+          <Rules<QuietHours>
+            noun="Quiet period"
+            rules={policy.quiet}
+            names={names}
+            blank={{ of: ["email"], from: "21:00", to: "08:00", zone: zoneName() }}
+            set={(quiet) => edit({ quiet })}
+          >
+            {(hours, change) => (
+              <>
+                <TextField
+                  label="From"
+                  type="time"
+                  required
+                  value={hours.from}
+                  onChange={({ target }) => change({ from: target.value })}
+                />
+                <TextField
+                  label="Until"
+                  type="time"
+                  required
+                  value={hours.to}
+                  error={hours.from === hours.to ? "Must differ from the start." : undefined}
+                  onChange={({ target }) => change({ to: target.value })}
+                />
+                <TextField
+                  label="Default time zone"
+                  list={zones}
+                  required
+                  value={hours.zone}
+                  onChange={({ target }) => change({ zone: target.value })}
+                />
+              </>
+            )}
+          </Rules>
+          <datalist id={zones}>
+            {Intl.supportedValuesOf("timeZone").map((zone) => (
+              <option key={zone} value={zone} />
+            ))}
+          </datalist>
+        </div>
+      </Panel>
+      <Panel title="Other channels">
+        <div className={style.section}>
+          <Quiet>
+            Select the endpoints and calls that contact customers, such as an SMS gateway. Like email, they then respect
+            consent and the suppression list, and are withdrawn when the customer exits. Any that a cap or quiet period
+            applies to count automatically.
+          </Quiet>
+          <Channels
+            names={others}
+            chosen={policy.channels}
+            locked={rules.flatMap(({ of }) => of)}
+            set={(channels) => edit({ channels })}
+          />
+        </div>
+      </Panel>
+      {who.fields}
+      {result.trouble && <TroubleBox trouble={result.trouble} />}
+      {result.warnings?.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {sentence(warning)}
+        </Notice>
+      ))}
+      <div className={style.buttons}>
+        <Button
+          type="submit"
+          look="primary"
+          disabled={
+            !draft ||
+            result.busy === true ||
+            who.needs.length > 0 ||
+            rules.some(({ of }) => of.length === 0) ||
+            policy.quiet.some(({ from, to }) => from === to)
+          }
+        >
+          Save changes
+        </Button>
+        {draft ? (
+          <Button
+            onClick={() => {
+              setDraft(undefined);
+              setResult({});
+            }}
+          >
+            Discard changes
+          </Button>
+        ) : (
+          saved && (
+            <Quiet>
+              Saved <Time at={saved.savedAt} />
+              {saved.actor && ` by ${saved.actor}`}
+            </Quiet>
+          )
+        )}
+      </div>
+    </form>
+  );
+}
+
+export default function Messaging({ workspace }: { workspace: string }) {
+  const read = useRead(Templates.method.getContactPolicy, { workspace });
+  return (
+    <Shown read={read} lines={8}>
+      {({ policy }) => <PolicyForm key={workspace} workspace={workspace} saved={policy} />}
+    </Shown>
+  );
+}

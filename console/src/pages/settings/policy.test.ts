@@ -1,0 +1,28 @@
+import { expect, test } from "vitest";
+import { readPolicy, writePolicy } from "./policy";
+
+const text = `caps:
+  - { of: email, at_most: 3, within: 1d12h } # agreed with legal
+quiet:
+  - { of: [ email, sms ], from: "21:00", to: "8:00" }
+`;
+
+test("a policy written by hand fills the form", () => {
+  expect(readPolicy(text)).toEqual({
+    channels: [],
+    caps: [{ of: ["email"], atMost: "3", amount: "36", unit: "h" }],
+    quiet: [{ of: ["email", "sms"], from: "21:00", to: "08:00", zone: "UTC" }],
+  });
+});
+
+test("saving keeps the sections that were not edited", () => {
+  const edited = { ...readPolicy(text), channels: ["sms"], quiet: [] };
+  const saved = writePolicy(text, edited);
+  expect(saved).toContain("within: 1d12h } # agreed with legal");
+  expect(readPolicy(saved)).toEqual(edited);
+});
+
+test("a policy can be created from nothing and removed again", () => {
+  expect(readPolicy(writePolicy("", readPolicy(text)))).toEqual(readPolicy(text));
+  expect(writePolicy(text, readPolicy(""))).toBe("");
+});

@@ -1,0 +1,90 @@
+// The contact policy as form values, and back to its YAML text.
+import { parseDocument } from "yaml";
+
+export interface Cap {
+  of: string[];
+  atMost: string;
+  /** The period: `amount` followed by `unit` is a duration such as 7d. */
+  amount: string;
+  unit: Unit;
+}
+
+export interface QuietHours {
+  of: string[];
+  from: string;
+  to: string;
+  zone: string;
+}
+
+export interface Policy {
+  channels: string[];
+  caps: Cap[];
+  quiet: QuietHours[];
+}
+
+export const units = { w: "weeks", d: "days", h: "hours", m: "minutes", s: "seconds" } as const;
+export type Unit = keyof typeof units;
+const seconds: Record<Unit, number> = { w: 604_800, d: 86_400, h: 3_600, m: 60, s: 1 };
+
+/** A duration such as 1d12h, in the smallest unit that it uses. */
+function periodOf(text: string): Pick<Cap, "amount" | "unit"> {
+  const parts = [...text.matchAll(/(\d+)([wdhms])/g)].map(([, amount, unit]) => ({
+    amount: Number(amount),
+    unit: unit as Unit,
+  }));
+  const unit = parts.at(-1)?.unit ?? "d";
+  return {
+    amount: String(parts.reduce((sum, part) => sum + part.amount * seconds[part.unit], 0) / seconds[unit]),
+    unit,
+  };
+}
+
+type Names = string | string[] | undefined;
+const namesOf = (names: Names) => [names ?? []].flat().map(String);
+const timeOf = (text: string) => text.replace(/^\d:/, "0$&");
+
+interface Stored {
+  channels?: Names;
+  caps?: { of: Names; at_most: number; within: string }[];
+  quiet?: { of: Names; from: string; to: string; zone?: string }[];
+}
+
+/** `text` is empty or has been validated by the server. */
+export function readPolicy(text: string): Policy {
+  const stored = (parseDocument(text).toJS() ?? {}) as Stored;
+  return {
+    channels: namesOf(stored.channels),
+    caps: (stored.caps ?? []).map((cap) => ({
+      of: namesOf(cap.of),
+      atMost: String(cap.at_most),
+      ...periodOf(String(cap.within)),
+    })),
+    quiet: (stored.quiet ?? []).map(({ of, from, to, zone = "UTC" }) => ({
+      of: namesOf(of),
+      from: timeOf(String(from)),
+      to: timeOf(String(to)),
+      zone,
+    })),
+  };
+}
+
+/** Rewrites only the sections that changed, so the others keep their comments. An empty text removes the policy. */
+export function writePolicy(text: string, policy: Policy): string {
+  const document = parseDocument(text);
+  const before = readPolicy(text);
+  const sections = {
+    channels: policy.channels,
+    caps: policy.caps.map(({ of, atMost, amount, unit }) => ({
+      of,
+      at_most: Number(atMost),
+      within: `${Number(amount)}${unit}`,
+    })),
+    quiet: policy.quiet,
+  };
+  for (const key of ["channels", "caps", "quiet"] as const) {
+    if (JSON.stringify(before[key]) === JSON.stringify(policy[key])) continue;
+    if (sections[key].length === 0) document.delete(key);
+    else document.set(key, document.createNode(sections[key], { aliasDuplicateObjects: false }));
+  }
+  return Object.keys((document.toJS() ?? {}) as object).length === 0 ? "" : document.toString();
+}

@@ -1,0 +1,156 @@
+// Adds addresses to the suppression list, and removes entries.
+import { useState } from "react";
+import { Decision, SelectField, TextArea, TextField, useWho } from "../../parts";
+import { list, many, number } from "../../words/numbers";
+import { Failed, refusal } from "../../words/trouble";
+import { change, refreshAll, useRead } from "../../wire";
+import { describeReason, reasons, type Suppression, SuppressionReason, Suppressions } from "../../wire/suppressions";
+
+export interface DialogProps {
+  workspace: string;
+  close: () => void;
+}
+
+export function ReasonField({
+  label,
+  value,
+  set,
+}: {
+  label: string;
+  value: SuppressionReason;
+  set: (reason: SuppressionReason) => void;
+}) {
+  return (
+    <SelectField
+      label={label}
+      value={value}
+      hint={
+        value === SuppressionReason.UNSUBSCRIBED
+          ? "Required messages, such as receipts, are still sent."
+          : "Blocks every message, including required ones."
+      }
+      onChange={({ target }) => set(Number(target.value))}
+    >
+      {reasons.map(({ reason, label: name }) => (
+        <option key={reason} value={reason}>
+          {name}
+        </option>
+      ))}
+    </SelectField>
+  );
+}
+
+/** The limit of one request. */
+const mostAdded = 1_000;
+
+export function AddAddresses({ workspace, close }: DialogProps) {
+  const who = useWho({ why: false });
+  const [text, setText] = useState("");
+  const [reason, setReason] = useState(SuppressionReason.MANUAL);
+  const [note, setNote] = useState("");
+  const addresses = text
+    .split(/[\n,;]/)
+    .map((address) => address.trim())
+    .filter((address) => address !== "");
+  const tooMany = addresses.length > mostAdded;
+  const add = async () => {
+    const suppressions = addresses.map((address) => ({ address, reason, note: note.trim() }));
+    const { added, existing, rejected } = await change(Suppressions.method.add, {
+      workspace,
+      suppressions,
+      actor: who.actor(),
+    }).finally(refreshAll);
+    if (rejected.length === 0) return;
+    // Leave only the rejected addresses in the form, to be corrected.
+    setText(rejected.map(({ position }) => addresses[Number(position)]).join("\n"));
+    const accepted =
+      added + existing > 0
+        ? `${many(added + existing, "other address is", "other addresses are")} now on the list. `
+        : "";
+    throw new Failed({
+      ...refusal(
+        `${many(rejected.length, "address was", "addresses were")} not added`,
+        `${accepted}Correct the ones above and try again.`,
+      ),
+      detail: rejected
+        .slice(0, 5)
+        .map(({ error }) => error)
+        .join("; "),
+    });
+  };
+  return (
+    <Decision
+      title="Add to the suppression list"
+      verb="Add to list"
+      ready={!tooMany}
+      needs={[...who.needs, ...(addresses.length === 0 ? ["an address"] : [])]}
+      close={close}
+      act={add}
+      done="Added to the suppression list"
+    >
+      {who.fields}
+      <TextArea
+        label="Addresses"
+        rows={4}
+        data-first
+        hint="One per line: email addresses, or phone numbers that start with +"
+        error={tooMany ? `Add up to ${number(mostAdded)} at a time, or import a file.` : undefined}
+        value={text}
+        onChange={({ target }) => setText(target.value)}
+      />
+      <ReasonField label="Reason" value={reason} set={setReason} />
+      <TextField
+        label="Note (optional)"
+        maxLength={200}
+        value={note}
+        onChange={({ target }) => setNote(target.value)}
+      />
+    </Decision>
+  );
+}
+
+const cautions: Partial<Record<SuppressionReason, string>> = {
+  [SuppressionReason.UNSUBSCRIBED]:
+    "Remove an opt-out only if the person has asked to hear from you again. A customer who is marked as unsubscribed stays so until you resubscribe them on their page.",
+  [SuppressionReason.HARD_BOUNCE]:
+    "If the address bounces again, it returns to the list. Repeated bounces harm your sender reputation.",
+  [SuppressionReason.COMPLAINT]:
+    "This person reported your email as spam. Writing to them again can harm your sender reputation.",
+};
+
+export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: Suppression }) {
+  const who = useWho({ why: false });
+  const { address, reason, at } = entry;
+  const all = useRead(Suppressions.method.list, { workspace, address }, { every: false }).data?.suppressions;
+  const others = (all ?? []).filter((one) => one.reason !== reason).map((one) => describeReason(one.reason).label);
+  const remove = async () => {
+    // `notAfter` keeps an opt-out that arrived after this entry was shown.
+    await change(Suppressions.method.remove, { workspace, address, reason, notAfter: at, actor: who.actor() }).finally(
+      refreshAll,
+    );
+  };
+  return (
+    <Decision
+      title={`Remove ${address}?`}
+      verb="Remove from list"
+      danger
+      needs={who.needs}
+      close={close}
+      act={remove}
+      done={`Entry for ${address} removed`}
+    >
+      {all && (
+        <p>
+          <b>
+            {others.length > 0
+              ? `This address stays on the list as: ${list(others)}.`
+              : "Journeys will be able to contact this address again."}
+          </b>{" "}
+          Messages that were skipped are not resent.
+        </p>
+      )}
+      {cautions[reason] && <p>{cautions[reason]}</p>}
+      {who.fields}
+    </Decision>
+  );
+}

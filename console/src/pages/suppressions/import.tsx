@@ -1,0 +1,93 @@
+// Uploads a file of addresses. The server detects its encoding, separator and columns.
+import { useRef, useState } from "react";
+import { Button, Decision, Dialog, Notice, TextField, useWho } from "../../parts";
+import { bytes, many, number } from "../../words/numbers";
+import { sentence } from "../../words/states";
+import { Failed, refusal } from "../../words/trouble";
+import { change, refreshAll } from "../../wire";
+import { type ImportSuppressionsResponse, SuppressionReason, Suppressions } from "../../wire/suppressions";
+import { type DialogProps, ReasonField } from "./edit";
+import style from "./suppressions.module.css";
+
+const mostBytes = 8 * 1024 * 1024;
+const timeout = 300_000;
+
+function Result({ result, close }: { result: ImportSuppressionsResponse; close: () => void }) {
+  const { added, existing, rejected, rejectedCount, notes } = result;
+  return (
+    <Dialog title="Import finished" close={close}>
+      <div className={style.result}>
+        <Notice tone={added + existing > 0 ? "good" : "warn"}>
+          {many(added, "address", "addresses")} added{existing > 0 && `, ${number(existing)} already on the list`}.
+        </Notice>
+        {notes.map((note) => (
+          <p key={note}>{sentence(note)}</p>
+        ))}
+        {rejectedCount > 0 && (
+          <Notice tone="warn">
+            <b>{many(rejectedCount, "row was", "rows were")} not imported.</b>
+            <ul>
+              {rejected.map(({ position, error }) => (
+                <li key={position}>
+                  Line {number(position)}: {error}
+                </li>
+              ))}
+              {rejectedCount > rejected.length && <li>and {number(rejectedCount - rejected.length)} more</li>}
+            </ul>
+          </Notice>
+        )}
+        <span className={style.end}>
+          <Button look="primary" data-first onClick={close}>
+            Done
+          </Button>
+        </span>
+      </div>
+    </Dialog>
+  );
+}
+
+export function ImportFile({ workspace, close }: DialogProps) {
+  const who = useWho({ why: false });
+  const [file, setFile] = useState<File>();
+  const [column, setColumn] = useState("");
+  const [reason, setReason] = useState(SuppressionReason.UNSUBSCRIBED);
+  const response = useRef<ImportSuppressionsResponse>(undefined);
+  const [result, setResult] = useState<ImportSuppressionsResponse>();
+  if (result) return <Result result={result} close={close} />;
+  const tooLarge = file !== undefined && file.size > mostBytes;
+  const upload = async () => {
+    const content = await file?.arrayBuffer().catch(() => undefined);
+    if (!content)
+      throw new Failed(refusal("The file could not be read", "It may have changed on disk. Select it again."));
+    const request = { workspace, file: new Uint8Array(content), column: column.trim(), reason, actor: who.actor() };
+    response.current = await change(Suppressions.method.import, request, timeout).finally(refreshAll);
+  };
+  return (
+    <Decision
+      title="Import a suppression list"
+      verb="Import"
+      ready={!tooLarge}
+      needs={[...who.needs, ...(file ? [] : ["a file"])]}
+      close={() => (response.current ? setResult(response.current) : close())}
+      act={upload}
+      done="Import finished"
+    >
+      {who.fields}
+      <TextField
+        label="File"
+        type="file"
+        accept=".csv,.tsv,.txt,text/*"
+        hint="A CSV file, or one address per line. Importing the same file twice is harmless."
+        error={tooLarge ? `This file is ${bytes(file.size)}. Split it into files of up to 8 MiB.` : undefined}
+        onChange={({ target }) => setFile(target.files?.[0])}
+      />
+      <TextField
+        label="Address column (optional)"
+        placeholder="Detect automatically"
+        value={column}
+        onChange={({ target }) => setColumn(target.value)}
+      />
+      <ReasonField label="Reason for rows that give none" value={reason} set={setReason} />
+    </Decision>
+  );
+}

@@ -1,0 +1,210 @@
+// The server's rendering of a template for a chosen customer, and test sends.
+import { type MessageInitShape } from "@bufbuild/protobuf";
+import { useId, useState } from "react";
+import { type Identifier, Link } from "../../address";
+import { Button, Decision, Notice, Panel, Shown, TextField, TroubleBox } from "../../parts";
+import { EmailView } from "../../parts/email/email";
+import { sentence } from "../../words/states";
+import { Failed, fieldErrors } from "../../words/trouble";
+import {
+  call,
+  change,
+  getCustomer,
+  identifierOf,
+  jsonObjectError,
+  matching,
+  refreshAll,
+  troubleOf,
+  useAnswer,
+  useFound,
+  useSettled,
+} from "../../wire";
+import { type PreviewTemplateRequestSchema, type SendTestEmailResponse, Templates } from "../../wire/templates";
+import style from "./templates.module.css";
+
+type Request = MessageInitShape<typeof PreviewTemplateRequestSchema>;
+
+/** Long enough for a slow SMTP server. */
+const sendTimeout = 60_000;
+const lastRecipient = "test recipient";
+
+function SendTest({
+  preview,
+  sent,
+  close,
+}: {
+  preview: Request;
+  sent: (response: SendTestEmailResponse) => void;
+  close: () => void;
+}) {
+  const [to, setTo] = useState(() => sessionStorage.getItem(lastRecipient) ?? "");
+  const send = async () => {
+    sessionStorage.setItem(lastRecipient, to.trim());
+    try {
+      sent(await change(Templates.method.sendTest, { preview, to: to.trim() }, sendTimeout));
+      void refreshAll();
+    } catch (error) {
+      // Unlike other changes, a test email has no ID that would make repeating it harmless.
+      if (error instanceof Failed && error.trouble.unknown)
+        throw new Failed({
+          ...error.trouble,
+          advice: "The server didn't respond in time. Trying again may send a second test email.",
+        });
+      throw error;
+    }
+  };
+  return (
+    <Decision
+      title="Send a test email"
+      verb="Send test email"
+      needs={to.trim() === "" ? ["a recipient"] : []}
+      close={close}
+      act={send}
+      done="Test email sent"
+    >
+      <TextField
+        label="Send to"
+        type="email"
+        placeholder="you@example.com"
+        data-first
+        value={to}
+        onChange={({ target }) => setTo(target.value)}
+      />
+      <p>
+        Sends the preview, including unsaved changes, to this address only. Nothing is sent to the customer or added to
+        their timeline.
+      </p>
+    </Decision>
+  );
+}
+
+function CustomerField({
+  workspace,
+  value,
+  error,
+  set,
+}: {
+  workspace: string;
+  value: string;
+  error?: string;
+  set: (value: string) => void;
+}) {
+  const list = useId();
+  const suggestions = (useFound(workspace, value).data?.customers ?? []).flatMap(
+    (found) => matching(found, value) ?? [],
+  );
+  const textOf = ({ name, value }: Identifier) => (name === "email" ? value : `${name}=${value}`);
+  return (
+    <>
+      <TextField
+        label="Preview as"
+        placeholder="Sample customer"
+        hint="Email address, or name=value"
+        list={list}
+        value={value}
+        error={error}
+        onChange={({ target }) => set(target.value)}
+      />
+      <datalist id={list}>
+        {[...new Set(suggestions.map(textOf))].map((text) => (
+          <option key={text} value={text} />
+        ))}
+      </datalist>
+    </>
+  );
+}
+
+export function Preview({ workspace, text }: { workspace: string; text: string }) {
+  const [customer, setCustomer] = useState("");
+  const [vars, setVars] = useState("");
+  const [testing, setTesting] = useState(false);
+  const [sent, setSent] = useState<SendTestEmailResponse>();
+  const invalidVars = jsonObjectError(vars);
+  const current = JSON.stringify([text, customer.trim(), invalidVars ? "" : vars.trim()]);
+  const settled = useSettled(current, 300);
+  const read = useAnswer(
+    ["preview", workspace, settled],
+    async (signal) => {
+      const [text, who, vars] = JSON.parse(settled) as [string, string, string];
+      const request: Request = { workspace, text, vars };
+      try {
+        // The preview needs the primary identifier, and any of them may have been typed.
+        if (who !== "") request.customer = (await getCustomer(workspace, identifierOf(who), signal)).identifiers[0];
+      } catch (error) {
+        if (troubleOf(error).passing) throw error;
+      }
+      const unknownCustomer = who !== "" && request.customer === undefined;
+      return { request, unknownCustomer, ...(await call(Templates.method.preview, request, signal)) };
+    },
+    { every: false, keep: 2 },
+  );
+  const { data } = read;
+  const { errors, rest } = fieldErrors(read.trouble, { text: "text", vars: "vars" });
+  const error = errors.text ?? data?.error;
+  const sendable =
+    data !== undefined &&
+    !error &&
+    !read.trouble &&
+    !data.unknownCustomer &&
+    data.request.text === text &&
+    settled === current;
+  return (
+    <Panel
+      title="Preview"
+      beside={
+        <Button small disabled={!sendable} onClick={() => setTesting(true)}>
+          Send test…
+        </Button>
+      }
+    >
+      <div className={style.form}>
+        <div className={style.pair}>
+          <CustomerField
+            workspace={workspace}
+            value={customer}
+            set={setCustomer}
+            error={data?.unknownCustomer ? "Customer not found. Showing the sample customer." : undefined}
+          />
+          {(text.includes("vars.") || vars !== "") && (
+            <TextField
+              label="Sample variables"
+              code
+              placeholder={'{ "code": "1234" }'}
+              hint="Override the customer’s own"
+              error={invalidVars ?? errors.vars}
+              value={vars}
+              onChange={({ target }) => setVars(target.value)}
+            />
+          )}
+        </div>
+        {sent && (
+          <Notice tone="good">
+            Test email sent to {sent.email?.to}.{" "}
+            {sent.inboxId === "" ? (
+              sent.reply && `The provider replied: ${sent.reply}`
+            ) : (
+              <Link to={{ page: "inbox", at: sent.inboxId }}>Open it in the inbox</Link>
+            )}
+          </Notice>
+        )}
+        {error && (
+          <Notice tone="bad">
+            <b>This email would fail to send.</b> {error}
+          </Notice>
+        )}
+        {data?.warnings.map((warning) => (
+          <Notice key={warning} tone="warn">
+            {sentence(warning)}
+          </Notice>
+        ))}
+        {rest && <TroubleBox trouble={rest} again={read.again} />}
+        {!read.trouble && (
+          <Shown read={read} lines={8}>
+            {({ email }) => email && <EmailView email={email} />}
+          </Shown>
+        )}
+      </div>
+      {testing && data && <SendTest preview={data.request} sent={setSent} close={() => setTesting(false)} />}
+    </Panel>
+  );
+}

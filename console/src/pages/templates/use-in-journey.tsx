@@ -1,0 +1,28 @@
+import { Link } from "../../address";
+import { buttonClass, Dialog } from "../../parts";
+import { journeyTitle } from "../../words/states";
+import { Journeys, useRead } from "../../wire";
+import style from "./templates.module.css";
+
+export function UseInJourney({ workspace, name, close }: { workspace: string; name: string; close: () => void }) {
+  const journeys = useRead(Journeys.method.list, { workspace }).data?.journeys ?? [];
+  return (
+    <Dialog title="Use in a journey" close={close}>
+      <div className={style.new}>
+        <p>
+          Open a journey, select a stage, add a <b>Send email</b> action and pick the template <b>{name}</b>.
+        </p>
+        <div className={style.buttons}>
+          {journeys.map((journey) => (
+            <Link key={journey.name} to={{ page: "builder", name: journey.name }} className={buttonClass()}>
+              {journeyTitle(journey)}
+            </Link>
+          ))}
+          <Link to={{ page: "builder" }} className={buttonClass({ look: "primary" })}>
+            New journey
+          </Link>
+        </div>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,91 @@
+// Turns the HTML of an email into nodes that can be shown under the console's Content Security Policy.
+//
+// The policy forbids inline styles, and a frame inherits it. Styles are therefore hidden from the parser and applied through the
+// CSSOM, which the policy allows. Only known elements and attributes are copied; the frame's sandbox is the second line of defence.
+
+let parsing: string | undefined;
+
+/** For the Trusted Types policy: only the empty frame and the email being parsed may become markup. */
+export function emailHtml(html: string): string {
+  if (html === "" || html === parsing) return html;
+  throw new TypeError("the console does not turn text into markup");
+}
+
+/** A private-use character that renames `style` and event attributes while they are parsed, so that the policy has nothing to report. */
+const mark = "\uF8F0";
+const unmark = (text: string) => text.replaceAll(mark, "");
+
+function parse(html: string): Document {
+  // <noembed> holds raw text, as <style> does, but is not a style sheet.
+  parsing = html
+    .replaceAll(/(<\/?)style\b/gi, "$1noembed")
+    .replaceAll(/\b(?:style|on[a-z]{3,30})(?=\s*=)/gi, `$&${mark}`);
+  try {
+    return new DOMParser().parseFromString(parsing, "text/html");
+  } finally {
+    parsing = undefined;
+  }
+}
+
+const words = (text: string) => new Set(text.trim().split(/\s+/));
+
+const elements =
+  words(`a abbr address article b big blockquote br caption center cite code col colgroup dd del div dl dt em
+  figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr i img ins kbd li main mark ol p pre q s section small span strike strong
+  sub sup table tbody td tfoot th thead tr tt u ul wbr`);
+
+/** Left out with their content. Any other unknown element is replaced by its content. */
+const dropped = words("script noembed template title iframe object svg math");
+
+const attributes =
+  words(`align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden id lang role
+  rowspan size span start title type valign width`);
+
+function copyAttributes(from: Element, to: HTMLElement) {
+  for (const { name, value: marked } of from.attributes) {
+    const value = unmark(marked);
+    if (name === `style${mark}`) to.style.cssText = value;
+    else if (attributes.has(name)) to.setAttribute(name, value);
+    else if (name === "src" && to.localName === "img" && /^data:image\//i.test(value)) to.setAttribute(name, value);
+    else if (name === "href" && to.localName === "a" && /^(https?|mailto|tel):/i.test(value.trim())) {
+      to.setAttribute(name, value);
+      to.setAttribute("target", "_blank");
+      to.setAttribute("rel", "noopener noreferrer");
+    }
+  }
+}
+
+const isTrackingPixel = (element: Element) =>
+  element.localName === "img" && ["width", "height"].every((size) => element.getAttribute(size) === "1");
+
+function copyChildren(from: Node, to: HTMLElement) {
+  for (const child of from.childNodes) {
+    if (child.nodeType === Node.TEXT_NODE) to.append(unmark(child.textContent ?? ""));
+    if (!(child instanceof Element) || dropped.has(child.localName) || isTrackingPixel(child)) continue;
+    if (elements.has(child.localName)) {
+      const copy = to.appendChild(to.ownerDocument.createElement(child.localName));
+      copyAttributes(child, copy);
+      copyChildren(child, copy);
+    } else copyChildren(child, to);
+  }
+}
+
+/** What a mail client supplies when the message says nothing. */
+const defaults = "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
+
+/** Replaces the content of `frame` with an email. Returns how many remote images were left unloaded. */
+export function showEmail(html: string, frame: Window): number {
+  const source = parse(html);
+  const { document: target, CSSStyleSheet: Sheet } = frame as typeof window;
+  const css = [...source.querySelectorAll("noembed")].map((element) => unmark(element.textContent));
+  target.adoptedStyleSheets = [defaults, ...css].map((text) => {
+    const sheet = new Sheet();
+    sheet.replaceSync(text);
+    return sheet;
+  });
+  const body = target.createElement("body");
+  copyAttributes(source.body, body);
+  copyChildren(source.body, body);
+  target.body.replaceWith(body);
+  return body.querySelectorAll("img:not([src])").length;
+}

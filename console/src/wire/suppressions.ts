@@ -1,0 +1,19 @@
+// The suppression list and customers' consent.
+import { SuppressionReason } from "./generated/sojourn/v1/suppressions_pb";
+
+export {
+  type ImportSuppressionsResponse,
+  type Suppression,
+  SuppressionReason,
+  Suppressions,
+} from "./generated/sojourn/v1/suppressions_pb";
+
+/** `key` is the reason in addresses and files. */
+export const reasons = [
+  { reason: SuppressionReason.UNSUBSCRIBED, key: "unsubscribed", label: "Unsubscribed" },
+  { reason: SuppressionReason.HARD_BOUNCE, key: "hard_bounce", label: "Hard bounce" },
+  { reason: SuppressionReason.COMPLAINT, key: "complaint", label: "Spam complaint" },
+  { reason: SuppressionReason.MANUAL, key: "manual", label: "Blocked manually" },
+] as const;
+
+export const describeReason = (reason: SuppressionReason) => reasons.find((one) => one.reason === reason) ?? reasons[3];

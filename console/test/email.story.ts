@@ -1,0 +1,288 @@
+// Email from writing to delivery: templates, the inbox, consent, the suppression list, caps and quiet hours.
+import { readFile } from "node:fs/promises";
+import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import { SuppressionReason } from "../src/wire/suppressions";
+import { sharedBrowser } from "./browser";
+import { type Api, apiOf } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, run, send } from "./world";
+
+const browser = await sharedBrowser();
+let api: Api;
+
+beforeAll(() => {
+  api = apiOf(inject("server"));
+});
+afterEach(everybodyLeaves);
+
+/** Sends one email for each `news.issued`, until the customer orders. */
+const news = `
+journey: news
+title: Newsletter
+entry: [{ on: news.issued }]
+exit: [{ on: order.paid, outcome: converted }]
+stages:
+  - stage: reading
+    enter: [{ email: { to: "{{ customer.email }}", subject: "Issue {{ signal.data.issue }}", text: "Read all about it" } }]
+    transitions: [{ to: reading, on: news.issued }, { to: gone, after: 90d }]
+  - { stage: gone, end: lost }
+`;
+
+const issue = (workspace: string, who: string, number: number) =>
+  send(api, [{ who, type: "news.issued", data: { issue: number } }], workspace);
+
+const subjects = (workspace: string) =>
+  expect.poll(async () => (await api.templates.listInbox({ workspace })).messages.map(({ email }) => email?.subject));
+
+async function visit(workspace: string, page: string) {
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${workspace}/${page}`);
+  return user;
+}
+
+const htmlPart = (user: User) => user.page.frameLocator("iframe[title='HTML part']");
+
+test("a template is previewed for a customer as the server renders it, and a test arrives in the inbox", async () => {
+  const workspace = `preview-${run}`;
+  await send(
+    api,
+    [{ who: "ann@example.com", type: "crm.synced", attributes: { name: "Ann <b>", city: "Oslo" } }],
+    workspace,
+  );
+  const user = await visit(workspace, "");
+  await user.click(user.link("Templates"));
+  await user.click(user.button("New template…"));
+  await user.type("welcome");
+  await user.press("Enter");
+  await htmlPart(user).getByText("Dear there,").waitFor();
+
+  const message = user.page.getByLabel("Message");
+  await user.page.getByLabel("Subject", { exact: true }).fill("News from {{ customer.city }}");
+  await message.fill(
+    `${await message.inputValue()}Your **style=1** awaits.\n\n<a href="https://shop.example/buy" style="color: rgb(200, 0, 0)">Buy now</a>\n\n![Our logo](https://shop.example/logo.png)`,
+  );
+  await user.sees(/would fail to send.*customer\.city/);
+  expect(await user.button("Send test…").isDisabled()).toBe(true);
+
+  await user.page.getByLabel("Preview as").fill("nobody@example.com");
+  await user.sees("Customer not found");
+  await user.page.getByLabel("Preview as").fill("ann@example.com");
+  await user.sees("News from Oslo");
+  await htmlPart(user).getByText("Dear Ann <b>,").waitFor();
+  await htmlPart(user)
+    .locator("strong", { hasText: /^style=1$/ })
+    .waitFor();
+  const button = htmlPart(user).getByRole("link", { name: "Buy now" });
+  expect(await button.evaluate((link) => getComputedStyle(link).color)).toBe("rgb(200, 0, 0)");
+  await user.sees("1 remote image not shown");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Plain text"));
+  expect(await user.page.locator("pre").textContent()).toMatch(/Buy now.*https:\/\/shop\.example\/buy/);
+
+  await user.click(user.button("Send test…"));
+  await user.type("kim@example.com");
+  await user.click(user.button("Send test email"));
+  await user.click(user.link("Open it in the inbox"));
+  await user.page.getByRole("link", { name: /News from Oslo.*kim@example.com.*Test/ }).waitFor();
+  await htmlPart(user).getByText("Dear Ann <b>,").waitFor();
+  expect(await user.barriers()).toEqual([]);
+  expect(user.errors).toEqual([]);
+});
+
+test("scripts and forms in a template do nothing in the preview", async () => {
+  const workspace = `inert-${run}`;
+  const text = [
+    "Subject: Hi\n",
+    "<style>.loud { font-size: 40px }</style>",
+    "<script>parent.document.title = 'changed'</script>",
+    `<p class="loud" onclick="parent.document.title = 'changed'">Loud</p>`,
+    `<form action="/x"><input name="a"></form><a href="javascript:alert(1)">Link</a>`,
+  ].join("\n");
+  await api.templates.put({ workspace, name: "raw", text, actor: "Ada" });
+  const user = await visit(workspace, "templates/raw");
+  const loud = htmlPart(user).getByText("Loud");
+  await loud.click();
+  expect(await loud.evaluate((element) => getComputedStyle(element).fontSize)).toBe("40px");
+  expect(await htmlPart(user).locator("script, form, input, [onclick], [href^=javascript]").count()).toBe(0);
+  expect(await user.page.title()).toBe("raw · Sojourn");
+  expect(user.errors).toEqual([]);
+});
+
+test("a template shows its errors once, and never overwrites a colleague's version", async () => {
+  const workspace = `editor-${run}`;
+  await api.templates.put({ workspace, name: "welcome", text: "Subject: Hi\n\nFirst", actor: "Ada" });
+  const user = await visit(workspace, "templates/welcome");
+  const message = user.page.getByLabel("Message");
+  await message.fill("Dear {{ customer.name");
+  await user.sees("This email would fail to send.");
+  await user.click(user.button("Save template"));
+  await message.and(user.page.locator("[aria-invalid=true]")).waitFor();
+  expect(await user.page.getByRole("alert").count()).toBe(1);
+
+  await message.fill("Mine");
+  await api.templates.put({ workspace, name: "welcome", text: "Subject: Hi\n\nTheirs", actor: "Ada" });
+  await user.sees("Ada saved a newer version");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Keep mine"));
+  await user.click(user.button("Save template"));
+  await user.sees(/^saved .* by Kim$/);
+  const [saved] = (await api.templates.list({ workspace, name: "welcome" })).templates;
+  expect(saved?.text).toBe("Subject: Hi\n\nMine");
+});
+
+test("the inbox shows a journey's email, finds it by recipient and links to the customer", async () => {
+  const workspace = `inbox-${run}`;
+  await publish(api, news, "Ada", workspace);
+  const user = await visit(workspace, "");
+  await user.click(user.link("Inbox"));
+  await user.sees("No email yet");
+  await issue(workspace, "ann@example.com", 1);
+  await issue(workspace, "bob@example.com", 2);
+  const messages = user.page.getByRole("list", { name: "Messages" }).getByRole("link");
+  await expect.poll(() => messages.count()).toBe(2);
+  await user.page.getByLabel("Search by recipient").fill("ANN@");
+  await expect.poll(() => messages.count()).toBe(1);
+  await user.sees("Read all about it");
+  await user.link("Open record in Newsletter").waitFor();
+  await user.click(user.link("Open customer"));
+  await user.sees("Email “Issue 1” to ann@example.com");
+  await user.sees("email sent");
+  expect(user.errors).toEqual([]);
+});
+
+test("support unsubscribes and resubscribes a customer, and the timeline says why an email was skipped", async () => {
+  const workspace = `consent-${run}`;
+  await publish(api, news, "Ada", workspace);
+  await issue(workspace, "ann@example.com", 1);
+  await subjects(workspace).toEqual(["Issue 1"]);
+  const user = await visit(workspace, "customers#email=ann@example.com");
+  const consent = user.page.getByRole("region", { name: "Consent" });
+  await consent.getByText("Not unsubscribed").waitFor();
+  await user.click(user.button("Unsubscribe…"));
+  await user.click(user.button("Unsubscribe customer"));
+  await consent.getByText("Unsubscribed", { exact: true }).waitFor();
+  await issue(workspace, "ann@example.com", 2);
+  await user.sees(/skipped: .*unsubscribed/);
+
+  await user.click(user.button("Resubscribe…"));
+  expect(await user.button("Resubscribe customer").isDisabled()).toBe(true);
+  await user.page.getByLabel("The customer has asked").check();
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Resubscribe customer"));
+  await consent.getByText("Resubscribed").waitFor();
+  await issue(workspace, "ann@example.com", 3);
+  await subjects(workspace).toEqual(["Issue 3", "Issue 1"]);
+
+  await api.suppressions.add({
+    workspace,
+    suppressions: [{ address: "ann@example.com", reason: SuppressionReason.HARD_BOUNCE }],
+    actor: "Ada",
+  });
+  await issue(workspace, "ann@example.com", 4);
+  await user.sees(/skipped: .*suppression list \(hard bounce\)/);
+  await user.click(consent.getByRole("link"));
+  await user.page.getByRole("row", { name: /ann@example.com Hard bounce/ }).waitFor();
+  expect(user.errors).toEqual([]);
+});
+
+test("the suppression list is filled, searched, exported and imported again", async () => {
+  const workspace = `suppressions-${run}`;
+  const user = await visit(workspace, "");
+  const rows = user.page.locator("tbody tr");
+  const upload = async (content: string) => {
+    await user.click(user.button("Import CSV…"));
+    await user.page
+      .getByLabel("File")
+      .setInputFiles({ name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(content) });
+    await user.click(user.button(/^Import$/));
+  };
+  await user.click(user.link("Suppression list"));
+  await user.sees("No suppressed addresses");
+
+  await user.click(user.button("Add addresses…"));
+  await user.page.getByLabel("Addresses", { exact: true }).fill("Ann@Example.com\nnot an address\n+31612345678");
+  await user.click(user.button("Add to list"));
+  await user.sees("1 address was not added");
+  expect(await user.page.getByLabel("Addresses", { exact: true }).inputValue()).toBe("not an address");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Cancel"));
+
+  await upload("Name;Email Address\nAnn;ann@example.com\nBob;bob@example.com\nCy;nope\n");
+  await user.sees("2 addresses added");
+  await user.sees(/^Line 4: /);
+  await user.click(user.button("Done"));
+  await user.sees("4 entries");
+
+  const download = user.page.waitForEvent("download");
+  await user.click(user.button("Export CSV"));
+  const exported = await readFile(await (await download).path(), "utf8");
+
+  await user.page.getByLabel("Search addresses").fill("ann");
+  await expect.poll(() => rows.count()).toBe(2);
+  await user.click(rows.filter({ hasText: "Blocked manually" }).getByRole("button"));
+  await user.sees("This address stays on the list as: Unsubscribed.");
+  await user.click(user.button("Remove from list"));
+  await expect.poll(() => rows.count()).toBe(1);
+  await user.click(rows.getByRole("button"));
+  await user.sees("Journeys will be able to contact this address again.");
+  await user.click(user.button("Remove from list"));
+  await user.sees("No matching addresses");
+
+  await upload(exported);
+  await user.sees("2 addresses added, 2 already on the list.");
+  const { suppressions } = await api.suppressions.list({ workspace, address: "ann@example.com" });
+  expect(suppressions.map(({ reason }) => reason).toSorted()).toEqual([
+    SuppressionReason.UNSUBSCRIBED,
+    SuppressionReason.MANUAL,
+  ]);
+  expect(user.errors).toEqual([]);
+});
+
+test("caps and quiet hours set in the form hold back email, and an exit withdraws it", async () => {
+  const workspace = `policy-${run}`;
+  await publish(api, news, "Ada", workspace);
+  const user = await visit(workspace, "settings/messaging");
+  await user.click(user.button("Add cap"));
+  await user.page.getByLabel("Maximum messages").fill("1");
+  await user.page.getByLabel("Name of a call").fill("send_sms");
+  await user.press("Enter");
+  await user.click(user.button("Save changes"));
+  await user.sees(/^Saved .* by Kim/);
+  await issue(workspace, "ann@example.com", 1);
+  await subjects(workspace).toEqual(["Issue 1"]);
+  await issue(workspace, "ann@example.com", 2);
+
+  await user.page.reload();
+  expect(await user.page.getByLabel("Maximum messages").inputValue()).toBe("1");
+  expect(
+    await user.page.getByRole("group", { name: "These contact customers" }).getByLabel("send_sms").isChecked(),
+  ).toBe(true);
+  const hoursFromNow = (hours: number) => new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16);
+  await user.click(user.button("Add quiet period"));
+  await user.page.getByLabel("From", { exact: true }).fill(hoursFromNow(-1));
+  await user.page.getByLabel("Until").fill(hoursFromNow(2));
+  await user.page.getByLabel("Default time zone").fill("UTC");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Save changes"));
+  await user.sees("Messaging settings saved");
+
+  await user.open(`/w/${workspace}/customers#email=ann@example.com`);
+  await user.sees(/Issue 2.* skipped: .*at most 1/);
+  await issue(workspace, "bob@example.com", 3);
+  await user.open(`/w/${workspace}/customers#email=bob@example.com`);
+  await user.sees(/waiting: .*quiet hours/);
+  await user.page.getByRole("list", { name: "Pending actions" }).getByText("Issue 3").waitFor();
+  await send(api, [{ who: "bob@example.com", type: "order.paid" }], workspace);
+  await user.sees(/withdrawn if no longer wanted|skipped: withdrawn/);
+
+  // A message is withdrawn when its turn comes at the latest, so these quiet hours end soon.
+  const end = new Date(Date.now() + 15_000).toISOString().slice(11, 19);
+  const text = `quiet: [{ of: email, from: "${hoursFromNow(-1)}", to: "${end}" }]`;
+  await api.templates.putContactPolicy({ workspace, text, actor: "Ada" });
+  await issue(workspace, "cy@example.com", 4);
+  await send(api, [{ who: "cy@example.com", type: "order.paid" }], workspace);
+  await user.open(`/w/${workspace}/customers#email=cy@example.com`);
+  await user.sees(/Issue 4.* skipped: withdrawn/);
+  await subjects(workspace).toEqual(["Issue 1"]);
+  expect(user.errors).toEqual([]);
+});

@@ -1,0 +1,107 @@
+// What Home and Cluster say about the email provider and an unfinished upgrade.
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { afterEach, expect, onTestFinished, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { home, startServing } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, send } from "./world";
+
+const browser = await sharedBrowser();
+
+afterEach(everybodyLeaves);
+
+const welcome = `
+journey: hello
+title: Welcome series
+entry: [{ on: web.signup }]
+stages:
+  - { stage: greeted, enter: [{ email: { to: "{{ customer.email }}", subject: Hello, text: Hello } }], transitions: [{ to: done, after: 9d }] }
+  - { stage: done, end: done }
+`;
+
+/** A production server, on a new data folder or on one that an earlier release wrote, and a user on its Home page. */
+async function serve({ env = {}, archive }: { env?: Record<string, string>; archive?: string } = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "sojourn-story-"));
+  if (archive) execFileSync("tar", ["xzf", archive, "-C", folder]);
+  const sojourn = await startServing(folder, env, ...(archive ? [] : ["--bootstrap"]));
+  onTestFinished(async () => {
+    await sojourn.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const user = await User.with(browser, sojourn.page);
+  await user.open("/");
+  return { api: sojourn.api, user, attention: user.page.getByRole("region", { name: "Needs attention" }) };
+}
+
+/** An SMTP server that refuses the sender until `works` is set. */
+async function startRelay() {
+  const relay = { url: "", works: false };
+  const server = createServer((socket) => {
+    let inBody = false;
+    const reply = (line: string) => {
+      if (inBody) {
+        inBody = line !== ".";
+        return inBody ? undefined : "250 2.0.0 queued";
+      }
+      if (line.startsWith("MAIL") && !relay.works) return "451 4.7.0 account under review";
+      inBody = line === "DATA";
+      return inBody ? "354 go ahead" : "250 ok";
+    };
+    socket.on("error", () => socket.destroy()).write("220 ready\r\n");
+    createInterface(socket)
+      .on("error", () => socket.destroy())
+      .on("line", (line) => {
+        const answer = reply(line);
+        if (answer) socket.write(`${answer}\r\n`);
+      });
+  });
+  await new Promise<void>((done) => {
+    server.listen(0, "127.0.0.1", done);
+  });
+  onTestFinished(() => void server.close());
+  relay.url = `smtp://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return relay;
+}
+
+test("without an email provider, Home names the journeys whose email is skipped", async () => {
+  const { api, user, attention } = await serve();
+  await user.sees("Not configured");
+  await user.sees("No issues");
+  await publish(api, welcome, "Ada");
+  await attention.getByText("No email provider is configured. This affects Welcome series.").waitFor();
+  expect(await user.link("Inbox").count()).toBe(0);
+  expect(await user.barriers()).toEqual([]);
+});
+
+test("a failing email provider needs attention until it accepts mail again", async () => {
+  const relay = await startRelay();
+  const { api, user, attention } = await serve({
+    env: { SOJOURN_EMAIL__RELAY: relay.url, SOJOURN_EMAIL__FROM: "shop@example.com" },
+  });
+  await user.sees("Nothing sent yet");
+  await publish(api, welcome, "Ada");
+  await send(api, [{ who: "ann@example.com", type: "web.signup" }]);
+  await attention.getByRole("link", { name: "The email provider (SMTP) is failing" }).waitFor();
+  expect(await attention.getByText("account under review").count()).toBe(1);
+  expect(await user.barriers()).toEqual([]);
+  relay.works = true;
+  await user.page.getByText("1 sent and 0 bounced").waitFor({ timeout: 90_000 });
+  await user.sees("No issues");
+});
+
+test("an unfinished upgrade is shown, and finished from the Cluster page", async () => {
+  const { api, user } = await serve({ archive: join(home, "../chaos-tests/kept/57cc7a0/data.tar.gz") });
+  await user.click(user.link("The upgrade is not finished"));
+  await user.sees(/^feature level 7/);
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Finish upgrade…"));
+  await user.sees("you can no longer roll back");
+  await user.click(user.button(/^Raise to feature level/));
+  await user.page.getByRole("region", { name: "Upgrade not finished" }).waitFor({ state: "detached" });
+  expect((await api.cluster.getStatus({})).featureLevel).toBeGreaterThan(7);
+});
