@@ -353,7 +353,7 @@ stages:
         outcomes
             == [
                 "done: logged",
-                "skipped: not connected: this node has no e-mail relay (`[email]` in the configuration)"
+                "skipped: not connected: this node has no email relay (`[email]` in the configuration)"
             ],
         "{outcomes:?}"
     );
