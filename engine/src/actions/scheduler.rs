@@ -419,6 +419,10 @@ impl Scheduler {
             let (who, key) = ours.clone();
             let action = (who, key, owed.number);
             if self.attempting.contains(&action) {
+                // The result that postpones it may be applied but not answered yet.
+                if owed.action.kind.can_be_message() {
+                    self.postponed.insert(hash);
+                }
                 continue;
             }
             let item = || WorkItem::new(ours.0.clone(), ours.1.clone(), owed);
