@@ -5,7 +5,7 @@ import { plain } from "../src/document";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { bothThemes, everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { run, send } from "./world";
 
 const browser = await sharedBrowser();
 const api = apiOf(inject("server"));
@@ -55,12 +55,18 @@ const draftIds = async (workspace: string) =>
   (await api.journeys.listDrafts({ workspace })).drafts.map(({ journey }) => journey).toSorted();
 const to = "{{ customer.email }}";
 
+async function readFirstEmail(user: User, workspace: string, subject: string, text: string) {
+  await user.open(`/w/${workspace}/inbox`);
+  await user.page.getByRole("list", { name: "Messages" }).getByRole("link", { name: subject }).click();
+  await user.sees(text);
+}
+
 test("an abandoned cart: an email every three days until the purchase", async () => {
   const workspace = `cart-${run}`;
   await api.templates.put({
     workspace,
     name: "cart_reminder",
-    text: "Subject: Your cart is waiting\n\nCome back!",
+    text: 'Subject: Your cart is waiting, {{ customer.name | default: "friend" }}\n\nCome back!',
     actor: "Ada",
   });
   const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
@@ -105,10 +111,7 @@ test("an abandoned cart: an email every three days until the purchase", async ()
   await button(tests, "Send cart.updated").click();
   for (const round of [0, 1]) {
     await button(tests, "Skip ahead 3 days").click();
-    await tests
-      .getByText(/^\s*Send email “(Cart reminder|Your cart is waiting)”/)
-      .nth(round)
-      .waitFor();
+    await tests.getByText("Send email “Your cart is waiting, friend”").nth(round).waitFor();
   }
   await button(tests, "Send order.placed").click();
   await tests.getByText("Send email “Thank you” (ada@example.com)").waitFor();
@@ -143,6 +146,10 @@ test("an abandoned cart: an email every three days until the purchase", async ()
     ],
   });
   expect(await draftIds(workspace)).toEqual([]);
+
+  await send(api, [{ who: "ann@example.com", type: "cart.updated", data: { total: 35 } }], workspace);
+  await send(api, [{ who: "ann@example.com", type: "order.placed" }], workspace);
+  await readFirstEmail(user, workspace, "Thank you", "Your order is on its way.");
   expect(user.errors).toEqual([]);
 }, 240_000);
 
@@ -161,7 +168,7 @@ test("a webinar: a confirmation, a reminder the day before, and a sales task for
   await page.keyboard.type("Registered\n");
   await block("Send email").click();
   await enter(panel, "Subject", "You are registered");
-  await enter(panel, "Message", "Thanks for registering.\nSee you there!");
+  await enter(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
   await block("Deadline or reminder").click();
   await choose(panel, "Due: type", "Date from a field");
   await enter(panel, "Date field", "vars.starts");
@@ -192,8 +199,13 @@ test("a webinar: a confirmation, a reminder the day before, and a sales task for
 
   await button(page, "Test").click();
   await button(tests, "Send webinar.registered").click();
-  await tests.getByText("Send email “You are registered”").waitFor();
+  // The message needs a name, so it fails for a customer without one, as it would in production.
+  await tests.getByText("“Email: You are registered” fails: customer.name is not set").waitFor();
   await button(tests, "Edit data").click();
+  await button(tests, "Add attribute").click();
+  await enter(tests, "Name of attribute 1", "name");
+  await enter(tests, "Value of attribute 1", "Ada");
+  await tests.getByText("Send email “You are registered”").waitFor();
   await button(tests, "Add property").click();
   await enter(tests, "Name of property 1", "starts");
   await enter(tests, "Value of property 1", "2031-03-01T15:00");
@@ -215,7 +227,15 @@ test("a webinar: a confirmation, a reminder the day before, and a sales task for
       {
         stage: "registered",
         title: "Registered",
-        enter: [{ email: { to, subject: "You are registered", text: "Thanks for registering.\nSee you there!" } }],
+        enter: [
+          {
+            email: {
+              to,
+              subject: "You are registered",
+              text: "Thanks for registering, {{ customer.name }}.\nSee you there!",
+            },
+          },
+        ],
         deadline: [
           {
             after: { field: "vars.starts", offset: "-1d" },
@@ -235,6 +255,14 @@ test("a webinar: a confirmation, a reminder the day before, and a sales task for
       { stage: "attended", title: "Attended", end: "converted" },
     ],
   });
+
+  const registration = {
+    type: "webinar.registered",
+    data: { starts: "2031-03-01T15:00" },
+    attributes: { name: "Ann" },
+  };
+  await send(api, [{ who: "ann@example.com", ...registration }], workspace);
+  await readFirstEmail(user, workspace, "You are registered", "Thanks for registering, Ann.");
   expect(user.errors).toEqual([]);
 }, 240_000);
 
