@@ -6,8 +6,8 @@ use super::template::{Template, fallback_advice};
 use crate::actions::attempt::Attempt;
 use lettre::Message;
 use lettre::address::{Address, Envelope};
-use lettre::message::header::{HeaderName, HeaderValue};
-use lettre::message::{Mailbox, MultiPart, SinglePart};
+use lettre::message::header::{self, HeaderName, HeaderValue};
+use lettre::message::{Mailbox, Mailboxes, MultiPart, SinglePart};
 use sha2::{Digest, Sha256};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::Action;
@@ -16,6 +16,9 @@ use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
+
+/// The longest address that is written on one line. RFC 5322 allows 998 characters, including the header's name.
+const ADDRESS_LINE: usize = 900;
 
 /// The keys of an `email` action.
 pub(super) struct EmailAction {
@@ -158,8 +161,13 @@ impl Content {
         match self.missing.first() {
             None => Ok(()),
             Some(first) => Err(format!(
-                "{} has never arrived: {}",
+                "{} {} never arrived: {}",
                 self.missing.join(", "),
+                if self.missing.len() == 1 {
+                    "has"
+                } else {
+                    "have"
+                },
                 fallback_advice(first)
             )),
         }
@@ -205,14 +213,15 @@ pub(super) fn encode(email: v1::Email, id: &str) -> Result<Message, String> {
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
         .message_id(Some(format!("<{id}@{}>", from.email.domain())))
-        .from(from)
-        .to(to)
+        .raw_header(address_header::<header::From>(from))
+        .raw_header(address_header::<header::To>(to))
         .subject(email.subject)
         .date_now()
         // RFC 3834: no automatic replies.
         .raw_header(header("Auto-Submitted", "auto-generated"));
     if !email.reply_to.is_empty() {
-        message = message.reply_to(mailbox("reply_to", &email.reply_to)?);
+        let reply_to = mailbox("reply_to", &email.reply_to)?;
+        message = message.raw_header(address_header::<header::ReplyTo>(reply_to));
     }
     if !email.unsubscribe_url.is_empty() {
         // RFC 8058: the mail client unsubscribes with one POST.
@@ -232,6 +241,21 @@ pub(super) fn encode(email: v1::Email, id: &str) -> Result<Message, String> {
         (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
     };
     built.map_err(|error| error.to_string())
+}
+
+/// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
+/// split the header at commas, so such a name is quoted here.
+fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailbox) -> HeaderValue {
+    let written = mailbox.to_string();
+    let is_printable = written.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+    if written.starts_with('"')
+        && is_printable
+        && !written.contains("=?")
+        && written.len() <= ADDRESS_LINE
+    {
+        return HeaderValue::dangerous_new_pre_encoded(H::name(), written.clone(), written);
+    }
+    H::from(Mailboxes::from(mailbox)).display()
 }
 
 fn header(name: &'static str, value: &str) -> HeaderValue {
