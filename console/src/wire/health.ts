@@ -111,7 +111,7 @@ export function problemsOf(status: ClusterStatus): Ailment[] {
     problems.push({
       grave: true,
       text: "The email provider (SMTP) is failing",
-      advice: `${sentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} waiting` : ""}.`,
+      advice: `${sentence(failure.error).replace(/\.$/, "")}. Emails are retried automatically${waiting > 0n ? `; ${waiting} due to be sent` : ""}.`,
     });
   }
   const explained = closed.length > 0 || wanting.length > 0 || nodes.some((node) => !node.reachable);

@@ -49,9 +49,11 @@ function Relay({ relay: { urls, sent, bounced, waiting, failure } }: { relay: Re
         </Tag>
       )}
       <code>{urls.join(", ")}</code>
-      <span>
-        <b>{number(waiting)}</b> waiting
-      </span>
+      {waiting > 0n && (
+        <span>
+          <b>{number(waiting)}</b> due to be sent
+        </span>
+      )}
       <span>
         <b>{number(sent)}</b> sent and <b>{number(bounced)}</b> bounced{" "}
         <Quiet>since the last restart, in all workspaces</Quiet>

@@ -110,7 +110,7 @@ function useMatters(workspace: string, delivery: Delivery | undefined): Matter[]
       tone: "warn",
       to: { page: "cluster" },
       words: "The upgrade is not finished",
-      more: "New features stay off until it is",
+      more: "New features stay off until you finish it",
     });
   }
   const failing = (endpoints?.states ?? []).filter((state) => state.breaker !== Breaker.CLOSED);
