@@ -11,6 +11,24 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+/// Runs beside the load's own journey, so that both versions apply actions, their results and timers.
+const ACTIONS: &str = "
+journey: actions
+entry: [{ on: l.tick }]
+reentry: { mode: after_exit }
+stages:
+  - stage: working
+    enter:
+      - task: { to: sales, title: Call the customer }
+      - email: { to: ann@example.org, subject: Hello, text: Welcome. }
+      - signal: { type: l.echo }
+    transitions: [{ to: waiting, on: l.echo }]
+  - stage: waiting
+    enter: [{ call: { to: score } }]
+    transitions: [{ to: done, after: 20s }]
+  - { stage: done, end: done }
+";
+
 /// Upgrades every node, rolls one back and forward again, and finishes the upgrade. Replicas are compared after each step.
 ///
 /// # Errors
@@ -25,7 +43,9 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let client = Client::builder(cluster.seeds())
         .deadline(Duration::from_secs(60))
         .connect_lazy()?;
-    client.publish(load::JOURNEY, "upgrade").await?;
+    for journey in [load::JOURNEY, ACTIONS] {
+        client.publish(journey, "upgrade").await?;
+    }
     let plan = Plan {
         pace: Pace::Rate(10.0),
         customers: 50,
