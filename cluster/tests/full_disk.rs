@@ -3,6 +3,7 @@
 use crate::common::*;
 use bytes::Bytes;
 use sojourn_cluster::{EntryKind, HostConfig};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -14,22 +15,32 @@ struct SmallDisk {
 }
 
 impl SmallDisk {
-    fn new(size: &str) -> SmallDisk {
+    /// Mounts the file system, or reports the test as skipped if this user may not.
+    fn new(size: &str) -> Option<SmallDisk> {
         let parent = tempfile::tempdir().expect("a folder");
         let dir = parent.path().join("disk");
         std::fs::create_dir(&dir).expect("a folder to mount on");
-        mount(
+        if let Err(why) = mount(
             &["-t", "tmpfs", "-o", &format!("size={size}"), "tmpfs"],
             &dir,
-        );
-        SmallDisk {
+        ) {
+            // Write directly, because the test harness hides the `eprintln!` output of a passing test.
+            let thread = std::thread::current();
+            let test = thread.name().unwrap_or_default();
+            let _ = writeln!(
+                std::io::stderr(),
+                "skipped: {test}: cannot mount a tmpfs (needs root or CAP_SYS_ADMIN): {why}"
+            );
+            return None;
+        }
+        Some(SmallDisk {
             dir,
             _parent: parent,
-        }
+        })
     }
 
     fn grow(&self, size: &str) {
-        mount(&["-o", &format!("remount,size={size}")], &self.dir);
+        mount(&["-o", &format!("remount,size={size}")], &self.dir).expect("the disk grows");
     }
 }
 
@@ -40,17 +51,13 @@ impl Drop for SmallDisk {
     }
 }
 
-fn mount(args: &[&str], dir: &Path) {
-    let run = Command::new("mount")
-        .args(args)
-        .arg(dir)
-        .output()
-        .expect("the command `mount` is there");
-    let error = String::from_utf8_lossy(&run.stderr);
-    assert!(
-        run.status.success(),
-        "this test needs the right to mount (CAP_SYS_ADMIN): {error}"
-    );
+fn mount(args: &[&str], dir: &Path) -> Result<(), String> {
+    let run = Command::new("mount").args(args).arg(dir).output();
+    let run = run.map_err(|error| format!("mount: {error}"))?;
+    if run.status.success() {
+        return Ok(());
+    }
+    Err(String::from_utf8_lossy(&run.stderr).into_owned())
 }
 
 fn line(n: usize) -> String {
@@ -59,7 +66,9 @@ fn line(n: usize) -> String {
 
 #[test]
 fn a_full_log_disk_stops_the_host_and_loses_nothing() {
-    let disk = SmallDisk::new("8m");
+    let Some(disk) = SmallDisk::new("8m") else {
+        return;
+    };
     let acknowledged = killed(async {
         let (host, group, _) = own_shard(config(&disk.dir)).await;
         let mut acknowledged = 0;
@@ -94,7 +103,9 @@ fn a_full_log_disk_stops_the_host_and_loses_nothing() {
 
 #[test]
 fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
-    let disk = SmallDisk::new("36m");
+    let Some(disk) = SmallDisk::new("36m") else {
+        return;
+    };
     let dir = tempfile::tempdir().expect("a folder");
     std::os::unix::fs::symlink(&disk.dir, dir.path().join("checkpoints")).expect("a link");
     let count = killed(async {

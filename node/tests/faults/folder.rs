@@ -136,7 +136,9 @@ async fn a_folder_that_was_only_begun_is_begun_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disk_that_cannot_be_written_is_reported() {
-    let disk = Mounted::new("8m");
+    let Some(disk) = Mounted::new("8m") else {
+        return;
+    };
     disk.remount("ro");
     let dir = disk.path().join("data");
     let ended = Server::start(&dir, &[]).await.err().expect("it refuses");

@@ -195,7 +195,8 @@ fn public(name: &str) -> Option<std::path::PathBuf> {
     if !file.exists() {
         let _ = writeln!(
             std::io::stderr(),
-            "skipped: {} is not there",
+            "skipped: {}: {} does not exist",
+            std::thread::current().name().unwrap_or_default(),
             file.display()
         );
         return None;
