@@ -1,4 +1,4 @@
-//! The composition root: builds each part once, top to bottom, and stops them in reverse.
+//! The composition root, which builds each component once and stops them in reverse order.
 
 use crate::api::context::ApiContext;
 use crate::api::late_routes::LateRoutes;
@@ -185,7 +185,7 @@ impl Node {
         for torn in &host.report().torn {
             tracing::warn!(
                 ?torn,
-                "the log ended in a torn record, which was cut: it was never acknowledged"
+                "truncated a torn record at the end of the log; this is harmless after a crash, but if the disk damaged it, acknowledged signals may be lost"
             );
         }
         if let Some(aside) = &host.report().set_aside {

@@ -1,6 +1,6 @@
-//! `repair`: what is damaged in the data folder of a stopped node, what repairing it would lose, and the repair.
+//! `repair`: finds damage in a stopped node's data directory, reports what a repair would lose, and performs it.
 //!
-//! Knows positions in logs and nothing of their content: which customers a lost entry concerned it cannot say.
+//! It works with log positions and cannot tell which customers a lost entry concerned.
 
 mod stores;
 
@@ -37,7 +37,7 @@ struct Findings {
 struct Log {
     files: usize,
     good_bytes: u64,
-    /// Ends that a crash tore: the next start cuts them, and they were never acknowledged.
+    /// Incomplete last records, which the next start truncates. A crash and disk damage look the same here.
     torn: Vec<Torn>,
     damage: Option<LogDamage>,
 }
@@ -335,7 +335,7 @@ fn write_log(log: &Log, out: &mut String) -> std::fmt::Result {
     for torn in &log.torn {
         writeln!(
             out,
-            "  a torn record of {} bytes at the end of {}, offset {}: it was never acknowledged, and the next start cuts it",
+            "  a torn record of {} bytes at the end of {}, offset {}: the next start truncates it, which is harmless after a crash but may lose acknowledged signals if the disk damaged it",
             torn.bytes,
             torn.file.display(),
             torn.offset
