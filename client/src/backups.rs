@@ -1,15 +1,15 @@
-//! All data of a working cluster, page by page: the `Backups` service, whose schema says in which order it is called. `sojourn
-//! backup` keeps the pages in a folder or a bucket.
+//! The `Backups` service, which reads a running cluster's data page by page. Its proto file gives the order of calls.
+//! `sojourn backup` stores the pages in a directory or bucket.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, backups_client::BackupsClient};
 
 impl Client {
-    /// Has the owner of a shard make a checkpoint.
+    /// Makes a shard's owner write a checkpoint.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn backup_prepare(&self, shard: u32) -> Result<(), Error> {
         let prepared = self.call_patiently(
             v1::PrepareBackupRequest { shard },
@@ -18,10 +18,10 @@ impl Client {
         prepared.await.map(drop)
     }
 
-    /// Has a shard, or the catalog, held as it is now.
+    /// Marks the current state of a shard or the catalog, and retains it for reading.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] when its replicas differ.
+    /// [`crate::Code::Conflict`] if the replicas differ.
     pub async fn backup_mark(
         &self,
         request: v1::MarkBackupRequest,
@@ -32,10 +32,10 @@ impl Client {
         .await
     }
 
-    /// A page of what is held.
+    /// Reads a page of the retained state.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when the node that held it has gone: the backup has to begin again.
+    /// [`crate::Code::NotFound`] if the node that retained the state is gone. Start the backup again.
     pub async fn backup_read(
         &self,
         request: v1::ReadBackupRequest,
@@ -49,10 +49,10 @@ impl Client {
         .await
     }
 
-    /// Lets go of what is held, and has the cluster note a backup that was made.
+    /// Releases the retained state, and records the backup in the cluster if it was completed.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn backup_finish(&self, request: v1::FinishBackupRequest) -> Result<(), Error> {
         let finished = self.call_patiently(request, async |channel, request| {
             BackupsClient::new(channel).finish(request).await

@@ -1,4 +1,4 @@
-//! The commands of the `sojourn` CLI that speak to a server, or work offline. The binary mounts them beside its own:
+//! The `sojourn` commands that call a server or work offline. The binary combines them with its own:
 //!
 //! ```
 //! use clap::Parser as _;
@@ -16,7 +16,7 @@
 //! # Ok::<(), clap::Error>(())
 //! ```
 //!
-//! Knows no server's insides: every command uses the public services, as any other program could.
+//! Every command uses only the public services, like any other client.
 
 mod args;
 mod bench;
@@ -53,7 +53,7 @@ mod worker;
 pub use exit::Exit;
 pub use output::{Captured, Output};
 
-/// A receipt as commands print it with `--json`.
+/// Returns a receipt in the JSON form that commands print with `--json`.
 pub fn receipt_json(receipt: sojourn_proto::v1::Receipt) -> serde_json::Value {
     json::receipt(&crate::Receipt::of_wire(receipt))
 }
@@ -70,11 +70,10 @@ use crate::client::Client;
 use exit::CliError;
 use std::time::Duration;
 
-/// What all commands take.
+/// Options shared by all commands.
 #[derive(Clone, Debug, clap::Args)]
 pub struct GlobalOpts {
-    /// The server to talk to; any node of a cluster. Several may be given, apart by commas or with the flag repeated: the
-    /// first that answers tells of the others
+    /// Address of any node in the cluster; separate several with commas or repeat the flag
     #[arg(
         long,
         global = true,
@@ -84,7 +83,7 @@ pub struct GlobalOpts {
         value_name = "URL"
     )]
     pub server: Vec<String>,
-    /// The workspace to work in
+    /// Workspace to use
     #[arg(
         long,
         global = true,
@@ -93,10 +92,10 @@ pub struct GlobalOpts {
         value_name = "NAME"
     )]
     pub workspace: String,
-    /// Data for programs instead of tables
+    /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
-    /// How long a call may take, at most 60s
+    /// Timeout for each request, up to 60s
     #[arg(long, global = true, default_value = "5s", value_name = "TIME", value_parser = args::duration)]
     pub deadline: Duration,
 }
@@ -119,39 +118,39 @@ impl GlobalOpts {
     }
 }
 
-/// The commands.
+/// The client commands.
 // there is one, read once: its size does not matter
 #[allow(clippy::large_enum_variant)]
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Journeys: check, try, publish, look at
+    /// Check, test, publish and inspect journeys
     #[command(subcommand)]
     Journey(journey::JourneyCommand),
-    /// Endpoints: where webhooks go
+    /// Manage destinations for outgoing webhooks
     #[command(subcommand)]
     Endpoint(endpoint::EndpointCommand),
-    /// Signals: send one, or import a file of them
+    /// Send, import and inspect signals
     #[command(subcommand)]
     Signal(signal::SignalCommand),
-    /// Executions: where customers are, why, and by hand
+    /// Inspect and manage executions (customers' runs of a journey)
     #[command(subcommand)]
     Execution(execution::ExecutionCommand),
-    /// Customers: find them, and what is known of them
+    /// Find and inspect customers
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
-    /// The nodes: look at them, move shards, take nodes out
+    /// Inspect the cluster, move shards and remove nodes
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
-    /// Paths: what customers really do, in event logs
+    /// Analyse the paths that customers take
     #[command(subcommand)]
     Path(path::PathCommand),
-    /// Hooks: addresses where other applications POST, in a form of their own
+    /// Manage URLs for incoming webhooks
     #[command(subcommand)]
     Hook(hook::HookCommand),
-    /// Tasks: what journeys want people to do
+    /// List and complete the tasks that journeys assign to people
     #[command(subcommand)]
     Task(task::TaskCommand),
-    /// Have a program do what journeys call for
+    /// Run a worker that handles `call` actions
     Worker(worker::WorkerArgs),
     /// Manage, preview and test email templates
     #[command(subcommand)]
@@ -159,21 +158,21 @@ pub enum Command {
     /// Read the mail that `dev` and `demo` collect when there is no relay
     #[command(subcommand)]
     Inbox(inbox::InboxCommand),
-    /// Contact: how often customers are written to, and when not
+    /// Manage frequency caps and quiet hours
     #[command(subcommand)]
     Contact(contact::ContactCommand),
     /// Manage the addresses that must not be contacted
     #[command(subcommand)]
     Suppression(suppression::SuppressionCommand),
-    /// Views of the console that people saved under a name
+    /// Manage saved console views
     #[command(subcommand)]
     View(view::ViewCommand),
-    /// Run journeys over a file of signals offline, in virtual time
+    /// Run journeys on a file of signals offline, in virtual time
     Simulate(simulate::SimulateArgs),
-    /// Measure a server, beside an echo that does nothing
+    /// Benchmark a server
     #[command(subcommand)]
     Bench(bench::BenchCommand),
-    /// Write the completions of a shell
+    /// Print a shell completion script
     Completions(completions::CompletionsArgs),
 }
 
@@ -243,10 +242,10 @@ async fn dispatch(
     }
 }
 
-/// Who acts, for the record: `--actor`, else the user of the shell.
+/// The name recorded with a change: `--actor`, or else the shell's user name.
 #[derive(Clone, Debug, clap::Args)]
 struct ActorArgs {
-    /// Who does it, for the record
+    /// Name to record as the author of this change
     #[arg(
         long,
         env = "USER",
@@ -268,7 +267,7 @@ impl ActorArgs {
     }
 }
 
-/// These commands as a program of their own, without those of the binary: for tests and for embedding.
+/// The client commands as a standalone program, without the server commands, for tests and embedding.
 #[derive(Debug, clap::Parser)]
 #[command(
     name = "sojourn",
@@ -277,7 +276,7 @@ impl ActorArgs {
     disable_help_subcommand = true
 )]
 pub struct Standalone {
-    /// What all commands take.
+    /// Options shared by all commands.
     #[command(flatten)]
     pub global: GlobalOpts,
     /// The command.

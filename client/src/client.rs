@@ -1,5 +1,5 @@
-//! A client of a cluster, and what all calls share: deadline, workspace, safe repetition at another node.
-//! Knows nothing of what the calls mean.
+//! The cluster client, and the behaviour that all calls share: the deadline, the workspace and safe retries on other
+//! nodes.
 
 mod builder;
 
@@ -25,17 +25,17 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tonic::transport::Channel;
 
-/// How long a call may take unless configured otherwise.
+/// The default deadline for a call.
 pub const DEADLINE: Duration = Duration::from_secs(5);
-/// The longest deadline.
+/// The maximum deadline.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
 
-/// A client of a cluster. Cheap to clone; all clones share one connection and one stream of signals to each node.
+/// A client for a cluster. Cloning is cheap, and all clones share one connection and one signal stream per node.
 ///
-/// It learns from the nodes where customers are, and sends what concerns a customer straight to the owner of its shard.
-/// What it knows may be old: then the node that is asked forwards, or names the owner. A node that is lost or
-/// does not answer is passed over for another, as long as the deadline lasts. A node whose advertised address cannot be
-/// reached from here is served through the others.
+/// The client learns the topology from the nodes and sends each customer's requests directly to the shard's owner. If
+/// that information is stale, the node forwards the request or names the owner. The client retries on another node when
+/// one fails or does not respond, until the deadline. A node whose advertised address is unreachable from the client is
+/// reached through the other nodes.
 #[derive(Clone)]
 pub struct Client {
     nodes: Arc<Nodes>,
@@ -43,7 +43,7 @@ pub struct Client {
     pub(crate) deadline: Duration,
     server: Arc<str>,
     sender: mpsc::Sender<Submit>,
-    /// Bytes of signals without a final answer.
+    /// Limits the bytes of signals that are awaiting a result.
     room: Arc<Semaphore>,
     trouble: LinkError,
     /// Whether the cluster is known to import history.
@@ -51,21 +51,21 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects to a cluster with the default workspace and deadline. Any node will do; several are separated by commas,
-    /// and the first that answers tells of the others.
+    /// Connects to a cluster with the default workspace and deadline. `server` is the address of any node, or several
+    /// separated by commas. The first node that responds supplies the addresses of the others.
     ///
     /// # Errors
-    /// [`Code::Invalid`] for an address that is none, [`Code::Unreachable`] when nothing answers there.
+    /// [`Code::Invalid`] if an address is malformed, or [`Code::Unreachable`] if no node responds.
     pub async fn connect(server: impl Into<String>) -> Result<Client, Error> {
         Client::builder(server).connect().await
     }
 
-    /// Begins a client with other settings. One node, or several separated by commas.
+    /// Returns a builder for a client with custom settings. `server` is one address, or several separated by commas.
     pub fn builder(server: impl Into<String>) -> Builder {
         Builder::new(server.into())
     }
 
-    /// The same connection with another deadline; what is out of range is taken to the nearest that is not.
+    /// Returns a client that shares this connection but uses another deadline, clamped to the allowed range.
     pub fn with_deadline(&self, deadline: Duration) -> Client {
         let deadline = deadline.clamp(Duration::from_millis(1), DEADLINE_MAX);
         Client {
@@ -74,7 +74,7 @@ impl Client {
         }
     }
 
-    /// The same connection, another workspace.
+    /// Returns a client that shares this connection but uses another workspace.
     pub fn with_workspace(&self, workspace: impl Into<String>) -> Client {
         Client {
             workspace: workspace.into().into(),
@@ -82,33 +82,34 @@ impl Client {
         }
     }
 
-    /// The address that it was made with; several are separated by commas.
+    /// Returns the comma-separated addresses that the client was created with.
     pub fn server(&self) -> &str {
         &self.server
     }
 
-    /// The workspace.
+    /// Returns the client's workspace.
     pub fn workspace(&self) -> &str {
         &self.workspace
     }
 
-    /// Sends a signal and waits for its receipt, which is durable.
+    /// Sends a signal and waits until it has been durably processed.
     ///
-    /// While the deadline lasts it is sent again, with the same id, when the server is overloaded, the connection breaks,
-    /// its shard gets another owner or a node does not answer; that is safe, for a signal that had arrived is answered
-    /// with its first receipt, marked `duplicate` even where the first attempt was this client's own: who sent the first
-    /// is not known. Signals of one customer sent by one client, one call after the other, are decided in that order,
-    /// whichever nodes they go through.
+    /// Until the deadline, the client resends the signal with the same ID if the server is overloaded, the connection
+    /// breaks, the shard changes owner or a node does not respond. This is safe, because a signal that has already
+    /// arrived returns its original receipt. That receipt is marked `duplicate`, even if this client made the first
+    /// attempt. Signals that one client sends for one customer are processed in the order of the calls, whichever nodes
+    /// they pass through.
     ///
     /// # Errors
-    /// When no server took it: [`Code::Unreachable`], [`Code::Overloaded`], [`Code::Denied`]. It has then not happened.
+    /// [`Code::Unreachable`], [`Code::Overloaded`] or [`Code::Denied`] if no server accepted the signal. It was not
+    /// processed.
     pub async fn send(&self, signal: Signal) -> Result<Outcome, Error> {
         self.enqueue(signal).await?.await
     }
 
-    /// Submits a signal without waiting for its receipt: for many at once, in order. Waits only while more than
-    /// 16,384 signals or 64 MiB are without an answer. The deadline runs from here. When a signal ends in an error (it was
-    /// not taken), those of the same customer that wait behind it do so too.
+    /// Queues a signal without waiting for its receipt. Use this to send many signals in order. It waits only while
+    /// more than 16,384 signals or 64 MiB are awaiting results. The deadline starts with this call. If a signal is not
+    /// accepted, the same customer's signals that are queued behind it fail too.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_client::Client) -> Result<(), sojourn_client::Error> {
@@ -121,13 +122,13 @@ impl Client {
     /// ```
     ///
     /// # Errors
-    /// [`Code::Overloaded`] when there was no room within the deadline.
+    /// [`Code::Overloaded`] if the queue stays full until the deadline.
     pub async fn enqueue(&self, signal: Signal) -> Result<Pending, Error> {
         self.enqueue_until(signal, Instant::now() + self.deadline)
             .await
     }
 
-    /// The same with a deadline of any length, for those who have a patience of their own.
+    /// Like `enqueue`, but with a deadline of any length.
     pub(crate) async fn enqueue_until(
         &self,
         signal: Signal,
@@ -162,15 +163,15 @@ impl Client {
         }
     }
 
-    /// Why signals wait, when they do.
+    /// Returns the reason that signals are waiting, if they are.
     pub(crate) fn trouble(&self) -> Option<Error> {
         self.trouble.get().map(|e| explain(e, &self.server))
     }
 
-    /// The receipt of a signal sent before, within the dedup window.
+    /// Returns the receipt of a signal that was sent within the deduplication window.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none, and as every call.
+    /// [`Code::NotFound`] if there is no such receipt.
     pub async fn receipt(
         &self,
         customer: &Identifier,
@@ -196,13 +197,13 @@ impl Client {
         })
     }
 
-    /// Where a customer is decided.
+    /// Returns the hash that selects the customer's shard.
     pub(crate) fn place(&self, customer: &Identifier) -> Option<u64> {
         topology::place(&self.workspace, &customer.name, &customer.value)
     }
 
-    /// One call to any node, again while the deadline lasts when the server is overloaded or cannot be reached. For what
-    /// may be done twice: queries change nothing, commands carry an id.
+    /// Calls any node, and retries until the deadline if it is overloaded or unreachable. Use this only for idempotent
+    /// requests: queries, and commands that carry an ID.
     pub(crate) async fn call<Q, A>(
         &self,
         request: Q,
@@ -214,7 +215,7 @@ impl Client {
         self.attempts(None, request, Manner::Quick, call).await
     }
 
-    /// The same for what waits for something: it may take all of the deadline.
+    /// Like `call`, for requests that may block until the deadline.
     pub(crate) async fn call_patiently<Q, A>(
         &self,
         request: Q,
@@ -226,7 +227,7 @@ impl Client {
         self.attempts(None, request, Manner::Patient, call).await
     }
 
-    /// The same as [`Client::call`], to the owner of the customer with this hash.
+    /// Like [`Client::call`], but sent to the owner of the customer with this hash.
     pub(crate) async fn call_at<Q, A>(
         &self,
         place: Option<u64>,
@@ -239,7 +240,7 @@ impl Client {
         self.attempts(place, request, Manner::Quick, call).await
     }
 
-    /// One call to any node of what must not be done twice: again only after an answer that says that nothing was done.
+    /// Calls any node with a non-idempotent request, and retries only if the response says that nothing was done.
     pub(crate) async fn call_once<Q, A>(
         &self,
         request: Q,
@@ -337,17 +338,17 @@ impl Client {
         }
     }
 
-    /// The nodes that it may talk to, and what it knows of where customers are.
+    /// Returns the known nodes and topology.
     pub(crate) fn nodes(&self) -> &Nodes {
         &self.nodes
     }
 
-    /// A node for a call that is no [`Client::call`], and its connection.
+    /// Picks a node and its connection, for a request that does not use [`Client::call`].
     pub(crate) fn ask(&self, place: Option<u64>) -> (Address, Channel) {
         self.nodes.ask(place, &[])
     }
 
-    /// A call that was made without [`Client::call`] failed there.
+    /// Records that a request made without [`Client::call`] failed on this node.
     pub(crate) fn failed(&self, node: &Address, status: &tonic::Status) -> Error {
         let error = explain(Error::of_status(status), node);
         if error.code() == Code::Unreachable && error.cause().is_empty() {
@@ -357,22 +358,22 @@ impl Client {
     }
 }
 
-/// The time that must be left for another attempt after a refusal; less under a short deadline.
+/// The time that must remain for another attempt after a rejection. Short deadlines use less.
 const ATTEMPT_NEEDS: Duration = Duration::from_millis(400);
 
-/// How a call is made.
+/// The retry policy of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Manner {
-    /// It may be done twice, and takes little time.
+    /// Idempotent and fast.
     Quick,
-    /// It may be done twice, and waits for something.
+    /// Idempotent, but may block.
     Patient,
-    /// It must not be done twice.
+    /// Not idempotent.
     Once,
 }
 
-/// What a call fails with after its `last` attempt. If that went to a node that is down or mute,
-/// it must not hide the reason that a node has given in its `answer` before.
+/// Chooses the error to return after the `last` attempt. A failure to reach a node must not hide the reason that
+/// another node gave in an earlier `answer`.
 fn final_error(last: Error, answer: Option<Error>) -> Error {
     let is_silence =
         matches!(last.code(), Code::Unreachable | Code::Deadline) && last.cause().is_empty();
@@ -386,7 +387,7 @@ fn final_error(last: Error, answer: Option<Error>) -> Error {
     }
 }
 
-/// Names the server in errors that are about reaching it.
+/// Adds the server's address to connection errors.
 fn explain(error: Error, node: &str) -> Error {
     if error.code() == Code::Unreachable && error.message().starts_with("no server answers:") {
         let text = error.message().replacen(
@@ -409,8 +410,7 @@ impl std::fmt::Debug for Client {
     }
 }
 
-/// A signal that was handed over; await it for its outcome. Dropped, the signal is
-/// sent all the same: what was handed over keeps its place before those handed over later.
+/// A queued signal. Await it to get the outcome. If you drop it, the signal is still sent, in its original order.
 #[derive(Debug)]
 pub struct Pending(oneshot::Receiver<Result<Outcome, Error>>);
 
@@ -424,7 +424,7 @@ impl Future for Pending {
     }
 }
 
-/// The sender ended with its runtime.
+/// The error returned when the sender's runtime has shut down.
 fn gone() -> Error {
     Error::new(
         Code::Cancelled,

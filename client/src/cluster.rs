@@ -1,20 +1,20 @@
-//! The nodes, where the shards are, and how that is changed: the `Cluster` service. Answers are the wire's own messages
-//! ([`crate::wire`]). Knows nothing of where this client sends its own calls.
+//! The `Cluster` service, which inspects and changes nodes and shard placement. Methods return protobuf messages
+//! ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::{Code, Error};
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
 
-/// What is wished of a node, by its id.
+/// A requested change to a node, identified by its ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ClusterChange {
-    /// It gives its replicas away, and takes none.
+    /// Move all replicas off the node and assign it no new ones.
     Drain(u64),
-    /// It is gone or empty, and never comes back under this id.
+    /// Permanently remove a dead or empty node.
     Remove(u64),
-    /// As [`ClusterChange::Remove`], but refused while it can be reached and holds replicas.
+    /// Like [`ClusterChange::Remove`], but fails if the node is reachable and holds replicas.
     RemoveUnused(u64),
-    /// Draining, it takes replicas again.
+    /// Let a draining node accept replicas again.
     Activate(u64),
 }
 
@@ -31,22 +31,23 @@ impl ClusterChange {
     }
 }
 
-/// What is done with a change under way.
+/// An operation on a change in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Control {
-    /// It is paused until it is resumed.
+    /// Pause the change.
     Pause,
-    /// It goes on.
+    /// Resume the change.
     Resume,
-    /// It ends: what has moved stays.
+    /// Cancel the change without undoing completed moves.
     Cancel,
 }
 
 impl Client {
-    /// Has a node that waits to join begin the cluster.
+    /// Makes a waiting node create the cluster.
     ///
     /// # Errors
-    /// [`Code::Conflict`] when there is one already; [`Code::Unreachable`] while a node that it was configured to join does not run.
+    /// [`Code::Conflict`] if a cluster already exists, or [`Code::Unreachable`] if a node in the join list is not
+    /// running.
     pub async fn cluster_init(&self) -> Result<v1::InitResponse, Error> {
         self.call_once(v1::InitRequest {}, async |channel, request| {
             v1::setup_client::SetupClient::new(channel)
@@ -56,10 +57,10 @@ impl Client {
         .await
     }
 
-    /// Ends the suspension of a cluster that was restored.
+    /// Resumes a restored cluster.
     ///
     /// # Errors
-    /// [`Code::Conflict`] when it was not restored.
+    /// [`Code::Conflict`] if the cluster was not restored.
     pub async fn cluster_begin_restored(
         &self,
         actor: &str,
@@ -75,10 +76,10 @@ impl Client {
         .await
     }
 
-    /// Nodes, shards and the change under way, as the node that answers sees them; `node` of the answer says which.
+    /// Returns the nodes, shards and current change, as seen by the node in the response's `node` field.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn cluster_status(&self) -> Result<v1::ClusterStatus, Error> {
         let request = v1::GetClusterStatusRequest {};
         self.call(request, async |channel, request| {
@@ -90,11 +91,10 @@ impl Client {
         .await
     }
 
-    /// What a change would do; changes nothing. Without a wish: what the layout would be best.
+    /// Previews a change without making it. An empty list previews a rebalance.
     ///
     /// # Errors
-    /// [`Code::NotFound`] for a node that is not there, [`Code::Conflict`] or [`Code::Invalid`] for a wish that cannot
-    /// be.
+    /// [`Code::NotFound`] for an unknown node, and [`Code::Conflict`] or [`Code::Invalid`] for an impossible change.
     pub async fn cluster_plan(&self, wishes: &[ClusterChange]) -> Result<v1::PlanResponse, Error> {
         let request = v1::PlanRequest {
             wishes: wishes.iter().map(|w| w.wire()).collect(),
@@ -108,12 +108,12 @@ impl Client {
         .await
     }
 
-    /// Begins a change; `None` when there is nothing to do. `expected_layout`: only when the layout still has this
-    /// version. A change has no id of the asker's, so it is not asked for again when the outcome is unknown: look at
-    /// [`Client::cluster_status`] then.
+    /// Starts a change, or returns `None` if there is nothing to do. If `expected_layout` is given, the layout must
+    /// still have that version. The request is not idempotent, so it is not retried after an unknown outcome. In that
+    /// case, check [`Client::cluster_status`].
     ///
     /// # Errors
-    /// As [`Client::cluster_plan`]; [`Code::Conflict`] also while another change is under way.
+    /// The same as [`Client::cluster_plan`], and [`Code::Conflict`] if another change is in progress.
     pub async fn cluster_apply(
         &self,
         wishes: &[ClusterChange],
@@ -136,7 +136,7 @@ impl Client {
     /// Pauses, resumes or cancels a change.
     ///
     /// # Errors
-    /// [`Code::NotFound`] for an unknown change, [`Code::Conflict`] for one that has ended.
+    /// [`Code::NotFound`] for an unknown change, or [`Code::Conflict`] if it has ended.
     pub async fn cluster_control(
         &self,
         change: &str,
@@ -166,11 +166,11 @@ impl Client {
         })
     }
 
-    /// Gives the ownership of a shard to another of its voters.
+    /// Transfers a shard's ownership to another of its voters.
     ///
     /// # Errors
-    /// [`Code::NotFound`] for a shard or node that is not there, [`Code::Conflict`] when the node is no voter of it or
-    /// too far behind.
+    /// [`Code::NotFound`] for an unknown shard or node, or [`Code::Conflict`] if the node is not a voter or is too far
+    /// behind.
     pub async fn cluster_transfer(
         &self,
         shard: u32,
@@ -188,10 +188,10 @@ impl Client {
         .await
     }
 
-    /// Has every replica of these shards hash its state at one position; of all shards when none is named.
+    /// Compares the state hashes of each shard's replicas at the same log position. An empty list verifies all shards.
     ///
     /// # Errors
-    /// Only when the comparison could not be made: a difference is an answer.
+    /// Fails only if the comparison could not be made. Differences are reported in the response.
     pub async fn cluster_verify(&self, shards: &[u32]) -> Result<v1::VerifyResponse, Error> {
         let request = v1::VerifyRequest {
             shards: shards.to_vec(),

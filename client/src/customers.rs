@@ -1,4 +1,4 @@
-//! Who the customers are: queries of the `Customers` service.
+//! The `Customers` service, which looks up customers.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -7,10 +7,11 @@ use crate::signal::Identifier;
 use sojourn_proto::v1::{self, customers_client::CustomersClient};
 
 impl Client {
-    /// Customers with an identifier whose value, or `name=value`, begins so; at most 100, and 20 where `limit` is 0.
+    /// Finds customers by the start of an identifier's value or of `name=value`. The maximum `limit` is 100, and 0
+    /// means 20.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] without a beginning.
+    /// [`crate::Code::Invalid`] if the prefix is empty.
     pub async fn find_customers(
         &self,
         prefix: &str,
@@ -27,10 +28,10 @@ impl Client {
         .await
     }
 
-    /// What is known of a customer, named by their first identifier.
+    /// Returns a customer, given their first identifier.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the customer does not exist.
     pub async fn customer(
         &self,
         customer: &Identifier,

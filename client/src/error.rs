@@ -1,4 +1,4 @@
-//! What can go wrong between this program and a server, as one type. Knows nothing of how it is shown.
+//! The error type for all communication with a server.
 
 use crate::nodes::{self, Address};
 use sojourn_proto::v1;
@@ -6,33 +6,33 @@ use std::fmt;
 use std::time::Duration;
 use tonic_types::StatusExt as _;
 
-/// What kind of thing went wrong. A closed list: programs decide by it, users read the message.
+/// The category of an error. Programs should branch on the code and show the message to users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Code {
-    /// What was sent is not valid; the same thing again gives the same answer.
+    /// The request is invalid, and retrying it will fail again.
     Invalid,
-    /// What was asked for does not exist.
+    /// The requested item does not exist.
     NotFound,
-    /// It exists, but not in a state in which this can be done.
+    /// The item's current state does not allow the request.
     Conflict,
-    /// The caller may not.
+    /// The caller does not have permission.
     Denied,
-    /// The server does not know how.
+    /// The server does not support the request.
     Unsupported,
-    /// The server has too much to do; nothing was changed.
+    /// The server is overloaded. Nothing was changed.
     Overloaded,
-    /// No server was reached, or none that could answer; nothing was changed.
+    /// No server that could handle the request was reachable. Nothing was changed.
     Unreachable,
-    /// The time ran out before an answer came.
+    /// The deadline passed before a response arrived.
     Deadline,
-    /// The caller ended it.
+    /// The caller cancelled the request.
     Cancelled,
-    /// A defect: of the server, or of this library.
+    /// A bug in the server or in this library.
     Internal,
 }
 
 impl Code {
-    /// The code as a word: `invalid`, `not_found` …
+    /// Returns the code's name, such as `invalid` or `not_found`.
     pub fn word(self) -> &'static str {
         match self {
             Code::Invalid => "invalid",
@@ -65,12 +65,12 @@ impl Code {
     }
 }
 
-/// One field of what was sent, and what is wrong with it.
+/// An invalid field in a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The field: `signal.identifiers[0].value`.
+    /// The path of the field, such as `signal.identifiers[0].value`.
     pub field: String,
-    /// What was found and what is expected.
+    /// A description of the actual and expected values.
     pub description: String,
 }
 
@@ -80,7 +80,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Why there is no answer.
+/// A failed request.
 ///
 /// ```
 /// use sojourn_client::{Code, Error};
@@ -95,12 +95,12 @@ pub struct Error {
     violations: Vec<Violation>,
     retry_after: Option<Duration>,
     unknown: bool,
-    /// The owner of what this was about, where the server named it.
+    /// The address of the owner, if the server named one.
     moved: Option<Address>,
 }
 
 impl Error {
-    /// An error of this kind, with a text for the person who must act.
+    /// Creates an error with a code and a user-facing message.
     pub fn new(code: Code, message: impl Into<String>) -> Error {
         Error {
             code,
@@ -113,37 +113,39 @@ impl Error {
         }
     }
 
-    /// What kind of thing went wrong.
+    /// Returns the error's category.
     pub fn code(&self) -> Code {
         self.code
     }
 
-    /// What failed, on what, and what to do.
+    /// Returns a message that says what failed and how to fix it.
     pub fn message(&self) -> &str {
         &self.message
     }
 
-    /// The server's word for programs (`overloaded_shard`, `unknown_outcome` …); empty when it gave none.
+    /// Returns the server's machine-readable reason, such as `overloaded_shard` or `unknown_outcome`, or an empty
+    /// string.
     pub fn cause(&self) -> &str {
         &self.cause
     }
 
-    /// The fields that are not valid; empty unless [`Error::is_invalid`].
+    /// Returns the invalid fields. The list is empty unless [`Error::is_invalid`] is true.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 
-    /// How long the server asks to be left alone.
+    /// Returns the retry delay that the server requested.
     pub fn retry_after(&self) -> Option<Duration> {
         self.retry_after
     }
 
-    /// It may have been done all the same: ask again with the same id, or look.
+    /// Returns true if the request may have been processed despite the error. Retry with the same ID, or check the
+    /// result.
     pub fn is_unknown(&self) -> bool {
         self.unknown
     }
 
-    /// The same request may succeed later, as it is.
+    /// Returns true if the same request may succeed later.
     pub fn is_retryable(&self) -> bool {
         matches!(
             self.code,
@@ -151,12 +153,12 @@ impl Error {
         )
     }
 
-    /// What was sent is not valid; [`Error::violations`] says which fields.
+    /// Returns true if the request was invalid. [`Error::violations`] lists the fields.
     pub fn is_invalid(&self) -> bool {
         self.code == Code::Invalid
     }
 
-    /// What was asked for does not exist.
+    /// Returns true if the requested item does not exist.
     pub fn is_not_found(&self) -> bool {
         self.code == Code::NotFound
     }
@@ -171,7 +173,7 @@ impl Error {
         self
     }
 
-    /// The answer to one of several signals, as an error.
+    /// Converts the error for one signal in a batch or stream.
     pub(crate) fn of_item(item: &v1::ItemError) -> Error {
         let code = tonic::Code::from_i32(item.code);
         Error {
@@ -195,12 +197,12 @@ impl Error {
         }
     }
 
-    /// Where to ask instead, when the one who answered knew.
+    /// Returns the address to retry at, if the server named one.
     pub(crate) fn moved(&self) -> Option<Address> {
         self.moved.clone()
     }
 
-    /// The answer to a call. `sent`: whether the server may have seen the request at all.
+    /// Converts a gRPC status. `sent` says whether the server may have seen the request.
     pub(crate) fn of_status(status: &tonic::Status) -> Error {
         let mut error = Error::new(Code::of(status.code()), message(status));
         if let Some(bad) = status.get_details_bad_request() {
@@ -255,7 +257,8 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-/// The server's message. What answers without gRPC, or does not know the service, is most likely another port of a node.
+/// Returns the server's message. A response that is not gRPC, or that does not know the service, usually comes from the
+/// wrong port of a node.
 fn message(status: &tonic::Status) -> String {
     let message = status.message();
     let whose = "is this the address where a node serves gRPC to clients (`--listen`)?";
@@ -268,7 +271,7 @@ fn message(status: &tonic::Status) -> String {
     }
 }
 
-/// Codes after which the request may have been carried out.
+/// Returns true for codes that leave the outcome unknown.
 fn leaves_unknown(code: tonic::Code) -> bool {
     use tonic::Code as C;
     matches!(
@@ -277,7 +280,7 @@ fn leaves_unknown(code: tonic::Code) -> bool {
     )
 }
 
-/// Whether the connection itself could not be made, so that nothing was sent.
+/// Returns true if no connection was made, so that nothing was sent.
 fn is_connect_error(status: &tonic::Status) -> bool {
     let mut source = std::error::Error::source(status);
     while let Some(error) = source {
@@ -289,7 +292,7 @@ fn is_connect_error(status: &tonic::Status) -> bool {
     false
 }
 
-/// The innermost reason of an error chain, which is the one that a person can act on.
+/// Returns the innermost error in a chain, which is usually the most actionable.
 pub(crate) fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
     let mut last = error;
     while let Some(source) = last.source() {

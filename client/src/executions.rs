@@ -1,5 +1,4 @@
-//! Where customers are and why: queries of the `Executions` service.
-//! Answers are the wire's own messages ([`crate::wire`]): this library adds nothing to them.
+//! Queries of the `Executions` service. Methods return protobuf messages ([`crate::wire`]) unchanged.
 
 mod commands;
 
@@ -15,21 +14,21 @@ use futures_util::stream::{self, Stream, StreamExt as _};
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_proto::v1::{self, executions_client::ExecutionsClient};
 
-/// Which execution.
+/// Selects an execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ExecutionRef {
-    /// This one.
+    /// The execution with this ID.
     Id(String),
-    /// The latest run of a customer in a journey.
+    /// A customer's latest run of a journey.
     Latest {
         /// The customer key.
         customer: Identifier,
         /// The journey.
         journey: String,
-        /// The instance key, where the journey has one.
+        /// The instance key, if the journey has one.
         instance: Option<String>,
     },
-    /// All that concerns a customer: only for [`Client::timeline`].
+    /// A customer's whole history. Valid only for [`Client::timeline`].
     Customer(Identifier),
 }
 
@@ -62,17 +61,17 @@ impl ExecutionRef {
     }
 }
 
-/// How fresh a read must be. The default is linearizable.
+/// The consistency of a read. The default is linearizable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Read {
-    /// From a state at or after this position.
+    /// Read from a state at or after this position.
     pub at_least: Option<Position>,
-    /// From any replica; the answer says how old it is.
+    /// Allow any replica to respond. The response gives the age of its state.
     pub stale: bool,
 }
 
 impl Client {
-    /// Where an execution is decided.
+    /// Returns the hash that selects the execution's shard.
     fn place_of(&self, execution: &ExecutionRef) -> Option<u64> {
         match execution {
             ExecutionRef::Id(id) => id.parse::<ExecutionId>().ok().map(|id| id.customer),
@@ -92,45 +91,45 @@ impl Read {
     }
 }
 
-/// Which executions to list. The default lists all.
+/// A filter for listing executions. The default matches all.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Filter {
-    /// In this journey.
+    /// Only executions of this journey.
     pub journey: Option<String>,
-    /// In this stage.
+    /// Only executions in this stage.
     pub stage: Option<String>,
-    /// With one of these statuses.
+    /// Only executions with one of these statuses.
     pub statuses: Vec<v1::Status>,
-    /// Of this customer.
+    /// Only executions of this customer.
     pub customer: Option<Identifier>,
-    /// On this version.
+    /// Only executions of this journey version.
     pub version: Option<u32>,
-    /// With, or without, an incident.
+    /// Only executions with, or without, an incident.
     pub incident: Option<bool>,
-    /// Past, or not past, a stage deadline.
+    /// Only executions that have, or have not, passed a stage deadline.
     pub overdue: Option<bool>,
-    /// Stalled, or not.
+    /// Only executions that are, or are not, stalled.
     pub stalled: Option<bool>,
-    /// How many a page holds: 100 unless set, at most 1,000.
+    /// The page size. The default is 100 and the maximum is 1,000.
     pub page_size: Option<u32>,
 }
 
-/// What a watch sees.
+/// An item from a watch.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Watched {
-    /// The watch is in place: everything after this position is seen.
+    /// The watch is established and will report everything after this position.
     Started(Option<Position>),
-    /// Something happened.
+    /// A new timeline entry.
     Entry(Box<v1::TimelineEntry>),
-    /// This client was too slow; so many entries were dropped.
+    /// This many entries were dropped because the client fell behind.
     Missed(u64),
 }
 
 impl Client {
-    /// One execution, in its current state.
+    /// Returns an execution's current state.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the execution does not exist.
     pub async fn get(
         &self,
         execution: &ExecutionRef,
@@ -148,10 +147,10 @@ impl Client {
         .await
     }
 
-    /// One page of executions; `token` is empty for the first.
+    /// Returns one page of executions. Pass an empty `token` for the first page.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] for a token of other filters.
+    /// [`crate::Code::Invalid`] if the token belongs to a different filter.
     pub async fn list_page(
         &self,
         filter: &Filter,
@@ -196,7 +195,7 @@ impl Client {
         .await
     }
 
-    /// All executions that the filter lets through, page by page as they are asked for. Ends after the first error.
+    /// Streams all matching executions, fetching pages on demand. The stream ends after the first error.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_client::Client) -> Result<(), sojourn_client::Error> {
@@ -217,7 +216,8 @@ impl Client {
         self.pages(self.place_of_filter(&filter), self.list_request(&filter))
     }
 
-    /// The same for a request of the wire, which has more filters, and orders. The workspace is that of this client.
+    /// Streams executions for a protobuf request, which supports more filters and sorting. The client's workspace is
+    /// used.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_client::Client) {
@@ -270,10 +270,10 @@ impl Client {
         .flatten()
     }
 
-    /// How many executions a filter lets through; with `by_stage`, also how those in each stage are.
+    /// Counts the matching executions. With `by_stage`, it also returns counts for each stage.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] for a filter that is wrong.
+    /// [`crate::Code::Invalid`] if the filter is invalid.
     pub async fn count(
         &self,
         filter: v1::ExecutionFilter,
@@ -290,7 +290,7 @@ impl Client {
         .await
     }
 
-    /// Everything that happened in an execution, oldest first, page by page as asked for. Ends after the first error.
+    /// Streams an execution's timeline, oldest first, fetching pages on demand. The stream ends after the first error.
     pub fn timeline(
         &self,
         execution: ExecutionRef,
@@ -330,10 +330,10 @@ impl Client {
         .flatten()
     }
 
-    /// Why an execution rests where it is: every way out and what it waits for.
+    /// Explains what each of an execution's transitions is waiting for.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is no such execution.
+    /// [`crate::Code::NotFound`] if the execution does not exist.
     pub async fn why(
         &self,
         execution: &ExecutionRef,
@@ -351,11 +351,11 @@ impl Client {
         .await
     }
 
-    /// What happens from now on, in a journey, an execution, or of a customer; empty and absent mean all. Ends when the
-    /// connection does; begin again and read the timeline for what lies between.
+    /// Streams new events for a journey, execution or customer. An empty or absent filter matches everything. The
+    /// stream ends when the connection closes. To catch up, start a new watch and read the timeline.
     ///
     /// # Errors
-    /// When no watch could be begun.
+    /// Fails if the watch cannot be started.
     pub async fn watch(
         &self,
         journey: &str,

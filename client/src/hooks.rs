@@ -1,14 +1,14 @@
-//! Custom signals with an address of their own: the `Hooks` service.
+//! The `Hooks` service, which manages incoming webhooks.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, hooks_client::HooksClient};
 
 impl Client {
-    /// Makes or changes a hook; its address stays.
+    /// Creates or updates a hook. Updating keeps its URL.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] with what is wrong in it.
+    /// [`crate::Code::Invalid`] if the hook is invalid.
     pub async fn put_hook(
         &self,
         hook: v1::Hook,
@@ -25,10 +25,10 @@ impl Client {
         .await
     }
 
-    /// All hooks, by name.
+    /// Lists hooks, sorted by name.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn hooks(&self) -> Result<Vec<v1::Hook>, Error> {
         let request = v1::ListHooksRequest {
             workspace: self.workspace.to_string(),
@@ -39,10 +39,10 @@ impl Client {
         Ok(answer.await?.hooks)
     }
 
-    /// A hook with its address and what it got last.
+    /// Returns a hook with its URL and recent deliveries.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the hook does not exist.
     pub async fn hook(&self, name: &str) -> Result<v1::GetHookResponse, Error> {
         let request = v1::GetHookRequest {
             workspace: self.workspace.to_string(),
@@ -54,10 +54,10 @@ impl Client {
         .await
     }
 
-    /// Gives a hook another address. The old one works for a day more, or, with `now`, no more. Answers the new one.
+    /// Issues and returns a new URL for a hook. The old URL works for one more day, unless `now` is true.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the hook does not exist.
     pub async fn renew_hook(&self, name: &str, now: bool, actor: &str) -> Result<String, Error> {
         let request = v1::RenewHookRequest {
             workspace: self.workspace.to_string(),
@@ -71,10 +71,10 @@ impl Client {
         Ok(answer.await?.address)
     }
 
-    /// Deletes a hook; false: there was none.
+    /// Deletes a hook. Returns false if it did not exist.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn delete_hook(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteHookRequest {
             workspace: self.workspace.to_string(),

@@ -1,8 +1,8 @@
-//! Signals from files: tables in text (CSV) with a column mapping, CloudEvents 1.0 as JSON Lines or a JSON array, and event
-//! logs in XES and OCEL, in any encoding, plain or gzipped. What is ambiguous is refused, with the option that settles it.
-//! Used by `signal import` and `simulate` alike, so that both see the same signals. Knows no server.
+//! Reads signals from CSV (with a column mapping), CloudEvents 1.0 (as JSON Lines or an array), XES and OCEL, in any
+//! encoding and optionally gzipped. Ambiguous input is rejected with the name of the option that resolves it.
+//! `signal import` and `simulate` both use this module, so they see the same signals.
 //!
-//! A row that cannot be read is a row with an error, not the end of the file; the reader goes on with the next.
+//! An unreadable row is returned with an error, and reading continues with the next row.
 
 mod addresses;
 mod cloudevents;

@@ -1,25 +1,25 @@
-//! Definitions, endpoints and figures: the `Journeys` service. Answers are the wire's own messages ([`crate::wire`]).
+//! The `Journeys` service: definitions, endpoints and reports. Methods return protobuf messages ([`crate::wire`]).
 
 use crate::client::Client;
 use crate::error::{Code, Error};
 use sojourn_proto::v1::{self, journeys_client::JourneysClient};
 
-/// What becomes of those inside when a journey is deactivated.
+/// The effect of deactivating a journey on its active executions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deactivation {
-    /// Nothing moves, signals wait, timers fire when it is activated again.
+    /// Nothing moves. Signals and timers wait until the journey is activated again.
     Hold,
-    /// They are stopped.
+    /// The journey is closed to entry, its signals are dropped and its timers wait.
     Drop,
-    /// Closed to entry; those inside finish.
+    /// The journey is closed to entry, and active executions run to completion.
     Drain,
 }
 
 impl Client {
-    /// Checks the text of a journey as publishing it would.
+    /// Checks a journey definition in the same way as publishing does.
     ///
     /// # Errors
-    /// Only when the check could not be made: problems of the text are the answer.
+    /// Fails only if the check could not be run. Problems in the definition are reported in the response.
     pub async fn validate(&self, text: &str) -> Result<v1::ValidateResponse, Error> {
         let request = v1::ValidateRequest {
             workspace: self.workspace.to_string(),
@@ -31,10 +31,10 @@ impl Client {
         .await
     }
 
-    /// Makes a text an immutable version, live for new executions. The same text again is the same version.
+    /// Creates an immutable version and makes it live for new executions. Identical text reuses the existing version.
     ///
     /// # Errors
-    /// [`Code::Invalid`] with the problems as violations.
+    /// [`Code::Invalid`] if the definition has errors, which are listed as violations.
     pub async fn publish(&self, text: &str, actor: &str) -> Result<v1::PublishResponse, Error> {
         let request = v1::PublishRequest {
             workspace: self.workspace.to_string(),
@@ -48,10 +48,10 @@ impl Client {
         .await
     }
 
-    /// All journeys of the workspace.
+    /// Lists the workspace's journeys.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn journeys(&self) -> Result<Vec<v1::JourneyInfo>, Error> {
         let request = v1::ListJourneysRequest {
             workspace: self.workspace.to_string(),
@@ -62,10 +62,10 @@ impl Client {
         Ok(answer.await?.journeys)
     }
 
-    /// One journey with the text of a version; `None`: the live one.
+    /// Returns a journey with the definition of one version, or of the live version if `None`.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none.
+    /// [`Code::NotFound`] if the journey does not exist.
     pub async fn journey(
         &self,
         name: &str,
@@ -83,10 +83,10 @@ impl Client {
         .await
     }
 
-    /// Lets a deactivated journey go on.
+    /// Reactivates a deactivated journey.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none.
+    /// [`Code::NotFound`] if the journey does not exist.
     pub async fn activate(&self, name: &str, actor: &str) -> Result<v1::JourneyInfo, Error> {
         let request = v1::ActivateRequest {
             workspace: self.workspace.to_string(),
@@ -99,10 +99,10 @@ impl Client {
         answer.await?.journey.ok_or_else(|| without("a journey"))
     }
 
-    /// Takes a journey out of use, in one of three ways.
+    /// Deactivates a journey.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none.
+    /// [`Code::NotFound`] if the journey does not exist.
     pub async fn deactivate(
         &self,
         name: &str,
@@ -126,11 +126,11 @@ impl Client {
         answer.await?.journey.ok_or_else(|| without("a journey"))
     }
 
-    /// Takes a journey that nobody is in, or one version of it, out of all lists. Timelines still explain it, and publishing it
-    /// again brings it back.
+    /// Deletes a journey or version that has no active executions. Its timelines stay readable, and publishing it again
+    /// restores it.
     ///
     /// # Errors
-    /// [`Code::Conflict`] while somebody is in it; [`Code::NotFound`] when there is none.
+    /// [`Code::Conflict`] if it has active executions, or [`Code::NotFound`] if it does not exist.
     pub async fn delete_journey(
         &self,
         name: &str,
@@ -149,10 +149,10 @@ impl Client {
         answer.await.map(drop)
     }
 
-    /// The figures of a journey; `None`: of all its versions together.
+    /// Returns a report on one version of a journey, or on all versions if `None`.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none.
+    /// [`Code::NotFound`] if the journey does not exist.
     pub async fn report(
         &self,
         name: &str,
@@ -170,10 +170,10 @@ impl Client {
         .await
     }
 
-    /// Makes or changes an endpoint.
+    /// Creates or updates an endpoint.
     ///
     /// # Errors
-    /// [`Code::Invalid`] with the fields that are not valid.
+    /// [`Code::Invalid`] with the invalid fields.
     pub async fn put_endpoint(
         &self,
         endpoint: v1::Endpoint,
@@ -191,19 +191,19 @@ impl Client {
         answer.await?.endpoint.ok_or_else(|| without("an endpoint"))
     }
 
-    /// All endpoints of the workspace.
+    /// Lists the workspace's endpoints.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn endpoints(&self) -> Result<Vec<v1::Endpoint>, Error> {
         Ok(self.endpoint_states().await?.endpoints)
     }
 
-    /// All endpoints of the workspace, and their state on the node that answers: the circuit breaker, what is under
-    /// way and what waits.
+    /// Lists the workspace's endpoints with their state: the circuit breaker, and the numbers of running and queued
+    /// webhooks.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn endpoint_states(&self) -> Result<v1::ListEndpointsResponse, Error> {
         let request = v1::ListEndpointsRequest {
             workspace: self.workspace.to_string(),
@@ -217,7 +217,7 @@ impl Client {
     /// Deletes an endpoint.
     ///
     /// # Errors
-    /// [`Code::NotFound`] when there is none, [`Code::Conflict`] while a live journey names it.
+    /// [`Code::NotFound`] if the endpoint does not exist, or [`Code::Conflict`] if a live journey uses it.
     pub async fn delete_endpoint(&self, name: &str, actor: &str) -> Result<(), Error> {
         let request = v1::DeleteEndpointRequest {
             workspace: self.workspace.to_string(),

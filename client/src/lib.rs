@@ -1,4 +1,4 @@
-//! The SDK of Sojourn, and the commands of its CLI (`cli`; with the feature `commands`, which is on by default).
+//! The Sojourn SDK. The default `commands` feature adds the CLI's commands in `cli`.
 //!
 //! ```no_run
 //! use sojourn_client::{Client, Outcome, Signal};
@@ -18,9 +18,8 @@
 //! # }
 //! ```
 //!
-//! What this crate does not know: how a cluster agrees on where customers live (nodes report it, and any node takes any
-//! request), how journeys are decided (the `journey` crate, used here to lint and simulate offline, and to place
-//! customers), and how anything is stored.
+//! The SDK uses only the public gRPC services. Nodes report where customers are, and any node accepts any request. The
+//! `journey` crate is used for offline linting and simulation, and to hash customers to shards.
 
 mod backups;
 #[cfg(feature = "commands")]
@@ -61,12 +60,12 @@ pub use journeys::Deactivation;
 pub use paths::Paths;
 pub use receipt::{FATES, Fate, Outcome, Part, Position, Receipt};
 pub use signal::{Identifier, Signal};
-/// The messages of the public services, as queries return them.
+/// The protobuf messages of the public services, which queries return.
 pub use sojourn_proto::v1 as wire;
 pub use unmatched::UnmatchedFilter;
 pub use upgrade::{CheckResult, UpgradeCheck, UpgradeReport, feature_level};
 pub use worker::Worker;
 
-/// The earlier name of [`ClusterChange`].
+/// The former name of [`ClusterChange`].
 #[deprecated(note = "it is called ClusterChange now")]
 pub type Wish = ClusterChange;

@@ -1,5 +1,4 @@
-//! The nodes that a client may talk to: an HTTP/2 connection to each, made when it is first needed, and which of them
-//! did not answer lately. Knows nothing of what is sent on a connection.
+//! The nodes that a client can call. Each has a lazily opened HTTP/2 connection and a record of recent failures.
 
 use crate::error::{Code, Error, root_cause};
 use crate::presence::answers;

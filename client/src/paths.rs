@@ -1,38 +1,39 @@
-//! The paths of all customers, and their definitions: the `Paths` service.
+//! The `Paths` service: path reports and path definitions.
 
 use crate::client::Client;
 use crate::error::{Code, Error};
 use sojourn_proto::v1::{self, DefinitionChange, paths_client::PathsClient};
 use tonic::transport::Channel;
 
-/// A report on everything may be longer than other answers.
+/// The size limit for reports, which can be larger than other responses.
 const ANSWER_BYTES: usize = 16 << 20;
 
-/// Whose paths a report is of.
+/// The paths that a report covers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Paths<'a> {
-    /// All signals that are kept.
+    /// All recorded signals.
     #[default]
     All,
-    /// Those of a published definition, by its name.
+    /// The paths of the published definition with this name.
     Of(&'a str),
-    /// Those of a definition that is not published, by its text.
+    /// The paths of an unpublished definition, given as text.
     OfText(&'a str),
-    /// The stages that the executions of a journey went through.
+    /// The stages of a journey's executions.
     Stages {
         /// The journey.
         journey: &'a str,
-        /// Only executions that began in this version; 0: in any.
+        /// Only executions that started in this version, or 0 for all.
         version: u32,
     },
 }
 
 impl Client {
-    /// A report on the paths of all customers, as JSON: one by its name, or an object of several apart by commas, or `all`.
-    /// `config` is a JSON object; docs/paths.md describes both.
+    /// Returns a path report as JSON. Pass one report name, several separated by commas, or `all`. For more than one,
+    /// the result is an object of reports. `config` is a JSON object. docs/paths.md describes the reports and the
+    /// configuration.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] when there is no such report, or the configuration lacks what it needs.
+    /// [`crate::Code::Invalid`] if the report is unknown or the configuration lacks a key that it needs.
     pub async fn path_report(
         &self,
         report: &str,
@@ -71,11 +72,11 @@ impl Client {
         Ok(answer)
     }
 
-    /// A journey along the `top` most frequent paths, with what it would do with the customers who took them. `config` is as for
-    /// [`Self::path_report`].
+    /// Generates a journey from the `top` most frequent paths, and tests it on the customers who took them. `config` is
+    /// the same as for [`Self::path_report`].
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when nobody took any.
+    /// [`crate::Code::NotFound`] if there are no paths.
     pub async fn draft_from_paths(
         &self,
         journey: &str,
@@ -95,10 +96,10 @@ impl Client {
         .await
     }
 
-    /// Makes a text the newest version of its path definition, and activates it.
+    /// Publishes and activates a new version of a path definition.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] with what is wrong in it.
+    /// [`crate::Code::Invalid`] if the definition is invalid.
     pub async fn publish_paths(
         &self,
         text: &str,
@@ -117,10 +118,10 @@ impl Client {
         .await
     }
 
-    /// All path definitions, by name, without their texts.
+    /// Lists path definitions, sorted by name, without their text.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn path_definitions(&self) -> Result<Vec<v1::PathDefinition>, Error> {
         let request = v1::ListDefinitionsRequest {
             workspace: self.workspace.to_string(),
@@ -131,10 +132,10 @@ impl Client {
         Ok(answer.await?.definitions)
     }
 
-    /// A path definition with its text.
+    /// Returns a path definition with its text.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the definition does not exist.
     pub async fn path_definition(&self, name: &str) -> Result<v1::PathDefinition, Error> {
         let request = v1::GetDefinitionRequest {
             workspace: self.workspace.to_string(),
@@ -149,7 +150,7 @@ impl Client {
     /// Activates, deactivates or deletes a path definition.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] when there is none.
+    /// [`crate::Code::NotFound`] if the definition does not exist.
     pub async fn change_path_definition(
         &self,
         name: &str,
@@ -168,11 +169,12 @@ impl Client {
         .await
     }
 
-    /// Saves the draft of a path definition; it need not be valid. An empty text deletes it. Look at `saved` in the answer: it is
-    /// false, and nothing was done, when the draft has another revision by now than `expected_revision` (0: there was none).
+    /// Saves the draft of a path definition, which does not have to be valid. An empty text deletes the draft. If its
+    /// current revision is not `expected_revision` (0 for a new draft), nothing is saved and the response's `saved` is
+    /// false.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] when the name is none, or there is no room.
+    /// [`crate::Code::Invalid`] if the name is invalid or a limit on drafts is reached.
     pub async fn put_paths_draft(
         &self,
         name: &str,
@@ -193,18 +195,18 @@ impl Client {
         .await
     }
 
-    /// The draft of a path definition; `None`: there is none.
+    /// Returns the draft of a path definition, if there is one.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn paths_draft(&self, name: &str) -> Result<Option<v1::DefinitionDraft>, Error> {
         Ok(self.drafts_of_paths(name).await?.pop())
     }
 
-    /// All drafts of path definitions, by name, without their texts.
+    /// Lists drafts of path definitions, sorted by name, without their text.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn paths_drafts(&self) -> Result<Vec<v1::DefinitionDraft>, Error> {
         self.drafts_of_paths("").await
     }

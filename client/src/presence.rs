@@ -1,8 +1,8 @@
-//! Whether a node is still there, where its answer may take long: a process that is stopped, or a cut link, breaks no
-//! connection.
+//! Checks that a node is still alive during a long call, because a suspended process or a network partition does not
+//! close the connection.
 //!
-//! It is asked by a call. HTTP/2's own pings would be cheaper, but servers and proxies close a connection on which more
-//! than one comes in five minutes, unless they are configured otherwise (gRFC A8: `too_many_pings`).
+//! The check is an RPC. HTTP/2 pings would be cheaper, but by default servers and proxies close a connection that sends
+//! more than one every five minutes (gRFC A8, `too_many_pings`).
 
 use crate::error::{Error, root_cause};
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};

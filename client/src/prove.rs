@@ -1,4 +1,4 @@
-//! Before a journey is published: drafts that people share, trials, plans and replays. Answers are the wire's own messages
+//! Drafts, tests, plans and replays, which prepare a journey for publishing. Methods return protobuf messages
 //! ([`crate::wire`]).
 
 use crate::client::Client;
@@ -6,11 +6,11 @@ use crate::error::Error;
 use sojourn_proto::v1::{self, journeys_client::JourneysClient};
 
 impl Client {
-    /// Publishes with all that a publish can say: the version that is expected to be live, a note, tests. The workspace is
-    /// this client's.
+    /// Publishes a journey with all options: the expected live version, a note and tests. The client's workspace is
+    /// used.
     ///
     /// # Errors
-    /// As [`Client::publish`]; [`Code::Conflict`](crate::Code::Conflict) when another version is live than expected.
+    /// The same as [`Client::publish`], and [`Code::Conflict`](crate::Code::Conflict) if a different version is live.
     pub async fn publish_version(
         &self,
         request: v1::PublishRequest,
@@ -25,10 +25,10 @@ impl Client {
         .await
     }
 
-    /// Runs a test file on a text that need not be published, and answers what each step did.
+    /// Runs a test file against a definition, published or not, and returns the result of each step.
     ///
     /// # Errors
-    /// Only when it could not be run: problems of both texts are the answer.
+    /// Fails only if the tests could not be run. Problems in either file are reported in the response.
     pub async fn try_journey(&self, text: &str, tests: &str) -> Result<v1::TryResponse, Error> {
         let request = v1::TryRequest {
             workspace: self.workspace.to_string(),
@@ -41,10 +41,10 @@ impl Client {
         .await
     }
 
-    /// What publishing a text would change, and who is inside.
+    /// Previews what publishing a definition would change, and counts the active executions.
     ///
     /// # Errors
-    /// Only when that could not be found out: problems of the text are the answer.
+    /// Fails only if the plan could not be made. Problems in the definition are reported in the response.
     pub async fn plan_publish(&self, text: &str) -> Result<v1::PlanPublishResponse, Error> {
         let request = v1::PlanPublishRequest {
             workspace: self.workspace.to_string(),
@@ -56,11 +56,10 @@ impl Client {
         .await
     }
 
-    /// Runs what was recorded of a journey's customers through its live version and through a text. The workspace is this
-    /// client's.
+    /// Replays recorded signals through a journey's live version and a new definition. The client's workspace is used.
     ///
     /// # Errors
-    /// [`Code::NotFound`](crate::Code::NotFound) when there is no such journey.
+    /// [`Code::NotFound`](crate::Code::NotFound) if the journey does not exist.
     pub async fn replay(&self, request: v1::ReplayRequest) -> Result<v1::ReplayResponse, Error> {
         let request = v1::ReplayRequest {
             workspace: self.workspace.to_string(),
@@ -72,11 +71,11 @@ impl Client {
         .await
     }
 
-    /// Saves the draft of a journey. Look at `saved` in the answer: it is false, and nothing was done, when the draft has
-    /// another revision by now than `expected_revision`. The workspace is this client's.
+    /// Saves a journey's draft. If its current revision is not `expected_revision`, nothing is saved and the response's
+    /// `saved` is false. The client's workspace is used.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn put_draft(
         &self,
         request: v1::PutDraftRequest,
@@ -91,10 +90,10 @@ impl Client {
         .await
     }
 
-    /// The draft of a journey; `None`: there is none.
+    /// Returns a journey's draft, if there is one.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn draft(&self, journey: &str) -> Result<Option<v1::Draft>, Error> {
         let request = v1::GetDraftRequest {
             workspace: self.workspace.to_string(),
@@ -106,10 +105,10 @@ impl Client {
         Ok(answer.await?.draft)
     }
 
-    /// All drafts of the workspace, without their texts.
+    /// Lists the workspace's drafts, without their text.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn drafts(&self) -> Result<Vec<v1::Draft>, Error> {
         let request = v1::ListDraftsRequest {
             workspace: self.workspace.to_string(),
@@ -120,10 +119,10 @@ impl Client {
         Ok(answer.await?.drafts)
     }
 
-    /// Deletes the draft of a journey, unless it has another revision by now; `None`: whichever it has.
+    /// Deletes a journey's draft, provided that it has the expected revision. `None` accepts any revision.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn delete_draft(
         &self,
         journey: &str,

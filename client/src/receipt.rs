@@ -1,11 +1,11 @@
-//! The fate of a signal, in types of this library. Knows no wire beyond turning the wire's form into these.
+//! Receipts and outcomes, and their conversion from protobuf messages.
 
 use crate::error::Error;
 use crate::signal::Identifier;
 use jiff::Timestamp;
 use sojourn_proto::v1;
 
-/// Where in a shard's log something is true; a later read can ask for at least this.
+/// A position in a shard's log. Pass it to a later read to see the writes up to that point.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// The shard.
@@ -36,49 +36,49 @@ impl std::fmt::Display for Position {
     }
 }
 
-/// What a signal did to one execution, or why it did nothing.
+/// The effect of a signal on one execution, or the reason that it had none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// The execution moved.
     Moved {
-        /// The stage it left.
+        /// The stage that it left.
         from: String,
-        /// The stage where it came to rest.
+        /// The stage where it stopped.
         to: String,
-        /// The stages between, passed by moves that need no signal.
+        /// The stages that it passed through automatically.
         via: Vec<String>,
     },
-    /// The value of a fact or variable changed; no move.
+    /// The value of a fact or variable changed, but the execution did not move.
     Recorded,
     /// An execution started.
     Started {
-        /// The stage where it came to rest.
+        /// The stage where it stopped.
         stage: String,
-        /// The stages before it, passed by moves that need no signal.
+        /// The stages that it passed through automatically.
         via: Vec<String>,
     },
     /// An exit rule ended the execution.
     Exited {
         /// The stage that it was in.
         stage: String,
-        /// With which outcome.
+        /// The exit rule's outcome.
         outcome: String,
     },
-    /// The execution is active, and nothing moved in it.
+    /// The execution is active, but did not move.
     Unmatched,
-    /// There are only ended executions, and no entry rule took it.
+    /// The customer's executions have all ended, and no entry rule matched.
     Ended,
-    /// A rule refused it.
+    /// A rule refused the signal.
     Refused {
-        /// Which, and why.
+        /// The rule, and the reason.
         reason: String,
     },
-    /// It waits until the hold ends.
+    /// The signal is queued until the hold ends.
     Held,
 }
 
 impl Fate {
-    /// The fate as a word: `moved`, `started` …
+    /// Returns the fate's name, such as `moved` or `started`.
     pub fn word(&self) -> &'static str {
         match self {
             Fate::Moved { .. } => "moved",
@@ -144,46 +144,46 @@ impl std::fmt::Display for Fate {
 /// One execution's part of a receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// The execution's id; empty when none was started.
+    /// The execution ID, or an empty string if none was started.
     pub execution: String,
-    /// Its journey.
+    /// The journey's name.
     pub journey: String,
-    /// Its instance key; empty where the journey has none.
+    /// The instance key, or an empty string if the journey has none.
     pub instance: String,
-    /// Its run.
+    /// The run number.
     pub run: u32,
-    /// What the signal did to it; `None` when this library is older than the server and does not know the answer.
+    /// The signal's effect, or `None` if a newer server returned one that this library does not know.
     pub fate: Option<Fate>,
 }
 
-/// The fate of a signal: what it did, where and when that became true.
+/// The result of processing a signal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// The signal's id.
+    /// The signal's ID.
     pub signal_id: String,
-    /// Its source.
+    /// The signal's source.
     pub source: String,
     /// The customer key, as the server normalised it.
     pub customer: Option<Identifier>,
-    /// The id of the decision; empty when no customer was concerned.
+    /// The decision ID, or an empty string if no customer was affected.
     pub decision: String,
-    /// Where this is true: a token for later reads.
+    /// The decision's log position, for use in later reads.
     pub position: Option<Position>,
-    /// The owner's clock.
+    /// The processing time, by the owner's clock.
     pub at: Timestamp,
-    /// The signal's own time, never later than `at`.
+    /// The signal's own time, capped at `at`.
     pub occurred: Timestamp,
-    /// The customer has no execution in any journey and no entry rule took the signal.
+    /// The signal concerned no execution and matched no entry rule.
     pub no_match: bool,
-    /// The signal had been decided before: everything else is the first answer.
+    /// The signal had already been processed. The other fields are from the original receipt.
     pub duplicate: bool,
-    /// A duplicate id with other content.
+    /// The signal is a duplicate, but its content differs from the original.
     pub content_differs: bool,
-    /// The signal's time lay in the future and was taken as `at`.
+    /// The signal's time was in the future and was replaced by `at`.
     pub time_ahead: bool,
-    /// One part per execution that it concerned.
+    /// One part for each execution that the signal concerned.
     pub parts: Vec<Part>,
-    /// What else the sender should know: attributes dropped for their limit, and the like.
+    /// Warnings, such as attributes that were dropped because of a limit.
     pub notes: Vec<String>,
 }
 
@@ -217,7 +217,7 @@ impl Receipt {
         }
     }
 
-    /// One word for the whole signal: `duplicate`, else as [`Receipt::first_word`].
+    /// Summarises the receipt in one word: `duplicate`, or else [`Receipt::first_word`].
     pub fn word(&self) -> &'static str {
         if self.duplicate {
             "duplicate"
@@ -226,9 +226,9 @@ impl Receipt {
         }
     }
 
-    /// One word for what the signal did when it was first decided: `no_match`, or the strongest fate of its parts
-    /// (moved, started, exited, recorded, held, refused, unmatched, ended, in this order); `other` when the server knows
-    /// fates that this library does not.
+    /// Summarises what the signal did when it was first processed. The result is `no_match` or the most significant
+    /// fate among the parts, in the order moved, started, exited, recorded, held, refused, unmatched, ended. It is
+    /// `other` for a fate that this library does not know.
     pub fn first_word(&self) -> &'static str {
         if self.no_match {
             return "no_match";
@@ -242,7 +242,7 @@ impl Receipt {
     }
 }
 
-/// The fates from the strongest to the weakest, as words.
+/// The names of the fates, from most to least significant.
 pub const FATES: [&str; 8] = [
     "moved",
     "started",
@@ -254,27 +254,27 @@ pub const FATES: [&str; 8] = [
     "ended",
 ];
 
-/// The strongest of several fates.
+/// Returns the most significant of several fates.
 pub(crate) fn strongest(words: impl Iterator<Item = &'static str>) -> Option<&'static str> {
     let rank = |word: &str| FATES.iter().position(|f| *f == word).unwrap_or(FATES.len());
     words.min_by_key(|word| rank(word))
 }
 
-/// How sending a signal came out.
+/// The outcome of sending a signal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was decided, durably; the receipt says what it did.
+    /// The signal was durably processed, and the receipt says what it did.
     Done(Receipt),
-    /// It is not a valid signal, or may not be sent; nothing was changed. The same signal again gets the same answer.
+    /// The signal is invalid or not allowed. Nothing was changed, and resending it will fail again.
     Refused(Error),
-    /// It was given to a server and no answer came in time: it may have been decided. Send the same id again (which is
-    /// always safe), or ask for its receipt. The client goes on asking for a minute, before it sends the next signal
-    /// of the same customer.
+    /// The signal was sent, but no response arrived in time, so it may have been processed. Resend it with the same ID,
+    /// which is always safe, or look up its receipt. The client keeps retrying for a minute before it sends the same
+    /// customer's next signal.
     Unknown(Error),
 }
 
 impl Outcome {
-    /// The receipt, when there is one.
+    /// Returns the receipt, if there is one.
     pub fn receipt(&self) -> Option<&Receipt> {
         match self {
             Outcome::Done(receipt) => Some(receipt),

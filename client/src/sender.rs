@@ -1,6 +1,5 @@
-//! The way of signals from this client to the nodes: a stream to each of them, and one queue of what is under way, so that
-//! the order of a customer's signals is kept whichever node they go to.
-//! Knows nothing of journeys; what a receipt says is the caller's business.
+//! Sends signals over one stream per node. A single queue preserves each customer's order, whichever node receives
+//! their signals.
 
 mod links;
 mod routes;

@@ -1,21 +1,21 @@
-//! A signal as an application makes it. Knows no limits beyond its shape: the server answers for those, field by field.
+//! The signal builder. It checks only a signal's shape; the server enforces the limits and reports each invalid field.
 
 use crate::error::{Code, Error};
 use bytes::Bytes;
 use jiff::Timestamp;
 use sojourn_proto::v1;
 
-/// One of the names under which a customer is known.
+/// A name and value that identify a customer, such as an email address.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identifier {
-    /// A slug of at most 64 bytes: `email`, `application_id`.
+    /// A slug of at most 64 bytes, such as `email` or `application_id`.
     pub name: String,
     /// 1 to 256 bytes.
     pub value: String,
 }
 
 impl Identifier {
-    /// The identifier `name=value`.
+    /// Creates the identifier `name=value`.
     pub fn new(name: impl Into<String>, value: impl Into<String>) -> Identifier {
         Identifier {
             name: name.into(),
@@ -47,7 +47,7 @@ impl std::fmt::Display for Identifier {
 impl std::str::FromStr for Identifier {
     type Err = String;
 
-    /// Reads `name=value`; the value may contain further `=`.
+    /// Parses `name=value`. The value may contain more `=` characters.
     fn from_str(text: &str) -> Result<Identifier, String> {
         match text.split_once('=') {
             Some((name, value)) if !name.is_empty() && !value.is_empty() => {
@@ -60,9 +60,9 @@ impl std::str::FromStr for Identifier {
     }
 }
 
-/// Something that happened in an application.
+/// A business event from an application.
 ///
-/// A signal gets its id once, here. Sent again with the same id it changes nothing and gets the first answer.
+/// A signal gets its ID when it is created. Sending it again changes nothing and returns the original receipt.
 ///
 /// ```
 /// use sojourn_client::Signal;
@@ -79,13 +79,13 @@ pub struct Signal {
 }
 
 impl Signal {
-    /// A signal of this type (`[A-Za-z0-9_.-]`, 1 to 128 bytes) with a fresh id (a UUID of version 7) and the source
-    /// `sojourn-client`.
+    /// Creates a signal of this type (1 to 128 bytes of `[A-Za-z0-9_.-]`), with a new UUIDv7 as its ID and
+    /// `sojourn-client` as its source.
     pub fn new(kind: impl Into<String>) -> Signal {
         Signal::with_id(kind, uuid::Uuid::now_v7().to_string())
     }
 
-    /// The same with an id of the caller's: costs no fresh one, for those who bring many.
+    /// Creates a signal with the given ID, which avoids the cost of generating one.
     pub fn with_id(kind: impl Into<String>, id: impl Into<String>) -> Signal {
         Signal {
             wire: v1::Signal {
@@ -97,19 +97,19 @@ impl Signal {
         }
     }
 
-    /// With this id, 1 to 128 bytes: unique forever within its source.
+    /// Sets the ID (1 to 128 bytes), which must never be reused for another signal from the same source.
     pub fn id(mut self, id: impl Into<String>) -> Signal {
         self.wire.id = id.into();
         self
     }
 
-    /// From this application, 1 to 128 bytes.
+    /// Sets the name of the sending application (1 to 128 bytes).
     pub fn source(mut self, source: impl Into<String>) -> Signal {
         self.wire.source = source.into();
         self
     }
 
-    /// Of the customer known by this identifier. The first call gives the customer key; at most 16.
+    /// Adds a customer identifier. The first is the customer key, and a signal can have up to 16.
     pub fn customer(mut self, name: impl Into<String>, value: impl Into<String>) -> Signal {
         self.wire.identifiers.push(v1::Identifier {
             name: name.into(),
@@ -118,74 +118,74 @@ impl Signal {
         self
     }
 
-    /// It happened at this time; without one it happened when it arrived.
+    /// Sets the time of the event. The default is the time of arrival.
     pub fn time(mut self, time: Timestamp) -> Signal {
         self.wire.time = Some(time.as_microsecond());
         self
     }
 
-    /// It carries this data: whatever serialises to a JSON object, at most 256 KiB.
+    /// Sets the data, which must serialise to a JSON object of at most 256 KiB.
     ///
     /// # Errors
-    /// [`Code::Invalid`] when it serialises to something else than an object, or not at all.
+    /// [`Code::Invalid`] if the value does not serialise to a JSON object.
     pub fn data(mut self, data: &impl serde::Serialize) -> Result<Signal, Error> {
         self.wire.data = object(data, "signal.data")?;
         Ok(self)
     }
 
-    /// It carries this data, JSON as it is: the server checks it.
+    /// Sets the data from raw JSON, which the server validates.
     pub fn data_bytes(mut self, json: impl Into<Bytes>) -> Signal {
         self.wire.data = json.into();
         self
     }
 
-    /// It says this of the customer, merged into the customer record: a JSON object, at most 64 keys and 8 KiB.
+    /// Sets attributes to merge into the customer's record: a JSON object of at most 64 keys and 8 KiB.
     ///
     /// # Errors
-    /// As [`Signal::data`].
+    /// The same as [`Signal::data`].
     pub fn attributes(mut self, attributes: &impl serde::Serialize) -> Result<Signal, Error> {
         self.wire.attributes = object(attributes, "signal.attributes")?;
         Ok(self)
     }
 
-    /// It belongs to this trace (W3C `traceparent`).
+    /// Sets the W3C `traceparent`.
     pub fn traceparent(mut self, traceparent: impl Into<String>) -> Signal {
         self.wire.traceparent = traceparent.into();
         self
     }
 
-    /// Its data follows this version of its schema.
+    /// Sets the schema version of the data.
     pub fn schema_version(mut self, version: impl Into<String>) -> Signal {
         self.wire.schema_version = version.into();
         self
     }
 }
 
-/// What a signal carries, for those who pass it on.
+/// Accessors.
 impl Signal {
-    /// Its id; `(source, id)` is what makes it the same signal.
+    /// Returns the ID. The source and ID together identify the signal.
     pub fn signal_id(&self) -> &str {
         &self.wire.id
     }
 
-    /// Its source.
+    /// Returns the source.
     pub fn source_name(&self) -> &str {
         &self.wire.source
     }
 
-    /// Its type.
+    /// Returns the type.
     pub fn kind(&self) -> &str {
         &self.wire.r#type
     }
 
-    /// When it happened.
+    /// Returns the time of the event, if it is set.
     pub fn happened(&self) -> Option<Timestamp> {
         self.wire
             .time
             .and_then(|us| Timestamp::from_microsecond(us).ok())
     }
 
-    /// The customer's identifiers, the key first.
+    /// Returns the customer's identifiers, starting with the customer key.
     pub fn identifiers(&self) -> Vec<Identifier> {
         self.wire
             .identifiers
@@ -195,17 +195,17 @@ impl Signal {
             .collect()
     }
 
-    /// Its bytes on the wire.
+    /// Returns the encoded size in bytes.
     pub(crate) fn size(&self) -> usize {
         prost::Message::encoded_len(&self.wire)
     }
 
-    /// Its data as JSON; empty means `{}`.
+    /// Returns the data as JSON. An empty slice means `{}`.
     pub fn data_json(&self) -> &[u8] {
         &self.wire.data
     }
 
-    /// What it says of the customer, as JSON; empty means `{}`.
+    /// Returns the attributes as JSON. An empty slice means `{}`.
     pub fn attributes_json(&self) -> &[u8] {
         &self.wire.attributes
     }
@@ -227,7 +227,7 @@ fn object(value: &impl serde::Serialize, field: &str) -> Result<Bytes, Error> {
     Ok(Bytes::from(json.to_string()))
 }
 
-/// What a JSON value is, as a word.
+/// Returns the name of a JSON value's type.
 pub(crate) fn kind_of(json: &serde_json::Value) -> &'static str {
     match json {
         serde_json::Value::Null => "null",

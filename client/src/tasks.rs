@@ -1,4 +1,4 @@
-//! What journeys want people to do: the `Tasks` service.
+//! The `Tasks` service, which manages the tasks that journeys assign to people.
 
 use crate::client::Client;
 use crate::error::Error;
@@ -6,11 +6,11 @@ use crate::executions::Command;
 use sojourn_proto::v1::{self, tasks_client::TasksClient};
 
 impl Client {
-    /// The open tasks, those that are due first at the top; at most 100 where `limit` is 0. `queue` and `claimed_by` narrow them
-    /// where they are not empty.
+    /// Lists open tasks, earliest due first. A `limit` of 0 means 100. `queue` and `claimed_by` filter the list unless
+    /// they are empty.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn tasks(
         &self,
         queue: &str,
@@ -29,10 +29,10 @@ impl Client {
         .await
     }
 
-    /// Gives a task to somebody; to nobody, where `to` is empty.
+    /// Assigns a task to `to`, or releases it if `to` is empty.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] when another has it, or it is open no more.
+    /// [`crate::Code::Conflict`] if someone else has claimed the task or it is no longer open.
     pub async fn claim_task(
         &self,
         id: &str,
@@ -53,11 +53,11 @@ impl Client {
         .await
     }
 
-    /// Completes a task with what came of it, or says why it cannot be done. An awaited task gives the journey the result as
-    /// `action.NAME.result`.
+    /// Completes a task with a result, or marks it as failed with a reason. If the task is awaited, the journey
+    /// receives the result as `action.NAME.result`.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] when it is open no more.
+    /// [`crate::Code::Conflict`] if the task is no longer open.
     pub async fn complete_task(
         &self,
         id: &str,

@@ -5,12 +5,12 @@ use crate::error::Error;
 use sojourn_proto::v1::{self, templates_client::TemplatesClient};
 
 impl Client {
-    /// Makes or replaces a template: a line `Subject: …`, an empty line, then Markdown with `{{ … }}`. Look at `saved` in the
-    /// answer: it is false, and nothing was done, when the template has another revision by now than `expected_revision`
-    /// (0: there was none).
+    /// Creates or replaces a template: a `Subject: …` line, an empty line, and Markdown with `{{ … }}` expressions. If
+    /// its current revision is not `expected_revision` (0 for a new template), nothing is saved and the response's
+    /// `saved` is false.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] with what is wrong in it.
+    /// [`crate::Code::Invalid`] if the template is invalid.
     pub async fn put_template(
         &self,
         name: &str,
@@ -31,18 +31,18 @@ impl Client {
         .await
     }
 
-    /// All templates, by name, without their texts.
+    /// Lists templates, sorted by name, without their text.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn templates(&self) -> Result<Vec<v1::Template>, Error> {
         self.templates_named("").await
     }
 
-    /// A template with its text; `None`: there is none.
+    /// Returns a template with its text, if it exists.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn template(&self, name: &str) -> Result<Option<v1::Template>, Error> {
         Ok(self.templates_named(name).await?.pop())
     }
@@ -58,10 +58,10 @@ impl Client {
         Ok(answer.await?.templates)
     }
 
-    /// Deletes a template; false: there was none.
+    /// Deletes a template. Returns false if it did not exist.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn delete_template(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteTemplateRequest {
             workspace: self.workspace.to_string(),
@@ -145,11 +145,11 @@ impl Client {
         Ok(answer.await?.message.unwrap_or_default())
     }
 
-    /// Sets how often customers are written to, over all journeys, and when not: YAML with `caps` and `quiet`. An empty text: as
-    /// often as journeys say.
+    /// Sets the frequency caps and quiet hours for all journeys, as YAML with `caps` and `quiet`. An empty text removes
+    /// the policy.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] with what is wrong in it.
+    /// [`crate::Code::Invalid`] if the policy is invalid.
     pub async fn put_contact_policy(
         &self,
         text: &str,
@@ -181,10 +181,10 @@ impl Client {
         .await
     }
 
-    /// How often customers are written to; `None`: as often as journeys say.
+    /// Returns the contact policy, if there is one.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn contact_policy(&self) -> Result<Option<v1::ContactPolicy>, Error> {
         let request = v1::GetContactPolicyRequest {
             workspace: self.workspace.to_string(),

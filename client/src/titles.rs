@@ -1,14 +1,14 @@
-//! What people call types of signals.
+//! Display names for signal types.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, signals_client::SignalsClient};
 
 impl Client {
-    /// The titles of types of signals, by type. Reports on paths show them.
+    /// Lists the display names that path reports use for signal types, sorted by type.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn titles(&self) -> Result<Vec<v1::TypeTitle>, Error> {
         let request = v1::ListTitlesRequest {
             workspace: self.workspace.to_string(),
@@ -19,11 +19,11 @@ impl Client {
         Ok(answer.await?.titles)
     }
 
-    /// Says what types are called: `("Create_Fine", "Create Fine")`; an empty title takes that of the type away. With `only_new`,
-    /// types that have a title keep it. Answers how many were changed.
+    /// Sets the titles of signal types, such as `("Create_Fine", "Create Fine")`, and returns how many changed. An
+    /// empty title removes the type's title. With `only_new`, existing titles are kept.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] when a type or a title is none.
+    /// [`crate::Code::Invalid`] if a type or title is invalid.
     pub async fn put_titles(
         &self,
         titles: impl IntoIterator<Item = (String, String)>,

@@ -1,5 +1,5 @@
-//! Where customers are: what a node tells of its cluster ([`View`]), and the task that keeps listening to one. A hint:
-//! any node takes any request and forwards it once, so a stale view costs a hop, never an answer.
+//! The cluster's topology as a node reports it ([`View`]), and the task that keeps it current. It is only a hint: any
+//! node forwards a request to the owner, so a stale view costs one extra hop.
 
 use crate::nodes::{Address, Nodes, address, endpoint};
 use crate::presence;

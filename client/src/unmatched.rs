@@ -1,30 +1,30 @@
-//! Signals that moved nothing: what arrives and matches nothing.
+//! Queries for signals that moved nothing.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, signals_client::SignalsClient};
 
-/// Which signals that moved nothing; what is absent is not asked.
+/// A filter for signals that moved nothing. Unset fields match everything.
 #[derive(Clone, Debug, Default)]
 pub struct UnmatchedFilter {
-    /// In an execution of this journey.
+    /// Only signals for executions of this journey.
     pub journey: Option<String>,
-    /// In an execution that was in this stage.
+    /// Only signals for executions that were in this stage.
     pub stage: Option<String>,
-    /// Of this type.
+    /// Only signals of this type.
     pub kind: Option<String>,
-    /// So many in a page, at most 1,000.
+    /// The page size, up to 1,000.
     pub page_size: Option<u32>,
 }
 
 impl Client {
-    /// One page of the signals of the last 30 days that found an active execution and moved nothing in it, shard after
-    /// shard, newest first; `token` is the `next_page_token` of the page before, empty for the first. A page may have
-    /// fewer than asked for and not be the last: the last has no token. The first page also shows some of the newest
-    /// signals that concerned no execution (`no_match`), which are counted and not recorded.
+    /// Returns a page of the signals from the last 30 days that reached an active execution but did not move it, newest
+    /// first within each shard. `token` is the previous page's `next_page_token`, or empty for the first page. Only the
+    /// last page has no token; a short page is not necessarily the last. The first page also has a sample of the newest
+    /// `no_match` signals, which are counted but not recorded.
     ///
     /// # Errors
-    /// As every call; [`crate::Code::InvalidArgument`] for a token of other filters.
+    /// [`crate::Code::Invalid`] if the token belongs to a different filter.
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_client::Client) -> Result<(), sojourn_client::Error> {
@@ -46,11 +46,11 @@ impl Client {
         self.unmatched(filter, token, false).await
     }
 
-    /// The same, but only signals that did nothing at all: in no execution of their customer, and of a type that a live
-    /// journey names.
+    /// Like [`Client::unmatched_page`], but returns only signals that had no effect on any of the customer's executions
+    /// and whose type appears in a live journey.
     ///
     /// # Errors
-    /// As [`Client::unmatched_page`].
+    /// The same as [`Client::unmatched_page`].
     pub async fn nothing_at_all_page(
         &self,
         filter: &UnmatchedFilter,

@@ -1,15 +1,15 @@
-//! Views of the console that people saved: the `Views` service.
+//! The `Views` service, which manages saved console views.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, views_client::ViewsClient};
 
 impl Client {
-    /// Saves an address of the console, such as `/paths#view=flow`, under a name. Look at `saved` in the answer: it is false, and
-    /// nothing was done, when the view has another revision by now than `expected_revision` (0: there was none).
+    /// Saves a console address, such as `/paths#view=flow`, under a name. If the view's current revision is not
+    /// `expected_revision` (0 for a new view), nothing is saved and the response's `saved` is false.
     ///
     /// # Errors
-    /// [`crate::Code::Invalid`] when it is no address of a page.
+    /// [`crate::Code::Invalid`] if the address is not that of a console page.
     pub async fn put_view(
         &self,
         name: &str,
@@ -30,10 +30,10 @@ impl Client {
         .await
     }
 
-    /// All saved views, by name.
+    /// Lists saved views, sorted by name.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn views(&self) -> Result<Vec<v1::View>, Error> {
         let request = v1::ListViewsRequest {
             workspace: self.workspace.to_string(),
@@ -44,10 +44,10 @@ impl Client {
         Ok(answer.await?.views)
     }
 
-    /// Deletes a saved view; false: there was none.
+    /// Deletes a saved view. Returns false if it did not exist.
     ///
     /// # Errors
-    /// As every call.
+    /// Fails if the request cannot be completed.
     pub async fn delete_view(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteViewRequest {
             workspace: self.workspace.to_string(),

@@ -1,4 +1,4 @@
-//! Programs that do what journeys call for: the `Workers` service.
+//! A worker that handles `call` actions through the `Workers` service.
 
 use crate::client::Client;
 use crate::error::{Code, Error};
@@ -7,12 +7,12 @@ use std::future::Future;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// How long one request for calls waits for the first.
+/// How long each poll waits for the first call.
 const WAIT: Duration = Duration::from_secs(3);
-/// Before it is tried again after an error.
+/// The delay before polling again after an error.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Takes calls of some names and does them.
+/// A worker that takes and handles calls.
 #[derive(Clone)]
 pub struct Worker {
     client: Client,
@@ -23,7 +23,7 @@ pub struct Worker {
 }
 
 impl Client {
-    /// A worker for the calls of these names: what the action `call` has under `to`.
+    /// Creates a worker for calls with these names (the `to` of a `call` action).
     ///
     /// ```no_run
     /// # async fn example(client: sojourn_client::Client) -> Result<(), sojourn_client::Error> {
@@ -47,33 +47,34 @@ impl Client {
 }
 
 impl Worker {
-    /// How many calls it does at once; 1 by itself.
+    /// Sets the maximum number of concurrent calls. The default is 1.
     #[must_use]
     pub fn capacity(mut self, calls: usize) -> Worker {
         self.capacity = calls.max(1);
         self
     }
 
-    /// After how long a call goes to another worker when this one has died; 30 seconds by itself. A call that takes longer keeps
-    /// its worker.
+    /// Sets how long to wait before reassigning a call if this worker dies. The default is 30 seconds. A running worker
+    /// renews the lease of a call that takes longer.
     #[must_use]
     pub fn lease(mut self, lease: Duration) -> Worker {
         self.lease = lease.max(Duration::from_secs(1));
         self
     }
 
-    /// What people see in timelines.
+    /// Sets the name that appears in timelines.
     #[must_use]
     pub fn named(mut self, name: &str) -> Worker {
         name.clone_into(&mut self.name);
         self
     }
 
-    /// Does calls until something is wrong with the request itself. The result of `work` is JSON of at most 4 KiB, for the journey;
-    /// an error has the call tried again after a pause. A call may come twice: [`v1::Call::key`] tells.
+    /// Handles calls until the server rejects the worker's request as invalid. `work` returns a JSON result of at most
+    /// 4 KiB for the journey, or an error, which retries the call after a delay. A call can be delivered twice, so use
+    /// [`v1::Call::key`] to detect repeats.
     ///
     /// # Errors
-    /// [`Code::Invalid`]: no names, or too many.
+    /// [`Code::Invalid`] if there are no names or too many.
     pub async fn run<F, W>(self, work: F) -> Result<(), Error>
     where
         F: Fn(v1::Call) -> W,

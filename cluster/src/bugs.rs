@@ -1,5 +1,5 @@
-//! Bugs that this crate could have, put back on purpose: the proof that simulated worlds find them. Without the feature
-//! `put-back`, which only that proof turns on, there are none and nothing of this is compiled in.
+//! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are compiled in only with the
+//! `put-back` feature.
 
 /// A bug that can be put back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,7 +1,6 @@
-//! The environment: what a node uses of its machine, each part real or simulated.
+//! The machine resources that a node uses, each of which can be real or simulated.
 //!
-//! Log, checkpoint store, threads or tasks. Time and randomness are in [`crate::runtime`]. This module does not know
-//! what is stored.
+//! These are the log, the checkpoint store, and threads or tasks. Time and randomness are in [`crate::runtime`].
 
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;

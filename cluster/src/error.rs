@@ -1,6 +1,4 @@
-//! What can go wrong, worded so that an operator knows what to do.
-//!
-//! This module does not know how an error is shown, nor its number on any wire.
+//! Errors, with messages that tell an operator what to do.
 
 use crate::id::{GroupId, NodeId};
 use std::fmt;

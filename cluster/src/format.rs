@@ -1,7 +1,7 @@
-//! What this crate writes to disk: one format byte, then protobuf.
+//! The on-disk format: one format byte followed by protobuf.
 //!
-//! Entries of the log, votes, marks and manifests of checkpoints. Added to, never edited: numbers of fields and kinds
-//! stay forever. This module does not know where the bytes are put.
+//! It covers log entries, votes, marks and checkpoint manifests. Extend it but never edit it: field and kind numbers
+//! are permanent.
 
 use crate::id::Position;
 use crate::machine::EntryKind;

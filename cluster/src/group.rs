@@ -1,6 +1,6 @@
-//! A group: entries are proposed to it, reads are confirmed by it, and it says who owns it.
+//! A Raft group, which commits proposals, confirms reads and reports its owner.
 //!
-//! The one module, with its neighbours, that knows openraft. It does not know what is proposed.
+//! Only this module and its neighbours use openraft. Proposals are opaque to it.
 
 pub(crate) mod election_windows;
 mod export;

@@ -1,6 +1,6 @@
-//! A host: what one node has once for all its groups. The log, its writer, the checkpoints, and the care of both.
+//! The resources that all of a node's groups share: the log, its writer, the checkpoints and their maintenance.
 //!
-//! Knows how many groups there are and what they weigh; does not know what they replicate.
+//! The host knows the number and size of its groups, but not what they replicate.
 
 mod forgetting;
 mod opening;

@@ -1,6 +1,4 @@
-//! Names of things: shards, groups, nodes, positions in a log.
-//!
-//! This module does not know what a customer is, nor where a shard lives.
+//! Identifiers for shards, groups, nodes and log positions.
 
 use std::fmt;
 

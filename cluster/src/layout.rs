@@ -1,6 +1,6 @@
-//! The layout: which nodes vote for which shard, with a version. It is committed in the catalog; it is the intent.
+//! The layout: a versioned assignment of voters to shards, committed in the catalog.
 //!
-//! Pure. It does not know who is up, what a group's membership really is, nor how one moves towards the other.
+//! It is the intended placement, which can differ from a group's actual membership. This module is pure.
 
 use crate::id::{NodeId, ShardId};
 use std::collections::BTreeSet;

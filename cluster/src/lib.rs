@@ -1,10 +1,10 @@
-//! `cluster`: order and place.
+//! Ordering and placement for a replicated, sharded state machine.
 //!
-//! Which shard a key is in, which nodes hold it ([`ring`], [`layout`]); the order of what is decided for it (one Raft
-//! [`Group`] per shard, on a log shared by all groups of a node, see [`Host`]); and checkpoints, so that a restart is
-//! fast. It knows no journeys: what is replicated is a [`Machine`] that the caller gives.
+//! [`ring`] and [`layout`] map keys to shards and shards to nodes. Each shard is a Raft [`Group`], and all of a node's
+//! groups share one log (see [`Host`]). Checkpoints make restarts fast. The caller supplies the [`Machine`] to
+//! replicate, so this crate is independent of journeys.
 //!
-//! Groups of several voters use a [`transport`] between nodes, and a replica that is too far behind is given a
+//! Groups with several voters communicate over a [`transport`], and a replica that is too far behind receives a
 //! snapshot.
 
 pub mod bugs;

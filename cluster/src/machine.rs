@@ -1,6 +1,6 @@
-//! What a group replicates: the boundary towards the state that follows the log.
+//! The interface to the state machine that a group replicates.
 //!
-//! This module does not know what the entries mean; it only says when they are given to whom.
+//! It defines when entries are delivered, but not what they mean.
 
 use crate::id::Position;
 use bytes::Bytes;

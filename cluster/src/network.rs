@@ -1,6 +1,4 @@
-//! openraft's connections to the other members of a group, over the transport between nodes.
-//!
-//! This module does not know addresses, nor how frames travel.
+//! Implements openraft's network interface on the transport between nodes.
 
 pub(crate) mod commit_notice;
 

@@ -1,7 +1,7 @@
-//! From the layout that counts to the one that should be: which replicas move where, and in which order.
+//! Plans the replica moves, and their order, that lead from the current layout to the desired one.
 //!
-//! Pure: the same layout, nodes and wishes give the same plan everywhere. It does not know how a move is made, what it
-//! costs, nor how far an earlier plan has come: the caller asks for another when something has changed.
+//! The planner is pure: the same layout, nodes and policy give the same plan on every node. It does not track progress,
+//! so the caller requests a new plan when something changes.
 
 mod level;
 mod order;

@@ -1,6 +1,6 @@
-//! What is left of a damaged log, what cutting it would lose, and the cutting.
+//! Inspects a damaged log, reports what truncating it would lose, and truncates it.
 //!
-//! Only for a node that is stopped. It reads files, not groups: what a lost entry meant it cannot say.
+//! The node must be stopped. This module reads files directly and cannot interpret lost entries.
 
 use crate::error::{OpenError, todo};
 use crate::id::GroupId;

@@ -1,6 +1,4 @@
-//! A replica: a machine that follows its group's log, is cut into checkpoints and comes back from them.
-//!
-//! Knows openraft's state machine interface; does not know who leads, nor what entries mean.
+//! A replica: a machine that follows its group's log, writes checkpoints and recovers from them.
 
 mod checkpointing;
 mod driver;

@@ -1,7 +1,7 @@
-//! Which nodes a shard would best be on: consistent hashing with virtual nodes, bounded load and zones.
+//! Proposes nodes for each shard, using consistent hashing with virtual nodes, bounded load and zones.
 //!
-//! Pure: the same nodes give the same proposal everywhere. The ring only *proposes*; what counts is the layout in the
-//! catalog. It does not know what moving a shard costs, nor which nodes are up.
+//! The ring is pure: the same nodes give the same result everywhere. It ignores availability and the cost of moves, and
+//! only the layout in the catalog is authoritative.
 
 use crate::id::{NodeId, ShardId};
 use crate::runtime::mix;

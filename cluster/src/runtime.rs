@@ -1,6 +1,6 @@
-//! The runtime that Raft runs on: tokio, with randomness that a world can seed.
+//! The runtime for Raft: tokio, with randomness that a simulation can seed.
 //!
-//! Time comes from tokio's clock, so a paused clock pauses elections too. This module does not know what is scheduled.
+//! Time comes from tokio's clock, so pausing the clock also pauses elections.
 
 use openraft::{AsyncRuntime, OptionalSend, TokioInstant, TokioRuntime};
 use rand_core::{Error, RngCore};

@@ -1,6 +1,4 @@
-//! What a host counts, for metrics and for the curious.
-//!
-//! This module does not know how the figures are shown.
+//! A host's counters, for metrics and diagnostics.
 
 use crate::id::GroupId;
 use crate::log::Op;

@@ -1,4 +1,4 @@
-//! openraft's own storage suite, on the real log and the real checkpoints.
+//! Runs openraft's storage test suite against the real log and checkpoints.
 
 use crate::checkpoint::sled_store::SledStore;
 use crate::env::Executor;

@@ -1,6 +1,4 @@
-//! The types that define a log entry, a reply and a snapshot for openraft.
-//!
-//! This module does not know how any of them is stored.
+//! The log entry, response and snapshot types for openraft.
 
 use crate::checkpoint::{CheckpointStore, Pin};
 use crate::format::Manifest;

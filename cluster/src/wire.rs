@@ -1,7 +1,6 @@
-//! Between openraft's messages and the frames that nodes exchange.
+//! Converts between openraft's messages and the frames that nodes exchange.
 //!
-//! What comes from another node is checked before openraft sees it, for openraft trusts its callers and panics on what
-//! cannot be. This module does not know how frames travel.
+//! Incoming frames are validated first, because openraft trusts its callers and panics on impossible input.
 
 use crate::format::{self, Cover, Covering};
 use crate::id::NodeId;

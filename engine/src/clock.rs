@@ -1,4 +1,4 @@
-//! The one place where the node reads a clock.
+//! The only place where the node reads the wall clock.
 
 use sojourn_journey::time::Time;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! How much room is left on a disk.
+//! Measures free disk space.
 
 use std::path::Path;
 

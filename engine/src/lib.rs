@@ -1,8 +1,8 @@
-//! A node without its network API: it decides, applies, keeps and acts.
+//! A node without its network API: it makes and applies decisions, stores them and runs actions.
 //!
-//! [`actors`] decide, [`shard`] is the replicated state and its owner, [`history`] what happened, [`catalog`] the journeys
-//! and the cluster's own state, [`actions`] what is done in the world, [`convert`] the only place that sees stored or sent
-//! types beside those of the rules. It does not know who calls it: the server around it is the crate `sojourn-node`.
+//! [`actors`] make decisions. [`shard`] holds the replicated state and its owner, [`history`] stores past decisions,
+//! and [`catalog`] stores journeys and cluster state. [`actions`] performs side effects, and [`convert`] translates
+//! between protobuf types and those of the rules. The `sojourn-node` crate builds the server around this one.
 
 pub mod actions;
 pub mod actors;

@@ -1,4 +1,5 @@
-//! The node's limits. Meeting one is an answer, not a wait. Those of the language are in `sojourn_journey::limits`.
+//! The engine's limits. Reaching one returns an error instead of blocking. The language's limits are in
+//! `sojourn_journey::limits`.
 
 use std::time::Duration;
 

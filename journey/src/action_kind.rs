@@ -1,5 +1,5 @@
-//! The kinds of actions, and what each needs. Everything that depends on the kind is an exhaustive match here or where it is
-//! done (`engine/src/actions`), so that the compiler names what a new kind lacks.
+//! The kinds of action and their requirements. Code that depends on the kind uses exhaustive matches, here and in
+//! `engine/src/actions`, so that the compiler finds every place that a new kind must handle.
 
 use std::fmt;
 

@@ -1,5 +1,5 @@
-//! What is different in another text of a journey, in sentences. It compares what was compiled: comments, the order of
-//! keys and the like make no difference.
+//! Describes the differences between two definitions of a journey. It compares the compiled forms, so it ignores
+//! comments and key order.
 
 use crate::compiled::{Compiled, Stage};
 

@@ -1,5 +1,5 @@
-//! From the author's text to a [`Compiled`] journey, with every problem located. Knows no catalog: what exists there is
-//! handed in as [`Known`].
+//! Compiles a definition to a [`Compiled`] journey, reporting the location of every problem. The caller passes in the
+//! catalog's contents as [`Known`].
 
 mod action;
 mod message;

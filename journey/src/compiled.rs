@@ -1,5 +1,5 @@
-//! A journey as the rules use it: everything checked, expressions compiled, places named. Immutable, shared by `Arc`.
-//! Knows no text and no line numbers: those end with `compile`.
+//! The compiled form of a journey: validated, with expressions compiled and places named. It is immutable, shared
+//! through `Arc`, and has no source text or line numbers.
 
 use crate::action_kind::ActionKind;
 use crate::expr::Expression;

@@ -1,5 +1,5 @@
-//! The order in which a journey expects signals: the paths of its customers are compared with it. Only types count: what a
-//! condition says of a signal is not in a path.
+//! The order in which a journey expects signals, for comparison with customers' paths. Only signal types are used,
+//! because paths do not contain the data that conditions test.
 
 use crate::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
 use std::collections::{BTreeMap, BTreeSet};

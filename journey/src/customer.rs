@@ -1,5 +1,5 @@
-//! The customer record: who the customer is and which runs of which journeys it has or had.
-//! Knows nothing of recent signal ids and of decision chains: those are the owner's.
+//! The customer record: a customer's identity and their current and past runs of journeys. Recent signal IDs and the
+//! decision chain are kept by the engine.
 
 use crate::contact::consent;
 use crate::early::EarlyFact;

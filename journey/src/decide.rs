@@ -1,6 +1,5 @@
-//! What happens next: one input on one execution gives events. The order of the rules is that of the language's page,
-//! "What one signal does to one execution". Knows no other execution, no clock and no storage: the time comes in, and
-//! the events go out to be agreed on before anything is done.
+//! Decides which events one input causes in one execution. The rules run in the order given under "How a signal is
+//! processed" in docs/language.md. The caller passes in the time and must commit the events before acting on them.
 
 mod action;
 mod command;

@@ -1,6 +1,5 @@
-//! A journey as its author writes it: one type per kind of map, from which both the reader and the JSON Schema come, so
-//! that they cannot differ. Knows what keys there are and of what kind their values are; what they mean together is
-//! `compile`'s.
+//! The source form of a journey, with one type per kind of map. The reader and the JSON Schema are both derived from
+//! these types, so they cannot diverge. This module defines the keys and their types, and `compile` gives them meaning.
 
 mod read;
 mod scalar;

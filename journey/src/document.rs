@@ -1,8 +1,7 @@
-//! A YAML or JSON text as a tree in which everything knows its place. Knows no journey: what the keys mean is
-//! `definition`'s.
+//! Parses YAML or JSON into a tree in which every node has a source location. `definition` interprets the keys.
 //!
-//! The tree is made first and read afterwards, so that every problem of a text is found, not only the first, and a
-//! misspelt key does not hide what is below it.
+//! The whole tree is built before it is read, so every problem is reported and a misspelt key does not hide the
+//! problems below it.
 
 mod json;
 

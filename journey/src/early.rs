@@ -1,5 +1,5 @@
-//! Facts that come before the execution that they are for. A journey with `lookback` counts those that came shortly
-//! before its entry: until then they are kept in the customer record. Knows no execution.
+//! Facts that arrive before an execution starts. They are kept in the customer record, so that a journey with
+//! `lookback` can use recent ones at entry.
 
 use crate::compiled::{Compiled, FactPath};
 use crate::customer::{Customer, Run};

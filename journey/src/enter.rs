@@ -1,4 +1,4 @@
-//! Entering: the first events of an execution. Whether it may start is decided in `plan`.
+//! Produces the first events of an execution. `plan` decides whether it may start.
 
 use crate::compiled::Compiled;
 use crate::customer::Customer;

@@ -1,5 +1,5 @@
-//! What happened in an execution. A closed list: it is the system's vocabulary.
-//! Events are facts of the past: never refused, stored forever, added to and never edited.
+//! The closed set of events that can occur in an execution. Events record the past and are never rejected. Stored
+//! events must stay readable, so add variants but never edit them.
 
 use crate::action_kind::ActionKind;
 use crate::execution::{Status, Timer};

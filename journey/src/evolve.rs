@@ -1,5 +1,5 @@
-//! What a state becomes by one event. Total: any event on any state gives a state, and nothing here reads a definition,
-//! a clock or an expression, so that every replica makes the same of the same events, whatever its version.
+//! Applies an event to a state. The function is total and reads no definition, clock or expression, so every replica
+//! derives the same state from the same events, whatever its version.
 
 use crate::event::{Action, ActionOutcome, Cause, Event, EventKind};
 use crate::execution::{

@@ -1,4 +1,4 @@
-//! The state of one execution: what `evolve` makes of its events.
+//! The state of one execution, which `evolve` derives from its events.
 
 use crate::event::{Action, By};
 use crate::signal::{Identifier, Signal};

@@ -1,9 +1,9 @@
-//! Expressions: what a journey asks of a signal, a customer and what is known.
+//! Expressions over a signal, a customer and known facts.
 //!
-//! The text is Common Expression Language, read by the `cel` crate's parser and lowered into a tree of our own, which is
-//! evaluated here. Not by `cel`'s evaluator, for it has no budget of steps or memory, iterates hash maps, stops at the
-//! first missing key without saying which path it was, and calls `has(a.b.c)` an error where `a` never arrived.
-//! Knows no journey and no YAML: it is given a text and a [`Scope`].
+//! Expressions are written in the Common Expression Language, parsed by the `cel` crate and lowered to a tree that is
+//! evaluated here against a [`Scope`]. `cel`'s own evaluator is not used, because it has no step or memory budget,
+//! iterates over hash maps, stops at the first missing key without giving its path, and treats `has(a.b.c)` as an error
+//! when `a` is missing.
 //!
 //! Where it differs from CEL, it is for data that comes as it comes:
 //! - what is missing is unknown, and so is what lies below a null or beyond the end of a list;

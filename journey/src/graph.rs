@@ -1,4 +1,4 @@
-//! A journey as a picture: text for Mermaid and for Graphviz. Knows no counts and no customers.
+//! Renders a journey as a Mermaid or Graphviz diagram.
 
 use crate::compiled::{Compiled, Transition, Trigger};
 use crate::expr::Expression;

@@ -1,5 +1,4 @@
-//! Who is meant: identifiers in their one written form, the hash that places a customer, and the id of an execution.
-//! Knows no shards: it gives the hash, others cut it.
+//! Normalised identifiers, the customer hash from which a shard is chosen, and execution IDs.
 
 use crate::limits;
 use crate::problem::short;

@@ -1,12 +1,12 @@
-//! The rules of Sojourn: what a journey is and what a signal does to an execution.
+//! Sojourn's rules: what a journey is and how a signal affects an execution.
 //!
-//! Pure: no async, no clock, no randomness, no files, no logging, no order of a hash map. Time and chance come in as data.
-//! This crate does not know where executions live, who orders their inputs, and who acts on what they owe.
+//! This crate is pure. It has no async code, clocks, randomness, files, logging or dependence on hash map order. Time
+//! and random values are passed in. Other crates store executions, order their inputs and perform their effects.
 //!
 //! # A tour
 //!
-//! An author's text becomes a [`compiled::Compiled`] journey by [`compile::Journey::compile`], with every problem located.
-//! From then on:
+//! [`compile::Journey::compile`] turns a definition into a [`compiled::Compiled`] journey and locates every problem.
+//! After that:
 //!
 //! - [`plan::plan`] says whom one signal concerns: which executions of the customer, and which journeys it enters;
 //! - [`enter::enter`] and [`decide::decide`] say what happens: an input on a state gives events, and nothing else happens;
@@ -16,7 +16,7 @@
 //! - [`why::why`] says why an execution is where it is, and [`tally::Tally`] where all of them are;
 //! - [`simulate::Simulation`] does all of it with a virtual clock, and [`testfile::run`] compares that with a file.
 //!
-//! One signal, by hand:
+//! This example processes one signal step by step:
 //!
 //! ```
 //! use sojourn_journey::compile::{Journey, Known};

@@ -1,5 +1,5 @@
-//! The limits that the rules themselves hold, each with its name. Meeting one is an answer, never a wait and never a
-//! panic. Limits of the language (sizes of a journey's text) are in `compile`.
+//! The limits that the rules enforce. Reaching one produces a result and never blocks or panics. Limits on the size of
+//! a definition are in `compile`.
 
 use crate::time::Span;
 

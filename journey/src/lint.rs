@@ -1,7 +1,7 @@
-//! What is allowed and most likely wrong. Knows a compiled journey and where its parts are in the text.
+//! Finds likely mistakes in a compiled journey.
 //!
-//! Most of it are warnings: the author may know better. What is certain never to work is an error: a loop that never
-//! waits, a condition that can never hold, an action that can never be done.
+//! Most findings are warnings, because they may be intentional. Anything that can never work is an error, such as a
+//! loop that never waits, a condition that can never be true or an action that can never run.
 
 mod action;
 mod flow;

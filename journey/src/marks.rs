@@ -1,4 +1,4 @@
-//! Conditions on single signals, away from any journey: a path definition says with them which signals count.
+//! Evaluates conditions on single signals outside any journey, for path definitions.
 
 use crate::customer::Customer;
 use crate::expr::{Base, Expression, Scope};

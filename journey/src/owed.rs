@@ -1,4 +1,4 @@
-//! What an execution owes the world, read from its state alone: no definition, no clock.
+//! Derives an execution's pending timers and actions from its state alone, without a definition or clock.
 
 use crate::action_kind::ActionKind;
 use crate::execution::{Execution, Owed, Status, Timer};

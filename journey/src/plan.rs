@@ -1,5 +1,5 @@
-//! Whom one signal concerns: which executions of the customer, and which journeys it enters. Only journeys whose entry
-//! names the signal's type are looked at, and those in which the customer has a run.
+//! Determines which of a customer's executions a signal concerns and which journeys it enters. It considers only
+//! journeys whose entry rules use the signal's type, and those in which the customer has a run.
 
 use crate::compiled::{Compiled, CompiledEntry, Reentry};
 use crate::customer::{Customer, CustomerChange, Run};

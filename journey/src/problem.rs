@@ -1,4 +1,4 @@
-//! What is wrong with a journey, and where. Knows no terminal and no wire: it is data that both show.
+//! An error or warning in a journey, with its location.
 
 use std::fmt;
 

@@ -1,5 +1,4 @@
-//! The fate of a signal in one execution, read from the events that it made there. Knows no positions: those belong to
-//! the code that ordered the decision.
+//! Derives a signal's fate in one execution from the events that it caused. The engine adds the log position.
 
 use crate::event::{Event, EventKind};
 use crate::execution::Status;

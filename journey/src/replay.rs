@@ -1,5 +1,4 @@
-//! What was recorded of customers, run through a text: what would have become of them. One customer after the other, each
-//! by the times that their signals give.
+//! Replays customers' recorded inputs through a definition, one customer at a time and by event time.
 
 use crate::compiled::Compiled;
 use crate::decide::AttemptResult;

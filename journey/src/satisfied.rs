@@ -1,5 +1,5 @@
-//! Whether a way out waits for its condition alone: it has no trigger, or what its trigger waits for has come in this
-//! visit. What has come stays so, whether the condition held at that moment or not.
+//! Determines whether a transition is waiting only for its condition, because it has no trigger or its trigger has
+//! fired during this visit. A trigger stays satisfied even if the condition was false when it fired.
 
 use crate::compiled::{Transition, Trigger};
 use crate::execution::Execution;

@@ -1,5 +1,5 @@
-//! The JSON Schema of a journey, for editors. It comes from the types that the reader comes from, so the two say the
-//! same; a copy is committed beside this crate, and a test holds it up to date.
+//! Generates the journey JSON Schema for editors, from the same types as the reader. A test keeps the committed copy up
+//! to date.
 
 /// The schema as JSON, with a line feed at its end.
 pub fn text() -> String {

@@ -1,4 +1,4 @@
-//! What happened: the signal, as the rules see it. Knows no wire and no workspace.
+//! A signal as the rules see it, independent of protobuf and workspaces.
 
 use crate::time::Time;
 use crate::value::Value;

@@ -1,6 +1,6 @@
-//! A run with a clock that only the inputs move: the base of `journey test`, of `simulate` and of the sandbox. It calls
-//! the same `plan`, `enter` and `decide` as a server does. It acts on nothing: actions are recorded as they would have
-//! been, and settled at once as skipped, except those whose result the journey waits for; these wait for [`Simulation::result`].
+//! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the sandbox are built on
+//! it, and it calls the same `plan`, `enter` and `decide` as a server. Actions are recorded and settled as skipped
+//! instead of being run, except for awaited actions, which wait for [`Simulation::result`].
 
 use crate::compiled::Compiled;
 use crate::customer::Customer;

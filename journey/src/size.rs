@@ -1,5 +1,4 @@
-//! How much memory values and signals take, roughly and alike on every machine, and how deep values nest: what the
-//! limits of `limits` count.
+//! Estimates the size and depth of values and signals for `limits`. The estimates are the same on every machine.
 
 use crate::execution::Execution;
 use crate::signal::Signal;

@@ -1,8 +1,8 @@
-//! Counting what happens to executions: customers by stage, outcomes, flows, time in stage. A server counts while it
-//! applies, `simulate` while it runs; both report from here.
+//! Counts customers per stage, outcomes, transitions and time in stage. The server counts during apply and `simulate`
+//! counts as it runs, and both report from these counts.
 //!
-//! Tallies of shards, or of versions, are merged by adding, so a report costs the same however long the history is. Time in
-//! stage goes by `occurred` and counts completed visits only.
+//! Tallies from different shards or versions merge by addition, so the cost of a report does not grow with the history.
+//! Time in stage uses `occurred` and includes only completed visits.
 
 mod durations;
 mod sketch;

@@ -1,5 +1,5 @@
-//! `journey test`: a file of signals and times, and the stages, actions and waits that are expected of them. It runs in
-//! a [`Simulation`]. Knows no files: it is given their text.
+//! Runs test files for `journey test`. A test sends signals, advances time and checks stages, actions and waits in a
+//! [`Simulation`]. The caller passes in the file's text.
 //!
 //! ```yaml
 //! tests:
@@ -20,11 +20,11 @@
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
 //! ```
 //!
-//! `expect` may name `receipt`, `stage`, `status`, `outcome`, `actions` (all that this step made, in order, each by kind or
-//! by place), `waits` (types of signals that a way out waits for), `due` (when the next timer is due: a time, or a span
-//! from the start of the test), `vars`, `facts` and `kept` (by name, each with its value), `goal` (`in_time`, `late` or
-//! `none`), `incident` (a part of its place or text), `refused`, and `instance` (which one, where the customer has several).
-//! An incident that is not expected fails the test, except of an action that the test itself had fail.
+//! `expect` accepts `receipt`, `stage`, `status`, `outcome`, `actions` (all of this step's actions in order, by kind or
+//! place), `waits` (the signal types that transitions are waiting for), `due` (the next timer, as a time or a duration
+//! from the start of the test), `vars`, `facts` and `kept` (values by name), `goal` (`in_time`, `late` or `none`),
+//! `incident` (part of its place or message), `refused`, and `instance` (which selects one of several executions). An
+//! unexpected incident fails the test, unless it comes from an action that the test itself failed.
 
 use crate::compiled::Compiled;
 use crate::decide::{AttemptResult, ByHand, Command};

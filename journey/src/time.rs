@@ -1,4 +1,4 @@
-//! Points and spans of time, as data. Knows no clock: the caller reads it and passes the time in.
+//! Timestamps and durations. The caller reads the clock and passes the time in.
 
 use std::fmt;
 

@@ -1,4 +1,5 @@
-//! Values of facts, variables and data: JSON's, with times, durations and bytes. No NaN, no infinity.
+//! The values of facts, variables and data: JSON's types plus times, durations and bytes. NaN and infinity are not
+//! allowed.
 
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;

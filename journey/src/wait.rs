@@ -1,6 +1,6 @@
-//! Spans and points in time as a journey writes them: `3d`, one month in Amsterdam, a date, a field and an offset,
-//! sixteen business hours. Knows no timers: it says when something is due. Time zones are those compiled into the
-//! program, never the machine's, so that every node computes the same instants.
+//! Computes due times from a journey's time specifications, such as `3d`, one month in Amsterdam, a date, a field with
+//! an offset, or sixteen business hours. It uses the time zone database compiled into the program, never the machine's,
+//! so every node computes the same instants.
 
 use crate::expr::{Base, Expression, Miss, Scope};
 use crate::time::{Span, Time};

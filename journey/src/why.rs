@@ -1,5 +1,5 @@
-//! Why an execution is where it is: every way out, what it waits for, what already holds, and what has never arrived.
-//! Decides nothing: it reads the same conditions that `decide` reads.
+//! Explains what each of an execution's transitions is waiting for, which conditions are true and which values are
+//! missing. It evaluates the same conditions as `decide`, without changing anything.
 
 use crate::compiled::{Compiled, Stage, Transition, Trigger};
 use crate::customer::Customer;

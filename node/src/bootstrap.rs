@@ -1,5 +1,4 @@
-//! What a node finds out about itself before it starts: who it is, where others reach it, which cluster it belongs to,
-//! and that cluster's catalog.
+//! Determines a node's identity, addresses, cluster and catalog before it starts.
 
 use crate::config::Config;
 use crate::folder::Folder;

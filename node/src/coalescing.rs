@@ -1,7 +1,7 @@
-//! A client's connection that lets other tasks run before it writes, so that the answers of one log entry leave together.
+//! A client connection that yields before writing, so that the responses for one log entry are sent together.
 //!
-//! tokio runs the task that was woken last at once. Without this, each answer wakes the connection and costs a system call and
-//! a packet of its own. (`disable_lifo_slot` would do too, but needs a compiler flag that an installed program is built without.)
+//! tokio immediately runs the most recently woken task, so each response would otherwise cost its own system call and
+//! packet. `disable_lifo_slot` would also work, but it needs a compiler flag that `cargo install` does not set.
 
 use std::io;
 use std::pin::Pin;

@@ -1,4 +1,5 @@
-//! The configuration of a node: flags, then `SOJOURN_SECTION__KEY`, then the file, then the defaults.
+//! A node's configuration. Flags override `SOJOURN_SECTION__KEY` variables, which override the file and then the
+//! defaults.
 
 mod reading;
 
@@ -280,19 +281,19 @@ const DEDUP_SECONDS_MAX: u64 = 366 * 86_400;
 /// What the command line may override.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Flags {
-    /// The data folder
+    /// Data directory
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// Where gRPC listens; port 0 takes a free one
+    /// Address for gRPC; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
     pub listen: Option<SocketAddr>,
-    /// Where HTTP listens (health, readiness, metrics); port 0 takes a free one
+    /// Address for HTTP (console, health checks and metrics); port 0 picks a free port
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
     pub http: Option<SocketAddr>,
-    /// Where other nodes reach this one; port 0 takes a free one, as it is when gRPC takes a free one
+    /// Address for traffic between nodes; a free port is picked if this or the gRPC port is 0
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = reading::address)]
     pub peer: Option<SocketAddr>,
-    /// How many shards, at the first start only: a power of two
+    /// Number of shards, a power of two; used only when the cluster is created
     #[arg(long, value_name = "N")]
     pub shards: Option<u16>,
 }

@@ -1,4 +1,4 @@
-//! Errors of the API: gRPC codes with rich details, written for the user who must act.
+//! API errors: gRPC codes with rich details and actionable messages.
 
 use sojourn_cluster::NodeId;
 use sojourn_engine::actors::Reply;

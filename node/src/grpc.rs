@@ -1,5 +1,4 @@
-//! The gRPC port: the public services, also for gRPC-Web; health, which says what readiness says; reflection, for tools that
-//! read the services from the server.
+//! The gRPC port: the public services (also as gRPC-Web), a health service that mirrors readiness, and reflection.
 
 use crate::api::context::ApiContext;
 use crate::coalescing::Coalescing;

@@ -1,5 +1,4 @@
-//! The HTTP port: the web console with the services that it calls, health (the process lives), readiness (of this node, and
-//! of the cluster), metrics.
+//! The HTTP port: the web console and the services that it calls, liveness, node and cluster readiness, and metrics.
 
 mod answer;
 mod console;

@@ -1,4 +1,4 @@
-//! The server of Sojourn: the only place where rules, order and wire meet.
+//! The Sojourn server, which combines the rules, replication and the network API.
 
 pub mod api;
 mod backup;

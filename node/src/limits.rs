@@ -1,5 +1,4 @@
-//! The limits of the server around the engine, whose own are in `crate::limits`. Reaching one is an answer, not
-//! a wait.
+//! The server's limits, together with those of the engine. Reaching one returns an error instead of blocking.
 
 pub use sojourn_engine::limits::*;
 pub use sojourn_proto::list_limits::BATCH_SIGNALS;

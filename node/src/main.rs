@@ -1,4 +1,4 @@
-//! The binary `sojourn`: parse, run, exit codes.
+//! The `sojourn` binary: parses the command line, runs the command and sets the exit code.
 
 mod memory;
 
@@ -17,7 +17,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
-/// Customers on their way, durably
+/// Run customer journeys and analyse the paths that customers take
 #[derive(Debug, Parser)]
 #[command(name = "sojourn", version = VERSION.as_str(), disable_help_subcommand = true)]
 struct Sojourn {

@@ -1,6 +1,6 @@
-//! The allocator, and giving memory back: what one worker allocated and another freed stays with the first until that
-//! one looks. Actors are woken and passivated on different workers, so without this an idle node would keep the memory
-//! of its busiest minute.
+//! The global allocator, and the release of unused memory. A block that one worker thread allocates and another frees
+//! stays with the first thread until that thread collects it. Actors start and stop on different threads, so an idle
+//! node would otherwise keep its peak memory.
 
 mod thread_cache;
 

@@ -1,4 +1,4 @@
-//! What the node counts of itself, for Prometheus: receipts and refusals here, everything else read when it is scraped.
+//! Prometheus metrics. Receipts and rejections are counted here, and everything else is read at scrape time.
 
 mod cluster;
 mod health;

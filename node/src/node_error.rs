@@ -1,4 +1,4 @@
-//! Why a node cannot start, or had to stop, for `sojourn serve` and its exit code.
+//! The reasons that a node cannot start or has to stop, which determine the exit code of `sojourn serve`.
 
 use crate::folder::FolderError;
 use sojourn_cluster::transport::dial::chain;

@@ -1,4 +1,4 @@
-//! How the methods of our services become those of tonic's traits.
+//! Implements tonic's service traits by delegating to our own methods.
 
 /// Answers the methods of a service with those of the same names that its type has.
 ///

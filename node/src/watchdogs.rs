@@ -1,4 +1,4 @@
-//! Watches the wall clock, and logs what it sees.
+//! Monitors the wall clock and logs anomalies.
 
 use std::time::Duration;
 

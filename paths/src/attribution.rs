@@ -1,4 +1,4 @@
-//! Which channels bring conversions: shares by rules, and by a chain of the steps between channels.
+//! Attributes conversions to channels, using fixed rules and a Markov chain.
 
 mod chain;
 

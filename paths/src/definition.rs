@@ -1,5 +1,5 @@
-//! Path definitions: which signals are touchpoints, in which stages, and where a path ends. A definition is a view: what it says
-//! holds for the past as well.
+//! Path definitions, which select touchpoints, group them into stages and say where a path ends. A definition is a
+//! view, so it also applies to past signals.
 
 use crate::log::{END, START};
 use crate::query::{Query, one_or_many};

@@ -1,5 +1,4 @@
-//! A journey along the most frequent paths, to be read and changed by its designer; and what it does with the customers who took
-//! these paths.
+//! Generates a starter journey from the most frequent paths, and tests it on the customers who took them.
 
 use crate::log::{Activity, Case, Log};
 use crate::query::Query;

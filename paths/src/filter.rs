@@ -1,5 +1,5 @@
-//! Which cases count: those that fulfil every condition of a query. Each figure of a report has a condition that finds the cases
-//! which it counted.
+//! Selects the cases that meet all of a query's conditions. Every figure in a report has a condition that selects the
+//! cases that it counted.
 
 use crate::definition::fits;
 use crate::log::{Activity, Case, END, Log, LogBuilder};

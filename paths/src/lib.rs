@@ -1,5 +1,5 @@
-//! Path Finder and analytics: event logs, the paths in them, and reports on these. Pure: events come in as data, reports go
-//! out as data. Formats of event logs are read by [`read`] and written by [`write`].
+//! Path Finder: event logs, their paths and reports on them. This crate is pure, taking events and returning reports as
+//! data. [`read`] and [`write`] handle the log formats.
 //!
 //! ```
 //! use sojourn_paths::{Event, LogBuilder, Query, report};

@@ -1,4 +1,4 @@
-//! An event log in memory: the trace of each case, its events by time, those of equal time in the order of their arrival.
+//! An in-memory event log. Each case's events are sorted by time, and then by arrival.
 
 use crate::definition::MARK;
 use crate::trace::{self, Step, Steps};

@@ -1,4 +1,4 @@
-//! What is asked of a log: the object that users write into a file, and that drives every report.
+//! The report configuration that users write.
 
 use crate::filter::Filter;
 use jiff::tz::TimeZone;

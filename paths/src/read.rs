@@ -1,5 +1,5 @@
-//! Event logs as other programs write them: XES (IEEE 1849) and OCEL 2.0. Each reader gives one event at a time, and holds
-//! neither the file nor a trace. What becomes of an event is for its caller to say.
+//! Streaming readers for XES (IEEE 1849) and OCEL 2.0. Each yields one event at a time, without holding the file or a
+//! whole trace in memory.
 //!
 //! ```
 //! use sojourn_paths::read::{Xes, key};

@@ -1,5 +1,5 @@
-//! Reports on a log. What each means, and its JSON: docs/paths.md. Counts and sums are whole numbers until the end, where shares
-//! and means are computed once.
+//! Reports on a log, as described in docs/paths.md. Counts and sums stay integers until the end, when shares and means
+//! are computed.
 
 mod align;
 mod cases;

@@ -1,7 +1,7 @@
-//! The events of one case in few bytes: for each the number of its activity, the time since the event before, and in logs that
-//! have them the time since it began. Between 4 and 6 bytes an event in the logs of real processes.
+//! A compact encoding of one case's events. Each event stores its activity number, the time since the previous event
+//! and, if the log has start times, its duration. Real logs need 4 to 6 bytes per event.
 //!
-//! Servers keep traces in this form: it is added to, never edited.
+//! Servers store traces in this form, so extend it but never edit it.
 
 use crate::log::Activity;
 

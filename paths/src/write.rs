@@ -1,7 +1,7 @@
-//! Event logs as other programs read them: tables (CSV), XES (IEEE 1849) and OCEL 2.0.
+//! Writers for CSV, XES (IEEE 1849) and OCEL 2.0.
 //!
-//! Some formats say before the first event which columns, types or objects there are. An [`Outline`] finds it in a first
-//! look at the events; XES needs none.
+//! Some formats declare their columns, types or objects before the first event. An [`Outline`] collects them in a first
+//! pass, which XES does not need.
 //!
 //! ```
 //! use sojourn_paths::read::{Attribute, Case, Event, Kind};

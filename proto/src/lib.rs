@@ -1,7 +1,6 @@
-//! The wire and the stored formats of Sojourn: schemas and generated code, nothing else.
+//! Sojourn's API and stored formats: the protobuf schemas and the code generated from them.
 //!
-//! Knows no rules: what a field means to the engine is decided elsewhere. Formats are added to, never edited.
-//! `vectors/` holds bytes that every implementation must reproduce.
+//! Extend these formats but never edit them. `vectors/` holds test vectors that every implementation must reproduce.
 
 pub mod codec;
 pub mod list_limits;

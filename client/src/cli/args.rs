@@ -1,4 +1,4 @@
-//! How words of a command line are read. Each reader says what it found and what it expected.
+//! Parsers for command-line values. Each error states what was found and what was expected.
 
 use crate::input::keep_digits;
 use jiff::Timestamp;

@@ -1,6 +1,5 @@
-//! `bench`: what a server does per second and how long a signal takes, beside an echo that does nothing with the same
-//! messages in alternating runs. The ratio of the two says more of a server than its rate, for it does not depend on
-//! the machine.
+//! `bench`: measures a server's throughput and latency, alternating with a no-op echo server that receives the same
+//! messages. The ratio between the two is more informative than the absolute rate, which depends on the machine.
 
 mod echo;
 mod executions;
@@ -16,11 +15,11 @@ use std::time::Duration;
 /// `sojourn bench …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum BenchCommand {
-    /// Send signals as fast as the server takes them, or at a rate
+    /// Send signals as fast as possible, or at a fixed rate
     Signals(SignalsArgs),
-    /// Make many executions
+    /// Create a large number of executions
     Executions(ExecutionsArgs),
-    /// The echo that `bench signals` measures against; it starts one by itself
+    /// Run the no-op echo server that `bench signals` starts as its baseline
     #[command(hide = true)]
     EchoServer,
 }
@@ -28,37 +27,37 @@ pub enum BenchCommand {
 /// `sojourn bench signals`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct SignalsArgs {
-    /// How many signals are under way at once, one run for each
+    /// Number of signals in flight; each value is a separate run
     #[arg(long, value_name = "N,…", value_delimiter = ',', default_values_t = [1, 64, 256], value_parser = args::positive)]
     in_flight: Vec<usize>,
-    /// By the stream instead of one call per signal
+    /// Use a stream instead of one request per signal
     #[arg(long)]
     stream: bool,
-    /// How many customers the signals are of
+    /// Number of customers to spread the signals over
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = args::positive)]
     customers: usize,
     /// Bytes of data in each signal
     #[arg(long, default_value_t = 200, value_name = "N")]
     data_bytes: usize,
-    /// Connections; to a cluster, shared out among the nodes that own something, at least one each
+    /// Number of connections, shared among the nodes that own shards (at least one each)
     #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::positive)]
     connections: usize,
-    /// How long each run lasts
+    /// Duration of each run, in seconds
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=3_600))]
     seconds: u64,
-    /// Runs of echo and server each, taking turns; the rate is the median
+    /// Number of alternating echo and server runs; the median rate is reported
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = args::positive)]
     rounds: usize,
-    /// Open loop: so many signals a second, whatever the server does; latency from the intended start, and no --in-flight
+    /// Send this many signals per second instead of using --in-flight; latency is measured from each scheduled start
     #[arg(long, value_name = "RATE", value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     open: Option<u64>,
-    /// The server's process on this machine: its CPU time is shown
+    /// Process ID of a local server, to report its CPU time
     #[arg(long, value_name = "PID")]
     server_pid: Option<u32>,
-    /// Leave the echo out
+    /// Skip the comparison with the no-op echo server
     #[arg(long)]
     no_echo: bool,
-    /// An echo that runs already
+    /// Address of an echo server that is already running
     #[arg(long, value_name = "URL", hide = true, conflicts_with = "no_echo")]
     echo: Option<String>,
 }
@@ -66,19 +65,19 @@ pub struct SignalsArgs {
 /// `sojourn bench executions`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ExecutionsArgs {
-    /// How many
+    /// Number of executions to create
     #[arg(long, default_value_t = 1_000_000, value_name = "N", value_parser = args::positive)]
     count: usize,
-    /// Connections
+    /// Number of connections
     #[arg(long, default_value_t = 4, value_name = "N", value_parser = args::positive)]
     connections: usize,
     /// Bytes of data in each signal
     #[arg(long, default_value_t = 0, value_name = "N")]
     data_bytes: usize,
-    /// The server's process on this machine: its memory is shown, before and after
+    /// Process ID of a local server, to report its memory before and after
     #[arg(long, value_name = "PID")]
     server_pid: Option<u32>,
-    /// How long the server is left alone before its memory is read again
+    /// How long to leave the server idle before measuring its memory again
     #[arg(long, default_value = "0s", value_name = "TIME", value_parser = args::duration)]
     idle: Duration,
 }

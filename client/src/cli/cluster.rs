@@ -1,4 +1,4 @@
-//! `cluster`: the nodes, where the shards are, and how that is changed.
+//! `cluster`: inspects and changes nodes and shard placement.
 
 mod follow;
 mod health;
@@ -15,37 +15,37 @@ use crate::cluster::{ClusterChange, Control};
 /// `sojourn cluster …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ClusterCommand {
-    /// Begin a cluster, once, of new nodes that were started with --join and wait
+    /// Create a cluster from new nodes that were started with --join
     Init,
-    /// Let a restored cluster take signals, fire timers and act
+    /// Let a restored cluster accept signals, fire timers and run actions
     BeginRestored(BeginArgs),
-    /// Show the nodes, what is wrong, and the change under way, as one node sees them; ends with 1 unless all is well
+    /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is unhealthy
     Status,
-    /// Show the nodes
+    /// List the nodes
     Nodes,
-    /// Show every shard: its owner, its voters, its replicas
+    /// List the shards with their owners, voters and replicas
     Shards,
-    /// Show what a change would do; without a wish, what would make the layout best
+    /// Preview a membership change, or a rebalance if no flags are given
     Plan(PlanArgs),
-    /// Begin a change and show its id; without a wish, make the layout best
+    /// Start a membership change, or a rebalance if no flags are given, and print its ID
     Apply(ApplyArgs),
-    /// Have a node give all its replicas away
+    /// Move all replicas off a node
     Drain(NodeArgs),
-    /// Take out a node that is gone or empty; it never comes back under its id
+    /// Remove a dead or empty node; its ID can never rejoin
     Remove(RemoveArgs),
-    /// Let a draining node take replicas again
+    /// Let a draining node accept replicas again
     Activate(NodeArgs),
-    /// Show what changes from now on, until Ctrl-C
+    /// Stream cluster changes until you press Ctrl-C
     Watch,
-    /// Give a shard to another of its voters
+    /// Transfer a shard's ownership to another of its voters
     Transfer(TransferArgs),
     /// Pause a change
     Pause(ControlArgs),
-    /// Let a change go on
+    /// Resume a paused change
     Resume(ControlArgs),
-    /// End a change; what has moved stays
+    /// Cancel a change without undoing completed moves
     Cancel(ControlArgs),
-    /// Compare the states of all replicas at one position
+    /// Check that all replicas of each shard have the same state
     Verify(VerifyArgs),
     /// Check that a rolling upgrade is safe, or finish one
     Upgrade(upgrade::UpgradeArgs),
@@ -58,19 +58,19 @@ pub struct BeginArgs {
     by: ActorArgs,
 }
 
-/// What is wished of which nodes.
+/// The requested changes to nodes.
 #[derive(Debug, clap::Args)]
 pub struct PlanArgs {
-    /// This node gives all its replicas away
+    /// Move all replicas off this node
     #[arg(long, value_name = "NODE", value_parser = args::node)]
     drain: Vec<u64>,
-    /// This node is gone or empty, and never comes back under its id
+    /// Remove this dead or empty node; its ID can never rejoin
     #[arg(long, value_name = "NODE", value_parser = args::node)]
     remove: Vec<u64>,
-    /// This node, which is draining, takes replicas again
+    /// Let this draining node accept replicas again
     #[arg(long, value_name = "NODE", value_parser = args::node)]
     activate: Vec<u64>,
-    /// Remove also a node that runs and holds replicas
+    /// Remove the node even if it is running and holds replicas
     #[arg(long, requires = "remove")]
     force: bool,
 }
@@ -93,18 +93,18 @@ impl PlanArgs {
     }
 }
 
-/// How a change is begun.
+/// Options for starting a change.
 #[derive(Debug, clap::Args)]
 pub struct HowArgs {
-    /// Follow the change until it has ended
+    /// Wait until the change has finished
     #[arg(long)]
     wait: bool,
-    /// Only when the layout still has this version, as `plan` shows it
+    /// Fail unless the layout still has this version, as shown by `plan`
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     expected_layout: Option<u64>,
     #[command(flatten)]
     by: ActorArgs,
-    /// Why, for the record
+    /// Reason to record with the change
     #[arg(
         long,
         value_name = "TEXT",
@@ -123,10 +123,10 @@ pub struct ApplyArgs {
     how: HowArgs,
 }
 
-/// `sojourn cluster drain NODE` and its like.
+/// `sojourn cluster drain NODE` and similar commands.
 #[derive(Debug, clap::Args)]
 pub struct NodeArgs {
-    /// The node's id, as `nodes` shows it
+    /// Node ID, as shown by `cluster nodes`
     #[arg(value_parser = args::node)]
     node: u64,
     #[command(flatten)]
@@ -138,7 +138,7 @@ pub struct NodeArgs {
 pub struct RemoveArgs {
     #[command(flatten)]
     node: NodeArgs,
-    /// Also when it runs and holds replicas: they go elsewhere first
+    /// Remove the node even if it is running and holds replicas, which are moved first
     #[arg(long)]
     force: bool,
 }
@@ -146,23 +146,23 @@ pub struct RemoveArgs {
 /// `sojourn cluster transfer SHARD --to NODE`.
 #[derive(Debug, clap::Args)]
 pub struct TransferArgs {
-    /// The shard
+    /// Shard number
     shard: u32,
-    /// The voter that is to own it
+    /// ID of the voter that should own the shard
     #[arg(long, value_name = "NODE", value_parser = args::node)]
     to: u64,
     #[command(flatten)]
     by: ActorArgs,
 }
 
-/// `sojourn cluster pause ID` and its like.
+/// `sojourn cluster pause ID` and similar commands.
 #[derive(Debug, clap::Args)]
 pub struct ControlArgs {
-    /// The change's id, as `apply` and `status` show it
+    /// Change ID, as shown by `cluster apply` and `cluster status`
     id: String,
     #[command(flatten)]
     by: ActorArgs,
-    /// Why, for the record
+    /// Reason to record with the change
     #[arg(
         long,
         value_name = "TEXT",
@@ -175,7 +175,7 @@ pub struct ControlArgs {
 /// `sojourn cluster verify`.
 #[derive(Debug, clap::Args)]
 pub struct VerifyArgs {
-    /// This shard; may be repeated [default: all]
+    /// Shard to verify; can be repeated [default: all]
     #[arg(long, value_name = "SHARD")]
     shard: Vec<u32>,
 }

@@ -1,4 +1,4 @@
-//! `completions`: what a shell needs to complete our command lines.
+//! `completions`: generates shell completion scripts.
 
 use super::Output;
 use super::exit::{CliError, Exit};
@@ -6,7 +6,7 @@ use super::exit::{CliError, Exit};
 /// `sojourn completions SHELL`.
 #[derive(Debug, clap::Args)]
 pub struct CompletionsArgs {
-    /// For which shell
+    /// Shell to generate completions for
     shell: clap_complete::Shell,
 }
 

@@ -1,4 +1,4 @@
-//! `contact`: how often customers are written to, over all journeys, and at which hours not.
+//! `contact`: manages the frequency caps and quiet hours that apply to all journeys.
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, json};
@@ -8,25 +8,25 @@ use std::path::PathBuf;
 /// `sojourn contact …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ContactCommand {
-    /// Set caps and quiet hours
+    /// Set frequency caps and quiet hours for all journeys
     Put(PutArgs),
-    /// Show them
+    /// Show the contact policy
     Show,
-    /// Let journeys write as often as they say
+    /// Remove all frequency caps and quiet hours
     Delete(DeleteArgs),
 }
 
-/// Which text.
+/// `sojourn contact put FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The policy, YAML or JSON, with `caps` and `quiet`
+    /// Policy file in YAML or JSON, with `caps` and `quiet`
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
-/// Who deletes it.
+/// `sojourn contact delete`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
     #[command(flatten)]

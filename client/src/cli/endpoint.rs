@@ -1,4 +1,4 @@
-//! `endpoint`: where webhooks go. Secrets are named here, never given.
+//! `endpoint`: manages webhook destinations. Commands refer to secrets by location and never carry their values.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -10,9 +10,9 @@ use std::time::Duration;
 /// `sojourn endpoint …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum EndpointCommand {
-    /// Make or change an endpoint
+    /// Create or update an endpoint
     Put(PutArgs),
-    /// List all endpoints
+    /// List endpoints and their delivery status
     List,
     /// Delete an endpoint
     Delete(DeleteArgs),
@@ -21,39 +21,39 @@ pub enum EndpointCommand {
 /// `sojourn endpoint put NAME --url URL`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The name by which journeys know it
+    /// Name that journeys use for the endpoint
     name: String,
-    /// Where it is: http or https
+    /// URL to send webhooks to (http or https)
     #[arg(long)]
     url: String,
-    /// The environment variable of the server that holds the signing secret: `whsec_` and base64, or several of them
+    /// Environment variable on the server that holds one or more signing secrets (`whsec_` followed by base64)
     #[arg(long, value_name = "NAME", conflicts_with = "secret_file")]
     secret_env: Option<String>,
-    /// The file on the server that holds the signing secret
+    /// File on the server that holds the signing secret
     #[arg(long, value_name = "PATH")]
     secret_file: Option<String>,
-    /// How long an answer may take [default: 15s]
+    /// How long to wait for a response [default: 15s]
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     timeout: Option<Duration>,
-    /// How often a webhook is tried; answers 429 and 503 do not count [default: as often as fills 3 days]
+    /// Maximum attempts per webhook, not counting 429 and 503 responses [default: as many as fit in 3 days]
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
-    /// The first pause between attempts [default: 1s]
+    /// Delay before the first retry [default: 1s]
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     backoff_first: Option<Duration>,
-    /// The longest pause between attempts [default: 1h, or 10m if the number of attempts is given]
+    /// Maximum delay between retries [default: 1h, or 10m with --attempts]
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     backoff_max: Option<Duration>,
-    /// How many webhooks may be under way at once [default: 16]
+    /// Maximum number of concurrent requests [default: 16]
     #[arg(long, value_name = "N")]
     concurrency: Option<u32>,
-    /// How many webhooks may be sent in a second, at most a second's worth at once [default: no limit]
+    /// Maximum requests per second, in bursts of up to one second's worth [default: no limit]
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
-    /// After how many webhooks have failed in a row nothing is sent for a while [default: 10]
+    /// Number of consecutive failures that opens the circuit breaker [default: 10]
     #[arg(long, value_name = "N")]
     breaker_failures: Option<u32>,
-    /// How long; then one webhook is sent for trial [default: 30s]
+    /// How long the breaker stays open before a trial request [default: 30s]
     #[arg(long, value_name = "TIME", value_parser = args::duration)]
     breaker_pause: Option<Duration>,
     #[command(flatten)]
@@ -63,7 +63,7 @@ pub struct PutArgs {
 /// `sojourn endpoint delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// The endpoint
+    /// Endpoint name
     name: String,
     #[command(flatten)]
     by: ActorArgs,

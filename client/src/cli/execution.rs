@@ -1,4 +1,4 @@
-//! `execution`: where customers are, why, and by hand.
+//! `execution`: inspects and manages executions.
 
 mod filter;
 mod text;
@@ -20,43 +20,43 @@ pub enum ExecutionCommand {
     List(ListArgs),
     /// Count executions
     Count(CountArgs),
-    /// Show one execution
+    /// Show an execution
     Show(RefArgs),
-    /// Show all that happened in an execution, or, with --customer alone, to a customer
+    /// Show the history of an execution or, with only --customer, of a customer
     Timeline(TimelineArgs),
-    /// Show what an execution waits for
+    /// Explain what an execution is waiting for
     Why(RefArgs),
-    /// Move an execution to a stage by hand
+    /// Move an execution to a stage manually
     Override(OverrideArgs),
-    /// Hold an execution: nothing moves, signals wait
+    /// Pause an execution and queue its signals
     Hold(CommandArgs),
-    /// Let a held execution go on
+    /// Resume a held execution
     Resume(CommandArgs),
-    /// End an execution by hand
+    /// End an execution manually
     Stop(StopArgs),
-    /// Try a failed action again, or at once one that would be tried later
+    /// Immediately retry an action that has failed or is waiting for its next attempt
     Retry(RetryArgs),
-    /// Settle a failed or waiting action that is not wanted any more
+    /// Abandon a failed or pending action
     Skip(SkipArgs),
-    /// Clear the incident, also of an execution that has ended; failed actions are skipped
+    /// Clear an incident and skip failed actions, even if the execution has ended
     Clear(CommandArgs),
-    /// Show what happens from now on, until Ctrl-C
+    /// Stream events until you press Ctrl-C
     Watch(WatchArgs),
 }
 
-/// Which execution.
+/// Selects an execution.
 #[derive(Debug, clap::Args)]
 pub struct RefArgs {
-    /// The execution's id
+    /// Execution ID
     #[arg(required_unless_present = "customer", conflicts_with_all = ["customer", "journey", "instance"])]
     id: Option<String>,
-    /// Or the customer
+    /// Select the customer's latest run of --journey instead of giving an ID
     #[arg(long, value_name = "NAME=VALUE", requires = "journey")]
     customer: Option<Identifier>,
-    /// and the journey: the latest run
+    /// Journey to look in, with --customer
     #[arg(long, value_name = "NAME", requires = "customer")]
     journey: Option<String>,
-    /// and its instance key, where the journey has one
+    /// Instance key, if the journey has one
     #[arg(long, value_name = "KEY", requires = "customer")]
     instance: Option<String>,
 }
@@ -80,16 +80,16 @@ impl RefArgs {
 /// `sojourn execution timeline`.
 #[derive(Debug, clap::Args)]
 pub struct TimelineArgs {
-    /// The execution's id
+    /// Execution ID
     #[arg(required_unless_present = "customer", conflicts_with_all = ["customer", "journey", "instance"])]
     id: Option<String>,
-    /// Or the customer: all that concerns it
+    /// Show this customer's whole history instead of one execution
     #[arg(long, value_name = "NAME=VALUE")]
     customer: Option<Identifier>,
-    /// or only what concerns the latest run of this journey
+    /// Show only the customer's latest run of this journey
     #[arg(long, value_name = "NAME", requires = "customer")]
     journey: Option<String>,
-    /// and its instance key, where the journey has one
+    /// Instance key, if the journey has one
     #[arg(long, value_name = "KEY", requires = "journey")]
     instance: Option<String>,
 }
@@ -114,13 +114,13 @@ impl TimelineArgs {
 pub struct ListArgs {
     #[command(flatten)]
     filter: FilterArgs,
-    /// In this order, earliest first; without it by customer, which is the fastest
+    /// Sort by this time, earliest first [default: by customer, which is fastest]
     #[arg(long)]
     order: Option<OrderArg>,
-    /// Latest first
+    /// Sort latest first
     #[arg(long, requires = "order")]
     descending: bool,
-    /// At most so many; 0: all
+    /// Maximum number of results; 0 means no limit
     #[arg(long, default_value_t = 100, value_name = "N")]
     limit: usize,
 }
@@ -130,12 +130,12 @@ pub struct ListArgs {
 pub struct CountArgs {
     #[command(flatten)]
     filter: FilterArgs,
-    /// Count stage by stage, and how those in each are
+    /// Count each stage separately, including held, overdue and stalled executions and incidents
     #[arg(long)]
     by_stage: bool,
 }
 
-/// When an execution started, entered its stage, ended, or reaches its next deadline.
+/// The time to sort by: when an execution started, entered its stage, ended, or reaches its next deadline.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 #[allow(
     missing_docs,
@@ -148,7 +148,7 @@ pub enum OrderArg {
     Due,
 }
 
-/// Which execution, who and why.
+/// Arguments of a manual operation on an execution.
 #[derive(Debug, clap::Args)]
 pub struct CommandArgs {
     #[command(flatten)]
@@ -157,18 +157,18 @@ pub struct CommandArgs {
     by: ByArgs,
 }
 
-/// Who and why.
+/// Options shared by all manual operations.
 #[derive(Debug, clap::Args)]
 pub struct ByArgs {
     #[command(flatten)]
     who: ActorArgs,
-    /// Why, for the record
+    /// Reason to record in the timeline
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Only in this visit of the execution
+    /// Fail unless the execution is still in the visit with this number
     #[arg(long, value_name = "N")]
     expected_visit: Option<u32>,
-    /// The command's id: the same id again is the same command [default: a fresh one]
+    /// Idempotency key; repeating a command with the same ID has no effect [default: a new ID]
     #[arg(long = "command-id", value_name = "ID")]
     command_id: Option<String>,
 }
@@ -189,10 +189,10 @@ impl ByArgs {
 pub struct OverrideArgs {
     #[command(flatten)]
     execution: RefArgs,
-    /// The stage to move to
+    /// Stage to move to
     #[arg(long, value_name = "STAGE")]
     to: String,
-    /// Do the transition's actions too, where one leads there
+    /// Also run the actions of the transition to that stage, if there is one
     #[arg(long)]
     run_actions: bool,
     #[command(flatten)]
@@ -204,7 +204,7 @@ pub struct OverrideArgs {
 pub struct StopArgs {
     #[command(flatten)]
     execution: RefArgs,
-    /// With this outcome
+    /// Outcome to record
     #[arg(long)]
     outcome: Option<String>,
     #[command(flatten)]
@@ -217,9 +217,9 @@ pub struct StopArgs {
 pub struct RetryArgs {
     #[command(flatten)]
     execution: RefArgs,
-    /// The number of the failed action, as `show` gives it
+    /// Number of the action, as shown by `execution show`
     action: u64,
-    /// Under a new idempotency key, for a receiver that remembers the old one as done
+    /// Use a new idempotency key, in case the receiver has recorded the old one as processed
     #[arg(long)]
     new_key: bool,
     #[command(flatten)]
@@ -232,7 +232,7 @@ pub struct RetryArgs {
 pub struct SkipArgs {
     #[command(flatten)]
     execution: RefArgs,
-    /// The number of the failed action, as `show` gives it
+    /// Number of the action, as shown by `execution show`
     action: u64,
     #[command(flatten)]
     by: ByArgs,
@@ -241,12 +241,12 @@ pub struct SkipArgs {
 /// `sojourn execution watch`.
 #[derive(Debug, clap::Args)]
 pub struct WatchArgs {
-    /// Only this execution
+    /// Watch only this execution
     id: Option<String>,
-    /// Only this journey
+    /// Watch only this journey
     #[arg(long, value_name = "NAME")]
     journey: Option<String>,
-    /// Only this customer
+    /// Watch only this customer
     #[arg(long, value_name = "NAME=VALUE")]
     customer: Option<Identifier>,
 }

@@ -1,4 +1,4 @@
-//! How a command ends; docs/cli.md lists the codes. Knows no command.
+//! Exit codes and command errors. docs/cli.md lists the codes.
 
 use crate::error::{Code, Error};
 use crate::input::OpenError;

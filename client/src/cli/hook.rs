@@ -1,4 +1,4 @@
-//! `hook`: addresses where other applications POST, in a form of their own.
+//! `hook`: manages incoming webhooks.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -12,27 +12,27 @@ use std::path::PathBuf;
 /// `sojourn hook …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum HookCommand {
-    /// Make or change a hook; its address stays
+    /// Create or update a hook; updating keeps its URL
     Put(Box<PutArgs>),
-    /// List all hooks
+    /// List hooks
     List,
-    /// Show a hook, its address, and what became of the last deliveries
+    /// Show a hook's URL and the results of its recent deliveries
     Show(NameArgs),
-    /// Show the signal that a body would be, and send nothing
+    /// Show the signal that a payload would produce, without sending it
     Try(TryArgs),
-    /// Give a hook another address; the old one works for a day more
+    /// Issue a new URL for a hook; the old one works for one more day
     Renew(RenewArgs),
     /// Delete a hook
     Delete(DeleteArgs),
 }
 
-/// Where in the body things are: JSON pointers, such as `/data/email`.
+/// `sojourn hook put NAME`. Fields of the payload are selected with JSON pointers, such as `/data/email`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// Its name
+    /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
-    /// The type of its signals; with --type-at what comes before it
+    /// Signal type or, with --type-at, a prefix for it
     #[arg(
         long = "type",
         default_value = "",
@@ -40,7 +40,7 @@ pub struct PutArgs {
         value_name = "TYPE"
     )]
     kind: String,
-    /// Where the body says the type
+    /// JSON pointer to the signal type
     #[arg(
         long,
         default_value = "",
@@ -48,13 +48,13 @@ pub struct PutArgs {
         value_name = "POINTER"
     )]
     type_at: String,
-    /// What identifies the customer, and where it is; the customer key first
+    /// Customer identifier and its JSON pointer, such as email=/data/email; the first is the customer key
     #[arg(long, required = true, value_name = "NAME=POINTER")]
     customer: Vec<Identifier>,
-    /// What becomes an attribute of the customer
+    /// Customer attribute and its JSON pointer
     #[arg(long, value_name = "NAME=POINTER")]
     attribute: Vec<Identifier>,
-    /// Where the id is [default: the header webhook-id, or else what the body is]
+    /// JSON pointer to the signal ID [default: the webhook-id header, or an ID derived from the body]
     #[arg(
         long,
         default_value = "",
@@ -62,10 +62,10 @@ pub struct PutArgs {
         value_name = "POINTER"
     )]
     id_at: String,
-    /// Equal bodies are different signals
+    /// Treat every delivery as a new signal, even if its body is identical
     #[arg(long, conflicts_with = "id_at")]
     no_id: bool,
-    /// Where the time is [default: when it arrives]
+    /// JSON pointer to the event time [default: the time of arrival]
     #[arg(
         long,
         default_value = "",
@@ -73,7 +73,7 @@ pub struct PutArgs {
         value_name = "POINTER"
     )]
     time_at: String,
-    /// Where the data are [default: the whole body]
+    /// JSON pointer to the signal data [default: the whole body]
     #[arg(
         long,
         default_value = "",
@@ -81,13 +81,13 @@ pub struct PutArgs {
         value_name = "POINTER"
     )]
     data_at: String,
-    /// Take only what is signed as Standard Webhooks say
+    /// Require a Standard Webhooks signature
     #[arg(long)]
     signed: bool,
-    /// Take only what has an HMAC-SHA256 of the body in this header
+    /// Require an HMAC-SHA256 of the body in this header
     #[arg(long, value_name = "HEADER", conflicts_with = "signed")]
     hmac: Option<String>,
-    /// The environment variable of the server that holds the sender's secret
+    /// Environment variable on the server that holds the sender's secret
     #[arg(
         long,
         default_value = "",
@@ -96,7 +96,7 @@ pub struct PutArgs {
         conflicts_with = "secret_file"
     )]
     secret_env: String,
-    /// The file on the server that holds the sender's secret
+    /// File on the server that holds the sender's secret
     #[arg(
         long,
         default_value = "",
@@ -104,7 +104,7 @@ pub struct PutArgs {
         value_name = "PATH"
     )]
     secret_file: String,
-    /// How many signals a second each node takes [default: 100]
+    /// Maximum signals per second on each node [default: 100]
     #[arg(
         long,
         default_value_t = 0.0,
@@ -140,42 +140,42 @@ impl PutArgs {
     }
 }
 
-/// Which hook.
+/// `sojourn hook show NAME`.
 #[derive(Debug, clap::Args)]
 pub struct NameArgs {
-    /// Its name
+    /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
 }
 
-/// Which body.
+/// `sojourn hook try NAME FILE`.
 #[derive(Debug, clap::Args)]
 pub struct TryArgs {
-    /// The hook's name
+    /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
-    /// A file with what the application would send
+    /// File containing a sample payload
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
-/// Which hook, and when its old address ends.
+/// `sojourn hook renew NAME`.
 #[derive(Debug, clap::Args)]
 pub struct RenewArgs {
-    /// Its name
+    /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
-    /// The old address works no more
+    /// Revoke the old URL immediately
     #[arg(long)]
     now: bool,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
-/// Which hook, and who deletes it.
+/// `sojourn hook delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// Its name
+    /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
     #[command(flatten)]

@@ -1,8 +1,7 @@
-//! `signal import`: files of signals into a server, many at once, in order for each customer, to the last row.
+//! `signal import`: sends files of signals to a server concurrently, preserving each customer's order.
 //!
-//! Rows are handed to the SDK in the order of the file and their answers are taken in that order, so "every row up to
-//! this one has its answer" is one number. The SDK keeps the order of each customer and repeats what a broken
-//! connection left open.
+//! Rows are passed to the SDK in order and their results are collected in the same order, so progress is a single row
+//! number. The SDK preserves each customer's order and resends signals after a broken connection.
 
 mod old_rows;
 mod paths;
@@ -34,7 +33,7 @@ use titles::Titles;
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
 pub struct ImportArgs {
-    /// CSV with a header, or CloudEvents 1.0 as JSON Lines or an array; plain or gzipped; - for the standard input
+    /// Files to import (CSV, CloudEvents, XES or OCEL, optionally gzipped); - reads stdin
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -45,22 +44,22 @@ pub struct ImportArgs {
     /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
     yes: bool,
-    /// In which order rows are sent [default: as in the file, and by time where rows of a customer run backwards]
+    /// Order in which to send rows [default: file order, or time order if a customer's rows go backwards in time]
     #[arg(long)]
     order: Option<Order>,
-    /// Keep the signals for reports on paths where no journey takes them: publishes a path definition of this name for their types
+    /// Publish a path definition with this name, so that Path Finder keeps the signals even if no journey uses them
     #[arg(long, value_name = "NAME")]
     paths: Option<String>,
-    /// End at the first row that fails
+    /// Stop at the first row that fails
     #[arg(long)]
     strict: bool,
-    /// How long to wait for a server that does not answer, at most 60s
+    /// How long to wait for an unresponsive server, up to 60s
     #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::duration)]
     patience: Duration,
-    /// Where to keep how far the import is [default: FILE.sojourn-import]
+    /// File that records the import's progress [default: FILE.sojourn-import]
     #[arg(long, value_name = "FILE", conflicts_with = "no_resume")]
     resume: Option<PathBuf>,
-    /// Keep no such file, and do not look for one
+    /// Do not read or write a progress file
     #[arg(long)]
     no_resume: bool,
 }

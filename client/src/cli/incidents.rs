@@ -1,4 +1,4 @@
-//! The incidents that signals from files have led to, counted by what went wrong.
+//! Counts the incidents caused by imported signals, by cause.
 
 use super::{Output, show};
 use crate::client::Client;

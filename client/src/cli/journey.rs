@@ -1,4 +1,4 @@
-//! `journey`: check and try texts offline; publish and look at them on a server.
+//! `journey`: checks and tests journeys offline, and publishes and inspects them on a server.
 
 use super::exit::{CliError, Exit};
 use super::report::Report;
@@ -22,39 +22,39 @@ mod replay;
 /// `sojourn journey …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum JourneyCommand {
-    /// Check the text of journeys, offline
+    /// Check journey files offline
     Lint(FilesArgs),
-    /// Run test files of journeys, offline, in virtual time
+    /// Run journey tests offline, in virtual time
     Test(TestArgs),
-    /// Make a text a version, live for new executions
+    /// Publish a version and make it live for new executions
     Publish(publish::PublishArgs),
-    /// What publishing a text would change, and who is inside
+    /// Show what publishing a file would change, and how many customers are in each stage
     Plan(plan::PlanArgs),
-    /// Run what was recorded of customers through the live version and through a text
+    /// Replay recorded signals through the live version and a file, and compare the results
     Replay(replay::ReplayArgs),
-    /// Texts that are worked on, shared by all
+    /// Manage shared drafts
     #[command(subcommand)]
     Draft(draft::DraftCommand),
-    /// List all journeys
+    /// List journeys
     List,
-    /// Show a journey and its text
+    /// Show a journey and its definition
     Show(ShowArgs),
-    /// Draw a journey, from a file (offline) or by its name
+    /// Print a diagram of a journey file or a published journey
     Graph(GraphArgs),
-    /// Where customers are, how they ended, how long they stayed
+    /// Show customers per stage, outcomes and time in stage
     Report(ReportArgs),
-    /// Let a deactivated journey go on
+    /// Reactivate a deactivated journey
     Activate(ActivateArgs),
-    /// Take a journey out of use
+    /// Pause a journey or close it to new customers
     Deactivate(DeactivateArgs),
-    /// Delete a journey that nobody is in; timelines still explain it
+    /// Delete a journey that has no active executions; its timelines stay readable
     Delete(DeleteArgs),
 }
 
-/// Files of journeys.
+/// `sojourn journey lint FILE…`.
 #[derive(Debug, clap::Args)]
 pub struct FilesArgs {
-    /// Journeys, YAML or JSON
+    /// Journey files, in YAML or JSON
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 }
@@ -62,10 +62,10 @@ pub struct FilesArgs {
 /// `sojourn journey test FILE…`.
 #[derive(Debug, clap::Args)]
 pub struct TestArgs {
-    /// Test files; X.test.yaml tests X.yaml, or else journey.yaml, in the same folder
+    /// Test files; X.test.yaml tests X.yaml or, failing that, journey.yaml in the same directory
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The journey that they test
+    /// Journey file to test
     #[arg(long, value_name = "FILE")]
     journey: Option<PathBuf>,
 }
@@ -73,12 +73,12 @@ pub struct TestArgs {
 /// `sojourn journey show NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// Which version [default: the live one]
+    /// Version to show [default: the live version]
     #[arg(long, value_name = "N")]
     version: Option<u32>,
-    /// The tests that were published with it, instead of its text
+    /// Print the version's tests instead of its definition
     #[arg(long)]
     tests: bool,
 }
@@ -86,15 +86,15 @@ pub struct ShowArgs {
 /// `sojourn journey graph FILE|NAME`.
 #[derive(Debug, clap::Args)]
 pub struct GraphArgs {
-    /// A file, or the name of a published journey
+    /// Journey file, or the name of a published journey
     #[arg(value_name = "FILE|NAME")]
     journey: String,
-    /// For which program
+    /// Diagram format
     #[arg(long, default_value = "mermaid")]
     format: GraphFormat,
 }
 
-/// What draws a graph.
+/// A diagram format.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum GraphFormat {
     /// Mermaid
@@ -106,9 +106,9 @@ pub enum GraphFormat {
 /// `sojourn journey report NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ReportArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// Which version [default: all]
+    /// Version to report on [default: all]
     #[arg(long, value_name = "N")]
     version: Option<u32>,
 }
@@ -116,7 +116,7 @@ pub struct ReportArgs {
 /// `sojourn journey activate NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ActivateArgs {
-    /// The journey
+    /// Journey name
     name: String,
     #[command(flatten)]
     by: ActorArgs,
@@ -125,9 +125,9 @@ pub struct ActivateArgs {
 /// `sojourn journey delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// Only this version, which must not be live
+    /// Delete only this version, which must not be live
     #[arg(long, value_name = "N")]
     version: Option<u32>,
     #[command(flatten)]
@@ -137,23 +137,23 @@ pub struct DeleteArgs {
 /// `sojourn journey deactivate NAME --mode MODE`.
 #[derive(Debug, clap::Args)]
 pub struct DeactivateArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// What becomes of those inside
+    /// What happens to active executions
     #[arg(long)]
     mode: Mode,
     #[command(flatten)]
     by: ActorArgs,
 }
 
-/// What becomes of those inside.
+/// The effect of deactivation on active executions.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum Mode {
-    /// Nothing moves, signals wait, timers fire when it is activated again
+    /// Pause everything; signals and timers wait until the journey is activated again
     Hold,
-    /// They are stopped
+    /// Close the journey to new customers and drop its signals; timers wait
     Drop,
-    /// Closed to entry; those inside finish
+    /// Close the journey to new customers and let active executions finish
     Drain,
 }
 

@@ -1,5 +1,5 @@
-//! The wire's messages as JSON for programs: names as on the wire, times as RFC 3339, enums as words, what is absent
-//! left out. Added to, never edited: scripts depend on it.
+//! JSON output for protobuf messages. Fields keep their protobuf names, times are RFC 3339, enums are strings and
+//! absent fields are omitted. Scripts depend on it, so add fields but never change them.
 
 use super::show;
 use crate::receipt::{Fate, Receipt};

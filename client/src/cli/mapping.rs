@@ -1,71 +1,73 @@
-//! The flags that say how a file becomes signals: the same for `signal import` and `simulate`.
+//! The mapping flags that `signal import` and `simulate` share.
 
 use super::exit::CliError;
 use crate::input::{DateOrder, Format, Mapping, MappingFile};
 use std::path::PathBuf;
 
-/// Which column becomes which part of a signal.
+/// Flags that map columns to the fields of a signal.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct MappingArgs {
-    /// Read the mapping from a TOML file; flags go before it
+    /// Read the mapping from a TOML file; flags override it
     #[arg(long, value_name = "FILE")]
     map: Option<PathBuf>,
-    /// What the files hold [default: by their names: .csv, .tsv, .jsonl, .ndjson, .json, .xes, .jsonocel, .xmlocel, each also .gz]
+    /// File format
+    /// [default: detected from .csv, .tsv, .jsonl, .ndjson, .json, .xes, .jsonocel or .xmlocel, optionally with .gz]
     #[arg(long)]
     format: Option<Format>,
-    /// The column of the signal's id [default: an id made of the row's content]
+    /// Column with the signal ID [default: an ID derived from the row's content]
     #[arg(long, value_name = "COLUMN")]
     id: Option<String>,
-    /// The column of the time [default: signals happen when they arrive]
+    /// Column with the event time [default: the time of arrival]
     #[arg(long, value_name = "COLUMN")]
     time: Option<String>,
-    /// The column of the time of day, where the column of the time has only the date
+    /// Column with the time of day, if --time has only the date
     #[arg(long, value_name = "COLUMN")]
     time_of_day: Option<String>,
-    /// The zone of times without an offset, for example Europe/Amsterdam
+    /// Time zone for times without an offset, such as Europe/Amsterdam
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// The identifier of the customer and its column (or JSON path); the first is the customer key [default for event logs:
-    /// case=case:concept:name]
+    /// Customer identifier and its column or JSON path; the first is the customer key
+    /// [default for event logs: case=case:concept:name]
     #[arg(long, value_name = "NAME=COLUMN")]
     customer: Vec<String>,
-    /// The type of the objects that are the customers, in an event log in OCEL [default: the only one]
+    /// OCEL object type that represents customers [default: the only type]
     #[arg(long, value_name = "TYPE")]
     object_type: Option<String>,
-    /// The source of all signals
+    /// Source to set on all signals
     #[arg(long, value_name = "TEXT")]
     source: Option<String>,
-    /// The column of the signal's type
+    /// Column with the signal type
     #[arg(long = "type", value_name = "COLUMN")]
     kind: Option<String>,
-    /// Put before each type
+    /// Prefix to add to each signal type
     #[arg(long, value_name = "TEXT")]
     type_prefix: Option<String>,
-    /// The type of all signals, instead of a column
+    /// Type to set on all signals, instead of reading a column
     #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "type_prefix"])]
     type_const: Option<String>,
-    /// The columns that become data, as text unless specified: amount:number, due:time [default: all not mapped otherwise]
+    /// Columns to use as signal data; they are strings unless typed, as in amount:number,due:time
+    /// [default: all unmapped columns]
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
     data: Option<Vec<String>>,
-    /// The columns that become data and hold JSON
+    /// Columns of JSON to use as signal data
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
     data_json: Vec<String>,
-    /// The columns that become attributes of the customer
+    /// Columns to use as customer attributes
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
     attributes: Vec<String>,
-    /// What separates the columns: one character, or `tab` [default: found in the header]
+    /// Column separator: one character, or `tab` [default: detected from the header]
     #[arg(long, value_name = "CHARACTER")]
     separator: Option<String>,
-    /// The sign that makes a quote after it a part of the text, for example \ [default: only a second quote does]
+    /// Character that escapes a quote, such as \ [default: quotes are escaped by doubling them]
     #[arg(long, value_name = "CHARACTER")]
     escape: Option<String>,
-    /// The encoding of the text, for example windows-1250 [default: found in the text]
+    /// Text encoding, such as windows-1250 [default: detected]
     #[arg(long, value_name = "NAME")]
     encoding: Option<String>,
-    /// What comes first in dates such as 05/03/2026
+    /// Whether the day or the month comes first in dates such as 05/03/2026
     #[arg(long)]
     date_order: Option<DateOrder>,
-    /// Whether decimals follow a comma, in the columns that --data and --attributes call numbers
+    /// Whether the number columns of --data and --attributes use a decimal comma
     #[arg(
         long,
         value_name = "true|false",

@@ -1,4 +1,4 @@
-//! The only place that writes: data on the standard output, talk on the standard error. Knows nothing of what it says.
+//! All command output goes through this module: results to stdout and diagnostics to stderr.
 
 use serde_json::Value;
 use std::io::{IsTerminal as _, Write};

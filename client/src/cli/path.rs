@@ -1,4 +1,4 @@
-//! `path`: the paths that customers really take. Reports on event logs, offline, and on the signals that a server has.
+//! `path`: analyses customer paths, from an event log or from a server's signals.
 
 mod asked;
 mod attribution;
@@ -24,85 +24,85 @@ use sojourn_paths::report;
 /// `sojourn path …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum PathCommand {
-    /// Show the most frequent paths, the longest waits, and where paths end
+    /// Show the most frequent paths, the longest waits and where paths end
     Overview(OverviewArgs),
-    /// List the customers behind a number: those that a filter finds, the latest first
+    /// List the customers that match a filter, most recently active first
     Customers(CustomersArgs),
-    /// Send a signal to the customers that a filter finds; without --yes, say how many they are
+    /// Send a signal to the customers that match a filter; without --yes, only count them
     Signal(Box<signal::SignalArgs>),
-    /// Draw which activity follows which, as text for Mermaid or Graphviz
+    /// Print a Mermaid or Graphviz diagram of which activity follows which
     Graph(GraphArgs),
-    /// Print a report on an event log, as JSON
+    /// Print path reports as JSON
     Report(ReportArgs),
-    /// Put two groups of customers beside each other: what differs by more than chance
+    /// Show significant differences between two groups of customers
     Compare(compare::CompareArgs),
-    /// Show what customers do differently of late; ends with 1 if there is something
+    /// Detect recent changes in customer behaviour; exits with code 1 if any are found
     Drift(drift::DriftArgs),
-    /// Show where customers leave the ways of a journey, or of the most frequent paths
+    /// Show where customers deviate from a journey or from the most frequent paths
     Conformance(conformance::ConformanceArgs),
-    /// Write a journey along the most frequent paths, to begin with
+    /// Generate a starter journey from the most frequent paths
     Draft(draft::DraftArgs),
-    /// Write an event log in the format of another program
+    /// Convert an event log to another format
     Export(export::ExportArgs),
-    /// Print which channels bring conversions, from a table of paths, as JSON
+    /// Attribute conversions to channels, from a table of paths, and print JSON
     Attribution(attribution::AttributionArgs),
-    /// Save the draft of a path definition; it need not be valid
+    /// Save the draft of a path definition, which does not have to be valid
     Put(put::PutArgs),
-    /// Publish a path definition: which signals are touchpoints, in which stages
+    /// Publish a path definition, which selects touchpoints and groups them into stages
     Publish(definitions::PublishArgs),
-    /// Make one path definition of several, or a copy of one
+    /// Merge several path definitions, or copy one
     Merge(definitions::MergeArgs),
-    /// List the path definitions
+    /// List path definitions
     List(definitions::ListArgs),
-    /// Show the text of a path definition
+    /// Show a path definition
     Show(definitions::ShowArgs),
-    /// Record the touchpoints of a path definition again
+    /// Resume recording a path definition's touchpoints
     Activate(definitions::ChangeArgs),
-    /// Record its touchpoints no longer where no journey takes them
+    /// Stop recording a path definition's touchpoints, unless a journey uses them
     Deactivate(definitions::ChangeArgs),
-    /// Delete a path definition; what was recorded stays
+    /// Delete a path definition but keep the recorded signals
     Delete(definitions::DeleteArgs),
 }
 
-/// How much is shown.
+/// `sojourn path overview`.
 #[derive(Debug, clap::Args)]
 pub struct OverviewArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// How many rows each table has at most
+    /// Maximum number of rows per table
     #[arg(long, default_value = "10", value_name = "COUNT")]
     top: usize,
 }
 
-/// Whose paths.
+/// `sojourn path customers`.
 #[derive(Debug, clap::Args)]
 pub struct CustomersArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// How many are listed at most
+    /// Maximum number of customers to list
     #[arg(long, default_value = "100", value_name = "COUNT")]
     top: usize,
 }
 
-/// What is drawn.
+/// `sojourn path graph`.
 #[derive(Debug, clap::Args)]
 pub struct GraphArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// The language of the graph
+    /// Diagram format
     #[arg(long, default_value = "mermaid", value_name = "LANGUAGE")]
     to: graph::GraphFormat,
-    /// How many edges are drawn, the most frequent first
+    /// Number of edges to draw, taking the most frequent
     #[arg(long, default_value = "30", value_name = "COUNT")]
     edges: usize,
 }
 
-/// Which report, on what.
+/// `sojourn path report`.
 #[derive(Debug, clap::Args)]
 pub struct ReportArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// Which report, or several apart by commas; `all`: all for which the configuration has what they need
+    /// Comma-separated report names, or `all` for every report that the configuration supports
     #[arg(long, default_value = "all", value_name = "NAME", value_parser = report_name)]
     report: String,
 }

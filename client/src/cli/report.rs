@@ -1,4 +1,4 @@
-//! The report of a journey, in one shape for those of a server and those of a simulation, as a table and as JSON.
+//! Formats a journey report, from a server or a simulation, as a table or JSON.
 
 use super::show;
 use super::table::{Align, Table};

@@ -1,4 +1,4 @@
-//! How values of the wire are shown to users: times, numbers, events in a line. Knows no tables.
+//! Formats times, numbers and events from protobuf messages for display.
 
 use crate::receipt::Fate;
 use jiff::Timestamp;

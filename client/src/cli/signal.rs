@@ -1,4 +1,4 @@
-//! `signal`: send one, import a file of them, or list those that moved nothing.
+//! `signal`: sends, imports and lists signals.
 
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, json, title, unmatched};
@@ -10,13 +10,13 @@ use jiff::Timestamp;
 /// `sojourn signal …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum SignalCommand {
-    /// Send one signal and show its receipt
+    /// Send a signal and print its receipt
     Send(Box<SendArgs>),
     /// Import signals from files
     Import(Box<import::ImportArgs>),
-    /// List the signals of the last 30 days that moved nothing
+    /// List signals from the last 30 days that had no effect
     Unmatched(unmatched::UnmatchedArgs),
-    /// What types of signals are called in reports on paths
+    /// Manage the display names of signal types in path reports
     #[command(subcommand)]
     Title(title::TitleCommand),
 }
@@ -24,25 +24,25 @@ pub enum SignalCommand {
 /// `sojourn signal send TYPE --customer NAME=VALUE`.
 #[derive(Debug, clap::Args)]
 pub struct SendArgs {
-    /// The signal's type, for example web.form.submitted
+    /// Signal type, such as web.form.submitted
     #[arg(value_name = "TYPE")]
     kind: String,
-    /// Whose signal it is; the first is the customer key
+    /// Customer identifier, such as email=ada@example.com; if repeated, the first is the customer key
     #[arg(long, required = true, value_name = "NAME=VALUE")]
     customer: Vec<Identifier>,
-    /// What it carries: a JSON object
+    /// Signal data, as a JSON object
     #[arg(long, value_name = "JSON")]
     data: Option<String>,
-    /// What it says of the customer: a JSON object
+    /// Customer attributes to set, as a JSON object
     #[arg(long, value_name = "JSON")]
     attributes: Option<String>,
-    /// Its id [default: a fresh one]
+    /// Signal ID, used to detect duplicates [default: a new ID]
     #[arg(long)]
     id: Option<String>,
-    /// The application that it comes from
+    /// Name of the sending application
     #[arg(long, default_value = "cli")]
     source: String,
-    /// When it happened [default: now]
+    /// Time of the event [default: now]
     #[arg(long, value_parser = args::time)]
     time: Option<Timestamp>,
 }

@@ -1,5 +1,5 @@
-//! `simulate`: journeys over a file of signals, offline, in virtual time. The same rules as a server's, the same files
-//! and mapping as `signal import`, the same report as `journey report`.
+//! `simulate`: runs journeys on a file of signals offline, in virtual time. It uses the server's rules, the readers of
+//! `signal import` and the report of `journey report`.
 
 mod customers;
 mod types;
@@ -27,18 +27,18 @@ use types::Types;
 /// `sojourn simulate JOURNEY… --input FILE`.
 #[derive(Debug, clap::Args)]
 pub struct SimulateArgs {
-    /// Journeys, YAML or JSON
+    /// Journey files, in YAML or JSON
     #[arg(required = true, value_name = "JOURNEY")]
     journeys: Vec<PathBuf>,
-    /// The signals: tables, CloudEvents or event logs, as for `signal import`; several are read one after the other
+    /// File of signals, in any format that `signal import` reads; can be repeated
     #[arg(long, required = true, value_name = "FILE")]
     input: Vec<PathBuf>,
     #[command(flatten)]
     mapping: MappingArgs,
-    /// Let time go on to here after the last signal
+    /// Advance the clock to this time after the last signal
     #[arg(long, value_name = "TIME", value_parser = args::time)]
     until: Option<Timestamp>,
-    /// Take the signals in the order of the file instead of by their times
+    /// Process signals in file order instead of time order
     #[arg(long)]
     file_order: bool,
 }

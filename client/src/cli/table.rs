@@ -1,4 +1,4 @@
-//! Tables as text: columns as wide as their widest cell, two spaces between. Knows no terminal; a wide character
+//! Prints text tables, with each column as wide as its widest cell and two spaces between columns. A wide character
 //! counts as one.
 
 use std::fmt;

@@ -1,4 +1,4 @@
-//! `task`: what journeys want people to do.
+//! `task`: manages the tasks that journeys assign to people.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -10,20 +10,20 @@ use serde_json::Value;
 /// `sojourn task …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum TaskCommand {
-    /// List the open tasks, those that are due first at the top
+    /// List open tasks, earliest due first
     List(ListArgs),
-    /// Take a task, or give it to somebody
+    /// Claim a task, or assign it to someone else
     Claim(ClaimArgs),
-    /// Give a task back: it is nobody's
+    /// Unassign a task
     Release(TaskArgs),
-    /// Say that a task is done, or cannot be
+    /// Complete a task, or mark it as failed
     Complete(CompleteArgs),
 }
 
-/// Which tasks.
+/// `sojourn task list`.
 #[derive(Debug, clap::Args)]
 pub struct ListArgs {
-    /// Only those of this queue: what the action has under `to`
+    /// Only tasks in this queue (the action's `to`)
     #[arg(
         long,
         default_value = "",
@@ -31,7 +31,7 @@ pub struct ListArgs {
         value_name = "NAME"
     )]
     queue: String,
-    /// Only those that this person has
+    /// Only tasks assigned to this person
     #[arg(
         long,
         default_value = "",
@@ -39,18 +39,18 @@ pub struct ListArgs {
         value_name = "WHO"
     )]
     of: String,
-    /// How many at most
+    /// Maximum number of tasks to list
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     top: u32,
 }
 
-/// Which task, and who speaks.
+/// Arguments shared by the commands that change a task.
 #[derive(Debug, clap::Args)]
 pub struct TaskArgs {
-    /// Its id, as lists have it
+    /// Task ID, as shown by `task list`
     #[arg(value_name = "ID")]
     id: String,
-    /// Why, for the record
+    /// Reason to record in the timeline
     #[arg(
         long,
         default_value = "",
@@ -68,25 +68,25 @@ impl TaskArgs {
     }
 }
 
-/// Whose it is from now on.
+/// `sojourn task claim ID`.
 #[derive(Debug, clap::Args)]
 pub struct ClaimArgs {
     #[command(flatten)]
     task: TaskArgs,
-    /// Who gets it [default: who gives the command]
+    /// Person to assign the task to [default: the actor]
     #[arg(long, value_name = "WHO")]
     to: Option<String>,
 }
 
-/// What came of it.
+/// `sojourn task complete ID`.
 #[derive(Debug, clap::Args)]
 pub struct CompleteArgs {
     #[command(flatten)]
     task: TaskArgs,
-    /// For the journey: JSON, or a text
+    /// Result to pass to the journey, as JSON or plain text
     #[arg(long, value_name = "JSON")]
     result: Option<String>,
-    /// It cannot be done, and why
+    /// Mark the task as failed, with this reason
     #[arg(long, value_name = "TEXT", conflicts_with = "result")]
     failed: Option<String>,
 }

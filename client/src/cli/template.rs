@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 pub enum TemplateCommand {
     /// Create or replace a template
     Put(PutArgs),
-    /// List all templates
+    /// List templates
     List,
     /// Show a template
     Show(ShowArgs),
@@ -25,26 +25,26 @@ pub enum TemplateCommand {
     Delete(DeleteArgs),
 }
 
-/// Which text, under which name.
+/// `sojourn template put NAME FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The name by which journeys know it
+    /// Name that journeys use for the template
     #[arg(value_name = "NAME")]
     name: String,
-    /// The text: a line `Subject: …`, an empty line, then Markdown
+    /// Template file: a `Subject: …` line, an empty line, then Markdown
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
-/// Which template.
+/// `sojourn template show NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {
-    /// Its name
+    /// Template name
     #[arg(value_name = "NAME")]
     name: String,
-    /// As HTML, with expressions as they are written
+    /// Print the template as HTML, without evaluating its expressions
     #[arg(long)]
     html: bool,
 }
@@ -116,10 +116,10 @@ pub struct TestArgs {
     to: String,
 }
 
-/// Which template, and who deletes it.
+/// `sojourn template delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// Its name
+    /// Template name
     #[arg(value_name = "NAME")]
     name: String,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `signal title`: what types of signals are called.
+//! `signal title`: manages the display names of signal types.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -7,31 +7,31 @@ use super::{ActorArgs, GlobalOpts, Output};
 /// `sojourn signal title …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum TitleCommand {
-    /// List the types that have a title
+    /// List the signal types that have a title
     List,
-    /// Give a type of signals a title
+    /// Set a signal type's title
     Put(PutArgs),
-    /// Take the title of a type away
+    /// Remove a signal type's title
     Delete(DeleteArgs),
 }
 
-/// Which type, and its title.
+/// `sojourn signal title put TYPE TITLE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The signals' type, for example web.form.submitted
+    /// Signal type, such as web.form.submitted
     #[arg(value_name = "TYPE")]
     kind: String,
-    /// What people call it, for example 'Form submitted'
+    /// Display name, such as 'Form submitted'
     #[arg(value_name = "TITLE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     title: String,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
-/// Which type.
+/// `sojourn signal title delete TYPE`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// The signals' type
+    /// Signal type
     #[arg(value_name = "TYPE")]
     kind: String,
     #[command(flatten)]

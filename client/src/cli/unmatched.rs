@@ -1,4 +1,4 @@
-//! `signal unmatched`: what arrives and matches nothing.
+//! `signal unmatched`: lists signals that had no effect.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -8,16 +8,16 @@ use crate::unmatched::UnmatchedFilter;
 /// `sojourn signal unmatched`.
 #[derive(Debug, clap::Args)]
 pub struct UnmatchedArgs {
-    /// In executions of this journey
+    /// Only signals that moved nothing in this journey
     #[arg(long, value_name = "NAME")]
     journey: Option<String>,
-    /// In executions that were in this stage
+    /// Only signals that arrived while the execution was in this stage
     #[arg(long)]
     stage: Option<String>,
-    /// Signals of this type
+    /// Only signals of this type
     #[arg(long = "type", value_name = "TYPE")]
     kind: Option<String>,
-    /// At most so many; 0: all
+    /// Maximum number of results; 0 means no limit
     #[arg(long, default_value_t = 100, value_name = "N")]
     limit: usize,
 }

@@ -1,4 +1,4 @@
-//! `view`: addresses of the console that people saved under a name.
+//! `view`: manages saved console views.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -9,34 +9,34 @@ use serde_json::Value;
 /// `sojourn view …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ViewCommand {
-    /// List the saved views
+    /// List saved views
     List,
-    /// Save a page of the console under a name
+    /// Save a console page as a named view
     Put(PutArgs),
     /// Delete a saved view
     Delete(DeleteArgs),
 }
 
-/// Which page.
+/// `sojourn view put NAME ADDRESS`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// What it is called
+    /// View name
     #[arg(value_name = "NAME")]
     name: String,
-    /// Its address, from behind the workspace on: '/paths#view=flow'
+    /// The part of the page's address after the workspace, such as '/paths#view=flow'
     #[arg(value_name = "ADDRESS")]
     address: String,
-    /// Replace the view that has this name
+    /// Overwrite an existing view with this name
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
     actor: ActorArgs,
 }
 
-/// Which view.
+/// `sojourn view delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// What it is called
+    /// View name
     #[arg(value_name = "NAME")]
     name: String,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `worker`: has a program do what journeys call for.
+//! `worker`: runs a program for each `call` action.
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, args};
@@ -16,18 +16,18 @@ const ERROR_MOST: usize = 500;
 /// `sojourn worker NAME… -- PROGRAM`.
 #[derive(Debug, clap::Args)]
 pub struct WorkerArgs {
-    /// The calls to do: what the action `call` has under `to`
+    /// Names of the calls to handle (the `to` of a `call` action)
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
-    /// How many at once
+    /// Maximum number of concurrent calls
     #[arg(long, default_value_t = 1, value_name = "N")]
     capacity: usize,
-    /// After how long a call goes to another worker when this one has died
+    /// How long to wait before reassigning a call if this worker dies
     #[arg(long, default_value = "30s", value_name = "TIME", value_parser = args::duration)]
     lease: Duration,
     #[command(flatten)]
     by: ActorArgs,
-    /// The program, run once for each call: it reads the data as JSON and writes the result
+    /// Program to run for each call; it reads JSON from stdin and writes its result to stdout
     #[arg(required = true, last = true, value_name = "PROGRAM")]
     program: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! How a client is made: which servers, which workspace, how patient.
+//! The client builder, which sets the servers, workspace and deadline.
 
 use super::{Client, DEADLINE, DEADLINE_MAX};
 use crate::error::{Code, Error};
@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
 
-/// Signals handed over and not yet looked at by the sender.
+/// The capacity of the channel that passes signals to the sender.
 const HANDOVER: usize = 1_024;
 
-/// What a client is made of, for those who need something else than the defaults.
+/// Builds a client with custom settings.
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), sojourn_client::Error> {
@@ -45,23 +45,23 @@ impl Builder {
         }
     }
 
-    /// In this workspace; `default` unless set.
+    /// Sets the workspace. The default is `default`.
     pub fn workspace(mut self, workspace: impl Into<String>) -> Builder {
         self.workspace = workspace.into();
         self
     }
 
-    /// With this deadline for every call: [`DEADLINE`] unless set, at most [`DEADLINE_MAX`].
+    /// Sets the deadline for each call. The default is [`DEADLINE`] and the maximum is [`DEADLINE_MAX`].
     pub fn deadline(mut self, deadline: Duration) -> Builder {
         self.deadline = deadline;
         self
     }
 
-    /// Connects now, to whichever of the servers answers first.
+    /// Connects immediately, to the first server that responds.
     ///
     /// # Errors
-    /// [`Code::Invalid`] for an address that is none or a deadline out of range, [`Code::Unreachable`] when nothing
-    /// answers at any of them.
+    /// [`Code::Invalid`] if an address is malformed or the deadline is out of range, or [`Code::Unreachable`] if no
+    /// server responds.
     pub async fn connect(self) -> Result<Client, Error> {
         let (nodes, views) = self.nodes()?;
         if let Err(failed) = nodes.connect(self.deadline).await {
@@ -78,11 +78,11 @@ impl Builder {
         Ok(self.with(nodes, views))
     }
 
-    /// Makes a client that connects with its first call, and waits for a server within the deadline of each call.
-    /// Must be called inside a tokio runtime.
+    /// Creates a client that connects on its first call. Each call waits for a server until its deadline. This must be
+    /// called inside a tokio runtime.
     ///
     /// # Errors
-    /// [`Code::Invalid`] for an address that is none or a deadline out of range.
+    /// [`Code::Invalid`] if an address is malformed or the deadline is out of range.
     pub fn connect_lazy(self) -> Result<Client, Error> {
         let (nodes, views) = self.nodes()?;
         Ok(self.with(nodes, views))

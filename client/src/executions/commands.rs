@@ -1,25 +1,25 @@
-//! Commands of the `Executions` service: what an operator does to an execution by hand.
+//! Manual operations of the `Executions` service.
 
 use super::ExecutionRef;
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::v1::{self, executions_client::ExecutionsClient};
 
-/// Who commands, why, and under which id: the same id again is the same command.
+/// The details of a manual operation. Repeating an operation with the same ID has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// Chosen once by the sender.
+    /// The idempotency key. Reuse it for retries.
     pub id: String,
-    /// Who.
+    /// The name to record in the timeline.
     pub actor: String,
-    /// Why.
+    /// The reason to record in the timeline.
     pub reason: String,
-    /// Refused when the execution is in another visit.
+    /// If set, the operation fails unless the execution is still in this visit.
     pub expected_visit: Option<u32>,
 }
 
 impl Command {
-    /// A command with a fresh id.
+    /// Creates a command with a new ID.
     pub fn new(actor: impl Into<String>, reason: impl Into<String>) -> Command {
         Command {
             id: uuid::Uuid::now_v7().to_string(),
@@ -41,11 +41,12 @@ impl Command {
 }
 
 impl Client {
-    /// Moves an execution to a stage by hand. `run_actions`: the transition's actions too, where one leads there.
+    /// Moves an execution to a stage manually. With `run_actions`, it also runs the actions of the transition to that
+    /// stage, if there is one.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] when it has ended or is in another visit, [`crate::Code::Invalid`] for a stage that
-    /// does not exist.
+    /// [`crate::Code::Conflict`] if the execution has ended or is in another visit, or [`crate::Code::Invalid`] if the
+    /// stage does not exist.
     pub async fn override_(
         &self,
         execution: &ExecutionRef,
@@ -67,10 +68,10 @@ impl Client {
         .await
     }
 
-    /// Holds an execution: nothing moves, signals wait.
+    /// Pauses an execution and queues its signals.
     ///
     /// # Errors
-    /// As [`Client::override_`].
+    /// The same as [`Client::override_`].
     pub async fn hold(
         &self,
         execution: &ExecutionRef,
@@ -85,10 +86,10 @@ impl Client {
         .await
     }
 
-    /// Ends the incident of an execution, whatever it is of; failed actions are skipped. Also after the execution has ended.
+    /// Clears any incident and skips failed actions, even after the execution has ended.
     ///
     /// # Errors
-    /// As [`Client::override_`].
+    /// The same as [`Client::override_`].
     pub async fn clear_incident(
         &self,
         execution: &ExecutionRef,
@@ -103,10 +104,10 @@ impl Client {
         .await
     }
 
-    /// Lets a held execution go on; what waited is decided in order.
+    /// Resumes a held execution and processes its queued inputs in order.
     ///
     /// # Errors
-    /// As [`Client::override_`].
+    /// The same as [`Client::override_`].
     pub async fn resume(
         &self,
         execution: &ExecutionRef,
@@ -121,10 +122,10 @@ impl Client {
         .await
     }
 
-    /// Ends an execution by hand.
+    /// Ends an execution manually.
     ///
     /// # Errors
-    /// As [`Client::override_`].
+    /// The same as [`Client::override_`].
     pub async fn stop(
         &self,
         execution: &ExecutionRef,
@@ -144,12 +145,12 @@ impl Client {
         .await
     }
 
-    /// Has a failed action tried again, also after its execution has ended. `action`: its number, from
-    /// [`v1::Execution::failed`]. `new_key`: under a new idempotency key, for a receiver that remembers the old one as
-    /// done.
+    /// Retries a failed action, even after its execution has ended. `action` is its number in
+    /// [`v1::Execution::failed`]. Set `new_key` to use a new idempotency key, in case the receiver has recorded the old
+    /// one as processed.
     ///
     /// # Errors
-    /// As [`Client::override_`]; [`crate::Code::Conflict`] also when the action has not failed.
+    /// The same as [`Client::override_`], and [`crate::Code::Conflict`] if the action has not failed.
     pub async fn retry_action(
         &self,
         execution: &ExecutionRef,
@@ -171,10 +172,10 @@ impl Client {
         .await
     }
 
-    /// Settles a failed action that is not wanted any more.
+    /// Abandons a failed action.
     ///
     /// # Errors
-    /// As [`Client::retry_action`].
+    /// The same as [`Client::retry_action`].
     pub async fn skip_action(
         &self,
         execution: &ExecutionRef,

@@ -1,4 +1,4 @@
-//! What a look at all rows shows: whether those of a customer run backwards in time, and whether two customers may be one.
+//! Scans all rows to detect customers whose rows go backwards in time, and customers who may be duplicates.
 
 use crate::signal::{Identifier, Signal};
 use std::collections::HashMap;

@@ -1,4 +1,4 @@
-//! Rows of a table in text. Its header names the columns; the mapping says what becomes of them.
+//! Reads rows of delimited text. The header names the columns, and the mapping assigns them to signal fields.
 
 use super::header::{Columns, Field, Header, separator_name, unquoted};
 use super::ids::RowIds;

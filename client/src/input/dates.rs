@@ -1,4 +1,4 @@
-//! Times as spreadsheets, databases and people write them, in the form that the standard has: `5 Mar 2026 9:30 PM` is
+//! Normalises the time formats of spreadsheets, databases and people. For example, `5 Mar 2026 9:30 PM` becomes
 //! 2026-03-05T21:30.
 
 use super::mapping::DateOrder;

@@ -1,6 +1,6 @@
-//! Text in any encoding, as UTF-8. A byte order mark says which one it is, or the zeros of UTF-16 do. What is neither is
-//! UTF-8, or else what an XML declaration says, or Windows-1252, which spreadsheets write on Windows: detected by the first
-//! characters beyond ASCII.
+//! Decodes text to UTF-8. A byte order mark or the zero bytes of UTF-16 identify the encoding. Otherwise, the first
+//! non-ASCII characters decide between UTF-8, the encoding in an XML declaration, and Windows-1252, which spreadsheets
+//! write on Windows.
 
 use super::notes::Notes;
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};

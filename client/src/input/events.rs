@@ -1,6 +1,7 @@
-//! The JSON values of a file one by one: of JSON Lines, of an array, or written over several lines each.
+//! Splits a file into JSON values. They can be JSON Lines, elements of an array, or pretty-printed in sequence.
 //!
-//! In JSON Lines a broken value ends with its line, and the next is read. Elsewhere a value ends with its last bracket.
+//! In JSON Lines, a malformed value ends at the end of its line and reading continues. Otherwise, a value ends at its
+//! closing bracket.
 
 use std::io::{BufRead, Read as _};
 

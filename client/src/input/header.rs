@@ -1,5 +1,5 @@
-//! Finds the header of a table, and with it what separates its columns: the first row in which all columns of the mapping
-//! are. Titles and empty rows may be above it.
+//! Detects a table's header and separator. The header is the first row that contains every mapped column, so titles and
+//! empty rows can precede it.
 
 use super::OpenError;
 use super::mapping::Mapping;

@@ -1,5 +1,5 @@
-//! Ids for the rows of a table that has none. The same row gets the same id wherever it is in a file and in which export;
-//! of equal rows in one file each gets its own.
+//! Generates IDs for rows that have none. A row gets the same ID regardless of its position or which export it is in,
+//! but identical rows in one file get different IDs.
 
 use sha2::Digest as _;
 use std::collections::HashMap;

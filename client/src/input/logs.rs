@@ -1,5 +1,5 @@
-//! Events of logs in XES and OCEL. The mapping names their attributes as it names the columns of a table; without one the names that
-//! the format gives them are taken.
+//! Reads events from XES and OCEL logs. The mapping refers to attributes as it does to table columns, and defaults to
+//! the format's standard names.
 
 mod fields;
 mod objects;

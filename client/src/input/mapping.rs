@@ -1,4 +1,4 @@
-//! Which column becomes which part of a signal. Knows no file.
+//! The mapping from columns to signal fields.
 
 use super::{RowError, dates};
 use crate::signal::Identifier;
@@ -7,27 +7,27 @@ use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, Zoned};
 use std::path::Path;
 
-/// What a file holds.
+/// The format of an input file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
-    /// A table in text with a header line, its columns separated by commas, semicolons, tabs or another character.
+    /// Delimited text with a header row, separated by commas, semicolons, tabs or another character.
     Csv,
-    /// JSON Lines or a JSON array, each value a CloudEvent 1.0 in structured form.
+    /// CloudEvents 1.0 in structured form, as JSON Lines or a JSON array.
     Cloudevents,
-    /// An event log in XES (IEEE 1849), whose traces are the customers.
+    /// An XES event log (IEEE 1849), in which each trace is a customer.
     Xes,
-    /// An event log in OCEL 2.0, in JSON or XML; the objects of one type are the customers.
+    /// An OCEL 2.0 event log in JSON or XML, in which the objects of one type are the customers.
     Ocel,
 }
 
-/// What comes first in a date such as 05/03/2026.
+/// The order of day and month in a date such as 05/03/2026.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum DateOrder {
-    /// 5 March.
+    /// Day first: 05/03 is 5 March.
     Day,
-    /// May 3.
+    /// Month first: 05/03 is May 3.
     Month,
 }
 

@@ -1,4 +1,4 @@
-//! Names that journeys can write: of types and sources, as files have them.
+//! Converts the types and sources in a file to names that are valid in a journey.
 
 use super::RowError;
 use super::notes::Notes;

@@ -1,4 +1,4 @@
-//! What the user of a file should know of how it is read.
+//! Notes and warnings for the user about how a file was read.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -1,4 +1,5 @@
-//! Numbers as spreadsheets write them, as JSON: `1 234,50` is 1234.50. Digits stay as they are, or the number is refused.
+//! Converts spreadsheet numbers to JSON, such as `1 234,50` to 1234.50. A number is rejected if its digits cannot be
+//! preserved.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! From a file to a stream of text in UTF-8: counts what is read, unpacks gzip, decodes what is in another encoding.
+//! Opens a file as a UTF-8 stream, counting the bytes read, decompressing gzip and decoding other encodings.
 
 use super::encoding::Decoded;
 use super::notes::Notes;

@@ -1,5 +1,5 @@
-//! Watches the quotes of a CSV file while it is read. One that is never closed makes one value of every row that follows,
-//! and the `csv` crate takes that for what was meant: here it ends the reading, before the row that has it.
+//! Detects unclosed quotes while a CSV file is read. The `csv` crate would treat all following rows as one value, so
+//! this module stops reading before the affected row.
 
 use std::io::{self, Read};
 

@@ -1,5 +1,5 @@
-//! Rows that are read to the last before the first is taken, in the order of their times or as they came, all together or
-//! customer by customer. However many there are, only some are in memory: the others wait in temporary files.
+//! Buffers all rows and returns them in time order or file order, optionally grouped by customer. Rows beyond a memory
+//! limit spill to temporary files.
 
 use super::course::Course;
 use super::{Row, RowError};

@@ -1,4 +1,4 @@
-//! The text of a cell or an attribute as JSON, in the form that the mapping says.
+//! Converts the text of a cell or attribute to the JSON type that the mapping specifies.
 
 use super::header::Form;
 use super::mapping::Mapping;

@@ -1,5 +1,4 @@
-//! The links of a sender: one bidirectional stream to each wanted node, opened again with a growing pause after it
-//! broke. Knows nothing of what travels on them.
+//! The sender's bidirectional streams, one per node, which reconnect with backoff.
 
 use super::DECODE_MAX;
 use super::routes::LinkId;

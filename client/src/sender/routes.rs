@@ -1,4 +1,4 @@
-//! Which link a signal goes to: a table by shard, rebuilt when links open or break or owners change. Knows no network.
+//! Maps each shard to a link. The table is rebuilt when links open or close, or when owners change.
 
 use crate::nodes::Address;
 use crate::topology::{View, slice};

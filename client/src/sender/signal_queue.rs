@@ -1,9 +1,7 @@
-//! The queue of a sender: which signals wait, which are under way, and whose turn it is. Knows no network
-//! and no clock; the time is passed in.
+//! The sender's queue of waiting and in-flight signals. It does no I/O and takes the time as an argument.
 //!
-//! Of one customer at most one signal is under way, whichever node it was given to; the next goes only when the earlier
-//! is answered. That is what keeps their order when one of them is refused for overload, sent again after a broken
-//! connection, or asked of another node because its shard has moved.
+//! Each customer has at most one signal in flight, across all nodes. This preserves their order when a signal is
+//! rejected for overload, resent after a broken connection, or redirected because its shard has moved.
 
 use super::routes::{LinkId, Routes};
 use crate::error::{Code, Error};

@@ -1,7 +1,7 @@
-//! Checkpoints: packed chunks in generations, the manifest last.
+//! Checkpoints: generations of packed chunks, with the manifest written last.
 //!
-//! [`CheckpointStore`] is sled in production and a simulated disk in worlds. Chunks are opaque here; this module does
-//! not know what a state is, nor when a checkpoint is due.
+//! [`CheckpointStore`] is sled in production and a simulated disk in simulations. Chunks are opaque here, and the
+//! caller decides when a checkpoint is due.
 
 mod pins;
 mod received;

@@ -1,6 +1,6 @@
-//! Generations that must not be removed, because they are being written, given to another node or received from one.
+//! Pins generations that must not be deleted because they are being written, sent or received.
 //!
-//! One for each group. It does not know which of them a manifest names.
+//! Each group has its own pins, which are independent of its manifest.
 
 use super::{CheckpointStore, StoreFault};
 use crate::id::GroupId;

@@ -1,6 +1,6 @@
-//! A checkpoint that comes from another node, chunk by chunk, into this node's store.
+//! Stores a checkpoint from another node, chunk by chunk.
 //!
-//! Every chunk is checked as it comes. The manifest is not written here: until it is, the chunks count for nothing.
+//! Each chunk is verified on arrival. The chunks have no effect until the caller writes the manifest.
 
 use super::{BATCH_CHUNKS, CheckpointStore, MAX_CHUNK, Pin, Pins, unpack};
 use crate::error::CheckpointError;

@@ -1,7 +1,7 @@
 //! The checkpoint store on sled.
 //!
-//! Sequential keys and packed values only: sled takes a hundred times the memory for one key per execution. Nothing is
-//! flushed unless asked. Every call is guarded, for sled panics on some damage.
+//! It uses only sequential keys and packed values, because one key per execution takes a hundred times the memory. It
+//! flushes only on request. Every call is guarded, because sled panics on some kinds of damage.
 
 use super::{CheckpointStore, EachChunk, StoreFault};
 use crate::error::{OpenError, panic_text};

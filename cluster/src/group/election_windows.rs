@@ -1,6 +1,4 @@
-//! When the replicas of a group stand for election: by rank, the preferred owner first, each in a window of its own.
-//!
-//! Nothing here knows which replica has which rank.
+//! Staggers elections. Each replica has its own time window, by rank, with the preferred owner first.
 
 use std::time::Duration;
 

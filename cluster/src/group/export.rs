@@ -1,6 +1,4 @@
-//! A replica's state at one position, for a backup: its last checkpoint, and the entries from there on.
-//!
-//! It does not know where they go.
+//! Exports a replica's state at one position for a backup: its last checkpoint and the entries after it.
 
 use super::Group;
 use crate::checkpoint::{self, StoreFault};

@@ -1,6 +1,6 @@
-//! Who belongs to a group, and how that changes: one change at a time, each with a deadline.
+//! Changes a group's membership, one change at a time and each with a deadline.
 //!
-//! It does not know why a node joins or leaves; the planner and its executor do.
+//! The planner and its executor decide which changes to make.
 
 use super::{Group, Role};
 use crate::error::ProposeError;

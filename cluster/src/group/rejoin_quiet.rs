@@ -1,7 +1,4 @@
-//! A replica that comes back does not know whether there is a leader, and would unseat it by standing for election. So
-//! it listens first.
-//!
-//! It does not know how elections go.
+//! Makes a restarted replica listen before it stands for election, so that it does not unseat an existing leader.
 
 use super::{GroupInner, election_windows};
 use std::sync::Weak;

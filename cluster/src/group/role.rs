@@ -1,6 +1,4 @@
-//! From openraft's idea of who leads to who owns.
-//!
-//! It does not know what an owner does.
+//! Derives ownership from openraft's leadership state.
 
 use super::GroupInner;
 use crate::bugs::{self, Bug};

@@ -1,6 +1,6 @@
-//! What the other members of a group ask this one, and who may stand for election.
+//! Handles requests from the group's other members, and decides whether this replica may stand for election.
 //!
-//! Checks what comes before openraft sees it. It does not know how questions arrive.
+//! Requests are validated before openraft sees them.
 
 use super::election_windows;
 use super::{Group, GroupInner};

@@ -1,7 +1,7 @@
-//! Giving the leadership of a group to another voter.
+//! Transfers a group's leadership to another voter.
 //!
-//! openraft 0.9 has no word for it: the voter, once it has every entry, is asked to stand for election, and this node
-//! votes for it. It does not know why the other one should lead.
+//! openraft 0.9 has no transfer operation. Instead, once the target has every entry, it is asked to start an election
+//! and this node votes for it.
 
 use super::{Group, GroupInner, Role, election_windows};
 use crate::id::NodeId;

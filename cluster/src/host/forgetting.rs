@@ -1,6 +1,6 @@
-//! Closing one group while the host goes on, and forgetting one that this node no longer belongs to.
+//! Closes one group while the host keeps running, and deletes a group that this node has left.
 //!
-//! It does not know who belongs to a group: that a node has left it is the caller's knowledge.
+//! The caller must establish that the node is no longer a member.
 
 use super::{Host, Opening, Shared};
 use crate::checkpoint;

@@ -1,6 +1,4 @@
-//! Opening a group: its state is taken back, its log replayed, and openraft begun on it.
-//!
-//! It does not know why a group is here; the layout says so.
+//! Opens a group: restores its state, replays its log and starts openraft.
 
 use super::{Host, Opening};
 use crate::error::OpenError;

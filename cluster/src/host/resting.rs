@@ -1,4 +1,4 @@
-//! Groups that have become quiet after a load give back the memory that the load has left behind.
+//! Releases the memory of groups that have become idle after a load.
 
 use super::Shared;
 use crate::group::Group;

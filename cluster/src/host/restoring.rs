@@ -1,6 +1,6 @@
-//! Groups without Raft, for a restore: the state that a folder holds, and a new group that begins with a state.
+//! Accesses groups without Raft, for restores: reads the state in a data directory, or creates a group from a state.
 //!
-//! Both block, and are for hosts on which the group is not open.
+//! Both operations block, and the group must not be open.
 
 use super::Host;
 use crate::checkpoint::{self, Pins};

@@ -1,6 +1,4 @@
-//! What other nodes ask of this host: each question goes to its group.
-//!
-//! It does not know what is asked.
+//! Routes requests from other nodes to their groups.
 
 use super::Shared;
 use crate::group::Group;

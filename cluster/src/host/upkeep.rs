@@ -1,6 +1,6 @@
-//! The regular care of a host: checkpoints that are due, commit marks of an idle log, old log files.
+//! Schedules a host's periodic maintenance: checkpoints, commit marks for an idle log, and removal of old log files.
 //!
-//! Knows when, not how: the making is the group's, the freeing the log's.
+//! The groups and the log do the work itself.
 
 use super::Shared;
 use super::resting::Resting;

@@ -1,7 +1,6 @@
-//! The log on raft-engine.
+//! The log store on raft-engine.
 //!
-//! Knows raft-engine's interface and nothing of Raft. A region of raft-engine is a group plus one; region 0 has what
-//! outlives a group.
+//! A group's raft-engine region is its number plus one. Region 0 holds data that outlives a group.
 
 use super::synced_rewrites::SyncedRewrites;
 use super::{LogStore, MetaKey, Op, StoreError, scan};

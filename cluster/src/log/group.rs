@@ -1,6 +1,7 @@
-//! One group's log as openraft wants it: entries readable at once, durable later, truncated and purged by marks.
+//! One group's log, as openraft requires it: entries are readable immediately, become durable later, and are truncated
+//! and purged by marks.
 //!
-//! Recent entries stay in memory, bounded in bytes; older ones are read from the store. It does not know what entries mean.
+//! A size-limited cache holds recent entries, and older ones are read from the store.
 
 mod replay;
 

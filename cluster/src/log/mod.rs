@@ -1,7 +1,7 @@
-//! The log: one store for all groups of a node, one writer, one fsync for what arrives together.
+//! The log: one store and one writer for all of a node's groups, with one fsync per batch.
 //!
-//! [`LogStore`] is raft-engine in production and a simulated disk in worlds. It knows bytes, groups and
-//! indexes, and does not know what an entry means nor what Raft is.
+//! [`LogStore`] is raft-engine in production and a simulated disk in simulations. It deals only in bytes, groups and
+//! indexes.
 
 pub(crate) mod engine;
 pub(crate) mod group;

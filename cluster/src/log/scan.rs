@@ -1,7 +1,7 @@
-//! Reads raft-engine's files record by record, to distinguish a torn end from damage.
+//! Scans raft-engine's files record by record, to distinguish a torn final write from damage.
 //!
-//! Knows the layout of raft-engine's files (version 2, not aligned, not recycled) and nothing of what records hold but
-//! which groups and indexes. Never writes, except to cut a torn end.
+//! It depends on raft-engine's file layout (version 2, unaligned, not recycled) and reads only groups and indexes from
+//! the records. Its only write is to truncate a torn tail.
 
 use crate::error::{OpenError, todo};
 use crate::id::GroupId;

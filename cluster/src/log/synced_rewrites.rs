@@ -1,7 +1,8 @@
-//! The file system under the log: every write to a file of rewritten entries is synced before the next begins.
+//! A file system wrapper that syncs each write to a rewrite file before the next one starts.
 //!
-//! raft-engine writes several records there and syncs once at the end (its old files go only after that, so nothing would be
-//! lost). A power cut in between may leave a bad record before good ones, which the log takes for damage.
+//! raft-engine writes several records to such a file and syncs once at the end. That loses no data, because the old
+//! files are deleted afterwards, but a power cut could leave a bad record before good ones, which the log would report
+//! as damage.
 
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 use std::io::{Result, Seek, SeekFrom, Write};

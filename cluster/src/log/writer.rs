@@ -1,7 +1,7 @@
-//! The one writer of a node's log: whatever all groups want written while a write is under way becomes the next write.
+//! The log's single writer. Everything that the groups submit during one write is batched into the next.
 //!
-//! On a thread of its own in production, as a task in a simulated world. It knows groups and marks, but not Raft,
-//! except that it calls openraft back when entries are durable.
+//! It runs on its own thread in production and as a task in simulations, and notifies openraft when entries are
+//! durable.
 
 use super::{LogStore, MetaKey, Op, StoreError};
 use crate::bugs::{self, Bug};

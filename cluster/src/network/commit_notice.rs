@@ -1,8 +1,8 @@
-//! Lets the commit index travel with the next append instead of in a message of its own.
+//! Sends the commit index with the next append instead of in a separate message.
 //!
-//! openraft follows each entry with an empty append that only says "committed", and sends the next entry when that is answered.
-//! A notice to a follower that has just confirmed the same position is answered on the leader's side, and is sent later if no
-//! append takes its place.
+//! openraft follows each entry with an empty append that carries only the commit index, and waits for the response
+//! before it sends the next entry. If the follower has just confirmed the same position, this module answers the notice
+//! locally, and sends it later only if no other append replaces it.
 //!
 //! Linearizable reads are not affected: openraft confirms its leadership over new connections, which have confirmed nothing
 //! (0.9.25, `RaftCore::handle_check_is_leader_request`).

@@ -1,6 +1,6 @@
-//! Evening out: as long as something can be handed on from a node to one that has at least two fewer, it is.
+//! Balances load by repeatedly moving an item to a node that has at least two fewer.
 //!
-//! It does not know what is handed on: replicas, or the place of the preferred owner.
+//! The items are replicas or preferred ownerships.
 
 use crate::id::NodeId;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,4 @@
-//! In which order the moves of a plan are best begun.
-//!
-//! It does not know how many are made at once.
+//! Chooses the order in which to start a plan's moves.
 
 use super::Move;
 use crate::id::{NodeId, ShardId};

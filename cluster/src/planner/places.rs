@@ -1,6 +1,6 @@
-//! Where the replicas of each shard are to be, and who is preferred as its owner.
+//! Chooses each shard's replica nodes and preferred owner.
 //!
-//! It begins with what is there and changes what must change. It does not know in which order that is done.
+//! It starts from the current placement and changes only what is necessary.
 
 use super::level::{Loads, level};
 use crate::id::{NodeId, ShardId};

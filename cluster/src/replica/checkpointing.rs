@@ -1,6 +1,4 @@
-//! Making checkpoints of a replica, and handing out the last one as a snapshot.
-//!
-//! It does not know when one is due.
+//! Writes a replica's checkpoints and offers the latest one as a snapshot.
 
 use super::{HANGS_AFTER, Replica, shown};
 use crate::checkpoint::{self, CheckpointStore, Pins};

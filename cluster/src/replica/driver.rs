@@ -1,6 +1,5 @@
-//! A replica as openraft drives it: applying, cutting, taking a snapshot over.
-//!
-//! Translates between openraft's state machine interface and [`Replica`]; decides nothing itself.
+//! Adapts [`Replica`] to openraft's state machine interface for applying entries and for building and installing
+//! snapshots.
 
 use super::{RETRY_AFTER, Replica};
 use crate::checkpoint;

@@ -1,4 +1,4 @@
-//! A simulated checkpoint store: of what was not flushed, a crash keeps some, in no order, and some of it torn.
+//! A simulated checkpoint store. A crash keeps an arbitrary subset of the unflushed writes, some of them torn.
 
 use super::Dice;
 use crate::checkpoint::{CheckpointStore, EachChunk, StoreFault};

@@ -1,4 +1,4 @@
-//! The operating system's files with faults on command: for the real log, under raft-engine.
+//! A real file system with injectable faults, for use under raft-engine.
 
 use parking_lot::Mutex;
 use raft_engine::env::{DefaultFileSystem, FileSystem, Handle, Permission, WriteExt};

@@ -1,6 +1,6 @@
-//! A simulated log: a write that was under way when the disk crashed is lost, or kept whole, as the dice say.
+//! A simulated log. A write that is in progress during a crash is randomly lost or kept.
 //!
-//! A torn record is lost as a whole: the real log's check sum sees to that.
+//! A torn record is lost entirely, as the real log's checksum ensures.
 
 use super::Dice;
 use crate::id::GroupId;

@@ -1,7 +1,7 @@
-//! Simulated disks for worlds: they lose what was not synced, and keep torn pieces of it, when they crash.
+//! Simulated disks, which lose or tear unsynced writes when they crash.
 //!
-//! Everything follows from a seed. They know bytes and nothing of Raft. Also here: a file system under the real log
-//! whose fsync or writes fail on command.
+//! Their behaviour is determined by a seed. This module also has a file system for the real log whose writes and syncs
+//! fail on demand.
 
 mod checkpoints;
 mod disk;

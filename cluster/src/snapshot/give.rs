@@ -1,4 +1,4 @@
-//! Giving a snapshot to another node.
+//! Sends a snapshot to another node.
 
 use super::{PART_BYTES, Pace};
 use crate::checkpoint::StoreFault;

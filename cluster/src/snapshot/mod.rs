@@ -1,8 +1,7 @@
-//! A snapshot on its way to another node: history first, then the chunks of a checkpoint, then its installation.
+//! Transfers a snapshot to another node: first the history, then a checkpoint's chunks, and finally the installation.
 //!
-//! The receiver says up to where it has history, so that a broken stream costs only what was not yet durable there; the
-//! chunks are sent from the beginning. Neither side holds more than a few parts in memory. What a piece of history or a
-//! chunk means is the machine's.
+//! The receiver reports how much history it has, so a broken stream loses only history that was not yet durable. Chunks
+//! are always sent from the start. Each side holds only a few parts in memory, and only the machine interprets them.
 
 mod give;
 mod take;

@@ -1,6 +1,6 @@
-//! Taking a snapshot from the node that leads.
+//! Receives a snapshot from the leader.
 //!
-//! Nothing of the replica changes before everything is here and durable; then openraft installs it.
+//! The replica is unchanged until the whole snapshot is durable, at which point openraft installs it.
 
 use crate::error::CheckpointError;
 use crate::format::{self, Covering};

@@ -1,7 +1,5 @@
-//! Which process is each node. Raft is safe only while one process with one memory votes under an id, so frames pass between
-//! processes that were admitted, and no others.
-//!
-//! It does not know why a process is admitted.
+//! Tracks which process is admitted as each node. Raft is safe only if a single process with a single history votes
+//! under each ID, so frames pass only between admitted processes.
 
 use crate::id::NodeId;
 use parking_lot::RwLock;

@@ -1,7 +1,6 @@
-//! How other nodes are connected to: what every connection to a peer port has in common.
+//! Opens connections to other nodes' peer ports.
 //!
-//! Needs no id of this node, so that one which is only about to join can ask. It does not know what is sent over a
-//! connection, nor which node an address belongs to.
+//! It does not need this node's ID, so a node that has not joined yet can use it.
 
 use super::peers::PeerConfig;
 use super::probe::{Probed, probe};

@@ -1,6 +1,6 @@
-//! Connections from other nodes, at most so many at a time, each after its TLS handshake if there is TLS.
+//! Accepts a limited number of connections from other nodes and performs their TLS handshakes.
 //!
-//! Knows sockets only; who is at the other end is asked later.
+//! The peer is identified later.
 
 use super::peers::Shared;
 use super::tls::Keys;

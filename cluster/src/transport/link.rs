@@ -1,7 +1,6 @@
-//! One stream to one node, made again whenever it breaks, and the questions that go over it.
+//! A reconnecting stream to one node, and the requests that it carries.
 //!
-//! Everything that waits is bounded, and what nobody waits for any more is not sent. A link does not know what it
-//! carries.
+//! All queues are bounded, and a request whose caller has given up is not sent.
 
 use super::dial::{Dialer, reason};
 use super::peers::{Greeting, PeerConfig};

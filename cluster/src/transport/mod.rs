@@ -1,7 +1,7 @@
-//! The connections between nodes: questions that are answered, and snapshots on streams of their own.
+//! The transport between nodes: requests and responses, and separate streams for snapshots.
 //!
-//! [`Transport`] is gRPC on sockets in production ([`peers`]) and a simulated network in worlds. It
-//! carries frames and parts; it does not know what a vote, an entry or a snapshot is, nor where a group lives.
+//! [`Transport`] is gRPC in production ([`peers`]) and a simulated network in simulations. The frames and snapshot
+//! parts that it carries are opaque to it.
 
 pub mod admission;
 pub mod dial;

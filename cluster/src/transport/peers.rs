@@ -1,6 +1,6 @@
-//! The transport between real nodes: gRPC on sockets, one long-lived stream per pair of nodes and direction.
+//! The production transport: gRPC, with one long-lived stream per node pair and direction.
 //!
-//! Knows the cluster's id and an address book that may change at any time; does not know who belongs to which group.
+//! It knows the cluster's ID and an address book that can change at any time.
 
 use super::admission::{Admission, NOT_ADMITTED};
 use super::dial::{AddressError, Dialer, reason};

@@ -1,7 +1,7 @@
-//! The first words of HTTP/2, sent before a connection is handed on.
+//! Sends the HTTP/2 preface before a new connection is used.
 //!
-//! What the other side has against it (no TLS, no certificate, no HTTP/2 at all) comes as its first answer. Heard here,
-//! it is why connecting failed; heard later, it would be a call that was cut off. It does not know what comes then.
+//! The peer's first response reveals a mismatch in TLS, certificates or protocol. Detecting it here gives a clear
+//! connection error instead of an interrupted call later.
 
 use super::wire::Wire;
 use std::io;

@@ -1,6 +1,6 @@
-//! The streams that other nodes have opened to this one: greeted, read, answered.
+//! Serves the streams that other nodes open to this one.
 //!
-//! A client that does not belong to the cluster is refused with the reason. It does not know what the questions mean.
+//! A client that does not belong to the cluster is rejected with a reason.
 
 use super::incoming::Incoming;
 use super::link::until;

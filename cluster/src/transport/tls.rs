@@ -1,7 +1,7 @@
-//! TLS between nodes: each shows a certificate, and each trusts only what one authority has issued.
+//! Mutual TLS between nodes, with a single certificate authority.
 //!
-//! The files are looked at again and again, so that certificates are renewed without a restart. It does not know which
-//! certificate is which node's: a node with one that the authority has issued belongs to the cluster.
+//! The files are reloaded periodically, so certificates can be renewed without a restart. Certificates are not tied to
+//! node IDs: any certificate from the authority is accepted.
 
 use crate::error::OpenError;
 use parking_lot::{Mutex, RwLock};

@@ -1,4 +1,4 @@
-//! A connection to or from another node, with TLS or without.
+//! A plain or TLS connection to or from another node.
 
 use std::io;
 use std::pin::Pin;

@@ -1,4 +1,4 @@
-//! The customers that are awake on the owner of a shard: who they are, and how a request reaches them in order.
+//! Tracks the customers whose actors are running on a shard's owner, and delivers requests to them in order.
 
 use super::shard::ShardMsg;
 use super::{CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered};

@@ -1,6 +1,6 @@
-//! One customer, on the owner: puts its inputs in order, recognises repetitions, has each execution decide its part,
-//! and hands the whole as one decision to the proposer. It does not wait for it to be applied: the next input is
-//! decided on the pending state.
+//! The customer actor, which runs on the owner. It orders a customer's inputs, detects duplicates, collects each
+//! execution's part, and passes them to the proposer as one decision. It decides the next input on the pending state,
+//! without waiting for apply.
 
 mod draft;
 mod history;

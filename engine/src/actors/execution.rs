@@ -1,7 +1,8 @@
-//! One active execution, on the owner: decides its part of an input on its own pending state.
+//! The actor for one active execution, which runs on the owner and decides its part of each input on its own pending
+//! state.
 //!
-//! It knows its customer only as a value and calls no other actor. When deciding panics it stops; its customer records the
-//! incident and wakes a new one from the state before.
+//! It receives the customer as a value and calls no other actor. If it panics, the customer actor records an incident
+//! and starts a replacement from the previous state.
 
 use super::Input;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};

@@ -1,6 +1,6 @@
-//! The supervision tree: [`node`] → [`shard`] → [`customer`] → [`execution`], and what they are asked.
+//! The supervision tree ([`node`] → [`shard`] → [`customer`] → [`execution`]) and its request types.
 //!
-//! ractor's mailboxes are unbounded, so a [`Permit`] is taken before anything is sent to them.
+//! ractor's mailboxes are unbounded, so callers take a [`Permit`] before sending a message.
 
 pub mod active_customers;
 pub mod customer;

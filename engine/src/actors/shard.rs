@@ -1,4 +1,4 @@
-//! The actor of one shard on its owner: wakes customers and supervises them. One per leadership.
+//! The shard actor, which starts and supervises customer actors on the owner. There is one per leadership.
 
 use super::active_customers::{ActiveCustomers, PASSIVATE_EVERY, idle_since};
 use super::customer::{CustomerActor, Start};

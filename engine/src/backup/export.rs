@@ -1,5 +1,5 @@
-//! A shard at a mark, page by page: history up to its last checkpoint, that checkpoint, and the log from there to the mark.
-//! Applying goes on meanwhile.
+//! Exports a shard at a marked position as pages: the history up to its last checkpoint, that checkpoint, and the log
+//! up to the mark. Apply continues during the export.
 
 use super::{hash_text, push_part};
 use crate::catalog::Catalog;

@@ -1,4 +1,4 @@
-//! A shard, or the catalog, from the pages of a backup. Everything here blocks.
+//! Rebuilds a shard or the catalog from a backup's pages. All functions here block.
 
 use super::each_part;
 use crate::history::{Keep, Store};

@@ -1,6 +1,4 @@
-//! Shards and the catalog as the pages of a backup ([`export`]), and made from them again ([`import`]).
-//!
-//! It does not know where pages are kept.
+//! Converts shards and the catalog to backup pages ([`export`]) and back ([`import`]).
 
 pub mod export;
 pub mod import;

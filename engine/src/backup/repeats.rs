@@ -1,5 +1,5 @@
-//! Shards are marked one after another. A signal from one customer to another may therefore be done in the part of its sender and
-//! missing in that of its recipient; a restored cluster sends those again, under their ids.
+//! Finds signals between customers that a restored cluster must resend. Shards are marked one after another, so a
+//! signal can be recorded as sent in one shard but be missing from the recipient's. It is resent with its original ID.
 
 use crate::actions::attempt::Attempt;
 use crate::actions::signal;

@@ -1,4 +1,4 @@
-//! Changing the catalog: one change at a time is judged on the applied state, proposed, and awaited.
+//! Changes the catalog, one change at a time. Each is validated against the applied state, proposed and awaited.
 
 use super::cluster::ClusterState;
 use super::hooks::Hooks;

@@ -1,7 +1,7 @@
-//! Nodes, the layout and the change under way, as the catalog holds them.
+//! The catalog's record of nodes, the layout and the change in progress.
 //!
-//! Applied on every replica: an entry that does not fit what was applied before it changes nothing and says so. It does
-//! not know who can be reached, nor who really votes for what.
+//! Every replica applies these entries. An entry that conflicts with the applied state is rejected without effect.
+//! Reachability and actual group membership are tracked elsewhere.
 
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::{NodeId, ShardId};

@@ -1,5 +1,5 @@
-//! Hooks: custom signals with an address. The secret in it is not stored: it is made of the cluster's key, the hook's name and how
-//! often it was renewed, so who may see the hook can see its address again.
+//! Hooks in the catalog. A hook's URL secret is not stored. It is derived from the cluster's key, the hook's name and
+//! its renewal count, so anyone who can read the hook can retrieve its URL.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sojourn_proto::stored::{CatalogHook, HookChange};

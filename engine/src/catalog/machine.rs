@@ -1,4 +1,4 @@
-//! The replicated state of the catalog. Applying compiles nothing and judges nothing.
+//! The catalog's replicated state. Applying an entry involves no compilation or validation.
 
 use super::cluster::ClusterState;
 use super::hooks::Hooks;

@@ -1,4 +1,5 @@
-//! Definitions, their versions, endpoints; nodes and the layout: one Raft group of the cluster, every node a replica, read locally.
+//! The catalog: definitions, versions, endpoints, nodes and the layout. It is one Raft group with a replica on every
+//! node, and is read locally.
 
 pub mod change;
 pub mod cluster;

@@ -1,5 +1,5 @@
-//! Path definitions: texts that say which signals are touchpoints. Signals of customers whom no journey knows are recorded when an
-//! active one names their type, so decisions depend on them.
+//! Path definitions in the catalog. They affect decisions, because an active definition causes its signal types to be
+//! recorded for customers who are in no journey.
 
 use sojourn_proto::stored::paths_change::Change;
 use sojourn_proto::stored::{CatalogPaths, CatalogPathsVersion, PathsChange};

@@ -1,5 +1,5 @@
-//! What people work on together and nothing is decided with: drafts, templates, saved views. A save names the revision that the new
-//! one was made from, so nobody overwrites what they have not seen.
+//! Shared items with revisions: drafts, templates and saved views. Decisions do not depend on them. Each save names the
+//! revision that it was based on, which prevents lost updates.
 
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, CatalogView, DraftChange};

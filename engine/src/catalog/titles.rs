@@ -1,4 +1,4 @@
-//! What people call types of signals. Nothing is decided with it.
+//! Display names for signal types. Decisions do not depend on them.
 
 use sojourn_proto::stored::{CatalogTitle, TitlesChange};
 use std::collections::BTreeMap;

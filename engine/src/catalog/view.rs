@@ -1,4 +1,4 @@
-//! The catalog at one position, compiled: what decisions are made with. Immutable, shared.
+//! An immutable, compiled view of the catalog at one position, shared by everything that makes decisions.
 
 use super::machine::CatalogState;
 use prost::Message;

@@ -1,4 +1,4 @@
-//! States as the public services show them.
+//! Converts states to public API messages.
 
 use super::event::{action_to, by_to, status_to, timer_to};
 use super::value::{identifier_to, value_to};

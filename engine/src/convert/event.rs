@@ -1,4 +1,4 @@
-//! Events, actions, timers, fates.
+//! Converts events, actions, timers and fates.
 
 use super::signal::{signal_from_stored, signal_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};

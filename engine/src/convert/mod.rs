@@ -1,5 +1,5 @@
-//! The only place that sees both the wire (or stored) types and the types of the rules.
-//! Knows no meaning: every function here only changes the shape of a value.
+//! Converts between protobuf types (API and stored) and the types of the rules. No other module sees both, and these
+//! functions change only a value's representation.
 
 pub mod api;
 pub mod event;

@@ -1,4 +1,4 @@
-//! Signals: checked at the API, with every wrong field named.
+//! Converts and validates incoming signals, reporting every invalid field.
 
 use super::Unreadable;
 use super::value::{identifier_from, identifier_to};

@@ -1,4 +1,4 @@
-//! States as they are stored: one customer with its record and its executions in memory.
+//! Converts the stored form of a customer, with its record and in-memory executions.
 
 use super::event::{
     action_from, action_to, by_from, by_to, status_from, status_to, timer_from, timer_to,

@@ -1,4 +1,4 @@
-//! What a shard has counted, as it is stored.
+//! Converts the stored form of a shard's counters.
 
 use super::Unreadable;
 use super::event::{status_from, status_to};

@@ -1,4 +1,4 @@
-//! Steps of a test file, as the public services show them: in the messages that executions and timelines have.
+//! Converts the steps of a test run to the API messages for executions and timelines.
 
 use super::api::why_to;
 use super::event::{action_to, event_to, fate_to};

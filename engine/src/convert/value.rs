@@ -1,4 +1,4 @@
-//! Values.
+//! Converts values.
 
 use super::{Unreadable, need};
 use sojourn_journey::signal::Identifier;

@@ -1,4 +1,4 @@
-//! How history is cut into pieces for another node, and put together again. Knows nothing of where it comes from.
+//! Splits history into pieces for transfer to another node, and reassembles them.
 
 use bytes::Bytes;
 use prost::Message;

@@ -1,7 +1,7 @@
-//! What the history is stored in: ordered keys and values in named spaces, written in batches, durable when synced. fjall
-//! in production; in simulated worlds [`Memory`], which loses at a crash what was not synced.
+//! The key-value interface under the history store: ordered keys in named keyspaces, written in batches and durable
+//! once synced. It is fjall in production, and [`Memory`] in simulations, which loses unsynced data in a crash.
 //!
-//! It knows nothing of what is stored, and says what goes wrong in fjall's words.
+//! Errors use fjall's error type.
 
 mod memory;
 

@@ -1,7 +1,8 @@
-//! Deletes the history of customers up to the decision by which it expired.
+//! Deletes a customer's history up to the decision that expired it.
 //!
-//! That decision is a record like any other, so it also reaches replicas that were away, and backups. Each store notes it when it
-//! is written, beside the marks (`shard u16 | 3 | customer hash u64` -> log index), and deletes once it counts.
+//! That decision is an ordinary record, so it also reaches lagging replicas and backups. When a store writes it, the
+//! store adds a note next to the marks (`shard u16 | 3 | customer hash u64` -> log index), and deletes the history once
+//! the record takes effect.
 
 use super::engine::Batch;
 use super::index::ended_key;

@@ -1,5 +1,5 @@
-//! What goes wrong with the history's files: found before they are opened, or by fjall, which reports some damage by
-//! panicking. Knows nothing of what is stored.
+//! Detects damaged history files, either before they are opened or through fjall, which reports some damage by
+//! panicking.
 
 use parking_lot::Mutex;
 use sojourn_cluster::Failure;

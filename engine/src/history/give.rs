@@ -1,8 +1,8 @@
-//! Giving a shard's history to another node, in pieces, as it is at one moment.
+//! Sends a consistent view of a shard's history to another node, in pieces.
 //!
-//! Everything that changes in the indexes of a customer comes with a decision of that customer: an execution ends, they
-//! leave memory, they come back. So a node that has history up to `after` lacks the records behind it and the indexes of
-//! exactly those customers. It does not know who asks.
+//! A customer's index entries change only through that customer's decisions: when an execution ends, or the customer is
+//! evicted or reloaded. A node that has the history up to `after` therefore needs only the later records and the index
+//! entries of the customers in them.
 
 use super::Store;
 use super::chunk::{PIECE_BYTES, Packing};

@@ -1,8 +1,8 @@
-//! What happened, kept forever or for its retention: records of decisions by customer, the index of receipts, the executions that ended, the
-//! customers that left memory, and for a while the signals that moved nothing.
+//! The history store: each customer's decision records, the receipt index, ended executions, evicted customers and
+//! recent unmatched signals. History is kept until retention deletes it.
 //!
-//! Written behind: what was applied since the last checkpoint waits in memory ([`waiting`]), for the log holds it
-//! already; reads see both. Knows nothing of what a record means.
+//! It is written behind. Anything applied since the last checkpoint is already in the log, so it stays in memory
+//! ([`waiting`]), and reads combine both sources.
 
 mod chunk;
 pub mod engine;

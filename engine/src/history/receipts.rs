@@ -1,6 +1,5 @@
-//! The index of receipts: where the record of a signal's id is, a keyspace a day, so that expiring is dropping.
-//!
-//! It does not know what a receipt says.
+//! The receipt index, which maps a signal's ID to its record. Each day has its own keyspace, so expiry only has to drop
+//! a keyspace.
 
 use super::Keep;
 use super::engine::Space;

@@ -1,9 +1,9 @@
-//! The history on disk: one fjall database per node, keys prefixed by shard; see [`super::engine`].
+//! The on-disk history: one fjall database per node, with keys prefixed by shard. See [`super::engine`].
 //!
-//! `records`: shard u16 | customer hash u64 | first log index u64 -> `stored::PackedRecords`, those of one customer
-//! between two checkpoints. `receipts-<day>`: shard u16 | id hash 16 bytes -> log index u64 | place u32; a keyspace
-//! a day, so that expiring is dropping. `marks`: shard u16 -> `stored::HistoryMark`; for what else is there see
-//! [`super::take`]. `catalog`: the catalog's last checkpoint once more. The others are in [`super::index`].
+//! `records` holds one customer's records between two checkpoints: shard u16 | customer hash u64 | first log index u64
+//! -> `stored::PackedRecords`. `receipts-<day>` is one keyspace per day: shard u16 | id hash 16 bytes -> log index u64
+//! | place u32. `marks` maps shard u16 -> `stored::HistoryMark`, and has further keys described in [`super::take`].
+//! `catalog` holds a copy of the catalog's last checkpoint. The other keyspaces are described in [`super::index`].
 
 use super::Record;
 use super::engine::{Db, Memory, Rows, Space};

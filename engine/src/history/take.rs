@@ -1,11 +1,11 @@
-//! Taking a shard's history from another node, and forgetting a shard's history.
+//! Receives a shard's history from another node, and deletes a shard's history.
 //!
-//! What is taken goes where it belongs at once, and counts only when the mark moves, at the very end. Until then the
-//! shard is *ahead*: behind its mark is history that does not count. Records there are removed before others are
-//! written there, by a checkpoint or by another taking, so that no two values of a customer overlap; of the indexes
-//! nothing is removed, for what they are ahead with will be so.
+//! Received data is written to its final location immediately, but takes effect only when the mark advances at the end.
+//! Until then, the shard is *ahead*: it has history beyond its mark that is ignored. Those records are deleted before a
+//! checkpoint or another transfer writes there, so that a customer's values never overlap. Index entries are kept,
+//! because they will become true.
 //!
-//! It does not know who gives, nor what a record means: [`Check`] does.
+//! [`Check`] validates the records.
 
 use super::Record;
 use super::Store;

@@ -1,4 +1,4 @@
-//! History that waits in memory for the next checkpoint.
+//! History that is buffered in memory until the next checkpoint.
 
 use super::Record;
 use bytes::Bytes;

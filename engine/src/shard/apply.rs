@@ -1,7 +1,7 @@
-//! Applying: what every replica does with a committed decision. Needs no definition, no expression, no clock.
+//! Applies committed decisions on every replica, without definitions, expressions or clocks.
 //!
-//! Total: a decision that was decided on another state is ignored and counted, an execution whose events cannot be
-//! applied is quarantined, on every replica alike.
+//! Apply never fails. A decision that was made on a different state is ignored and counted, and an execution whose
+//! events cannot be applied is quarantined, identically on every replica.
 
 use super::customer::{CustomerState, Quarantine, Recent, Slot, idle_since, unpack};
 use super::decision::{Decision, DecisionPart};

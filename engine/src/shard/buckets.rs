@@ -1,7 +1,8 @@
-//! The buckets of a shard, ordered by customer hash.
+//! A shard's buckets, ordered by customer hash.
 //!
-//! New ones go into a tree. Its nodes are a third empty and lie among short-lived blocks, whose pages they keep the allocator from
-//! returning: up to 150 B for a customer. A shard at rest moves them into one sorted vector, where a customer takes 32 B.
+//! New buckets go into a tree. Its nodes are a third empty and are interleaved with short-lived allocations, which
+//! stops the allocator from releasing their pages and costs up to 150 B per customer. An idle shard moves them into one
+//! sorted vector, which takes 32 B per customer.
 
 use super::customer::Slot;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! A cut of a shard: the pointers of what changed are taken between two entries, packed and written while apply
-//! goes on.
+//! Checkpoints a shard. Pointers to the changed state are captured between two entries, and are then packed and written
+//! while apply continues.
 
 use super::customer::Slot;
 use super::state::{ShardState, Shared};

@@ -1,7 +1,7 @@
-//! Answers that no entry carries: an unknown customer's signal that no rule takes, a command that cannot be done, no such
-//! execution. Each depends on what this node had applied when it decided; were another node the owner by then, what that
-//! one acknowledged meanwhile would be missing in it. So they leave once a majority has confirmed, after they were
-//! decided, that this node leads still. Those that come together share one confirmation; a single voter answers itself.
+//! Confirms leadership for responses that have no log entry, such as an unknown customer's unmatched signal, a rejected
+//! command or a missing execution. Such a response could be stale if another node had become the owner, so it is sent
+//! only after a majority has confirmed that this node is still the leader. Concurrent responses share one confirmation,
+//! and a sole voter confirms itself.
 
 use crate::actors::{Reply, Request};
 use crate::limits;

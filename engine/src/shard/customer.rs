@@ -1,4 +1,5 @@
-//! One customer as a replica holds it: record, chain, recent ids, executions in memory; awake, packed, or away.
+//! A replica's state for one customer: the record, decision chain, recent IDs and in-memory executions. A customer is
+//! awake, packed or evicted.
 
 use crate::convert::state::{customer_from, customer_to, execution_from, execution_to};
 use crate::convert::{Unreadable, need};

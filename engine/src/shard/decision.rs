@@ -1,4 +1,5 @@
-//! A decision: one input of one customer, decided. As values for the owner, as bytes for the log and for history.
+//! A decision: the result of one input for one customer. The owner uses it as values, and the log and history store it
+//! as bytes.
 
 use super::customer::DecisionId;
 use crate::convert::event::{event_from_stored, event_to_stored, fate_to};

@@ -1,4 +1,4 @@
-//! What a shard uses of its machine, beside log, checkpoints and history: each real, or simulated in a world.
+//! The machine resources that a shard uses besides its log, checkpoints and history. Each can be real or simulated.
 
 use crate::clock::Clock;
 use sojourn_cluster::Executor;

@@ -1,4 +1,5 @@
-//! The shard as the replication layer sees it: applies entries, is cut for checkpoints, is restored.
+//! The shard's state machine for the replication layer, which applies entries, writes checkpoints and restores from
+//! them.
 
 use super::apply::apply;
 use super::checkpoint::{ShardCut, read_chunk};

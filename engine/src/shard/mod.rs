@@ -1,5 +1,5 @@
-//! One shard on this node: its replicated state ([`state`]), the owner's way of deciding ([`owner`]) and what the
-//! two say to each other.
+//! One shard on this node: its replicated state ([`state`]), its owner's decision-making ([`owner`]), and the messages
+//! between them.
 
 // Three things keep a decision from being applied to another state than the one it was made on: it names the decision before
 // it (`apply`); its id names the leadership, term and node, in whose entries alone it counts (`machine`); and a customer's actor

@@ -1,5 +1,5 @@
-//! One replica of a shard on this node, and the owner's leadership: opens when the group says so, closes at once
-//! when it is lost.
+//! A shard's replica on this node and its leadership, which starts when the group grants ownership and ends as soon as
+//! ownership is lost.
 
 use super::confirm;
 use super::customer::DecisionId;

@@ -1,8 +1,7 @@
-//! How much may be under way in one shard: as much as its group agrees on in good time.
+//! Adapts a shard's in-flight limit to the rate at which its group can commit.
 //!
-//! An entry that takes long is the sign that more is admitted than the disk, the network or the CPU takes; what waits
-//! behind it would only wait longer. Additive increase, multiplicative decrease, as TCP does for the same reason.
-//! It does not know what slows a group down.
+//! A slow entry means that the disk, network or CPU is saturated, so admitting more would only add latency. Like TCP,
+//! the limit uses additive increase and multiplicative decrease.
 
 use crate::actors::InFlight;
 use crate::limits::IN_FLIGHT_SHARD;

@@ -1,4 +1,4 @@
-//! Decisions under way, and who waits for them: each is answered by apply, or as *unknown*.
+//! In-flight decisions and their waiters. Each is answered by apply, or else as *unknown*.
 
 use super::confirm::Confirm;
 use super::customer::DecisionId;

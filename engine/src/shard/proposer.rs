@@ -1,4 +1,4 @@
-//! Gathers decisions while the last entry is in flight, and proposes them as one entry.
+//! Collects decisions while the previous entry is in flight, and proposes them as one entry.
 
 use super::customer::DecisionId;
 use super::decision::Decision;

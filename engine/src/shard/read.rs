@@ -1,5 +1,5 @@
-//! Reading what is committed: customers (those away from history), executions (ended ones from history), records,
-//! first answers.
+//! Reads committed customers, executions, records and original receipts. Evicted customers and ended executions come
+//! from history.
 
 use super::customer::{Bucket, CustomerState, chain_of, unpack};
 use super::decision::Decision;

@@ -1,5 +1,5 @@
-//! Traces that say more than types and times: what a path definition, or the configuration of a report, asks of the data of
-//! signals. These are read from history. What was read of a customer is remembered until they change, for what was asked last.
+//! Reads traces together with the signal data that a path definition or report configuration needs. The data comes from
+//! history. For the most recent query, each customer's result is cached until that customer changes.
 
 use super::customer::chain_of_slot;
 use super::decision::Decision;

@@ -1,5 +1,5 @@
-//! The stages that executions went through, as paths: read from the records of their customers, those of earlier versions
-//! included. What was read of a customer is remembered until they change.
+//! Reads the stage paths of executions from their customers' records, including those of earlier versions. Each
+//! customer's result is cached until that customer changes.
 
 use super::customer::{Slot, chain_of_slot};
 use super::read::{ReadError, Replica, records_while};

@@ -1,4 +1,4 @@
-//! Reading the traces of a shard at one position, while signals go on.
+//! Reads a shard's traces at one position while signals continue to arrive.
 
 use super::customer::{Bucket, HEAD, Slot, chain_of, unpack};
 use super::read::{ReadError, Replica};

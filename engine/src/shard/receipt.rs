@@ -1,4 +1,5 @@
-//! A signal's receipt: made from its record, so the first answer can be given again for as long as the record is known.
+//! Builds a signal's receipt from its record, so that a duplicate can get the original receipt for as long as the
+//! record exists.
 
 use super::decision::Decision;
 use crate::convert::value::identifier_to;

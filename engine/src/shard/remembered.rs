@@ -1,4 +1,4 @@
-//! What was read from history of the customers of each hash. It holds until they change.
+//! Caches data read from history, by customer hash, until those customers change.
 
 use std::collections::HashMap;
 

@@ -1,7 +1,7 @@
-//! Finds customers whose history is past its retention, among those that have left memory, and has their actors decide so.
+//! Finds evicted customers whose history has passed the retention period, and has their actors expire it.
 //!
-//! Their record stays: attributes such as `unsubscribed`, and the numbers of their runs, on which re-entry and idempotency keys
-//! depend. Deleting is each replica's own business (`history::expiry`).
+//! The customer's record is kept, because it holds attributes such as `unsubscribed` and the run numbers that re-entry
+//! and idempotency keys depend on. Each replica deletes its own copy of the history (`history::expiry`).
 
 use super::customer::{Bucket, CustomerState, pack, unpack};
 use super::owner::ShardContext;

@@ -1,5 +1,5 @@
-//! The replicated state of one shard, in memory. Changed by [`super::apply`] only; read by all, under one lock
-//! held for microseconds.
+//! A shard's replicated in-memory state. Only [`super::apply`] changes it. A single lock guards it and is held for
+//! microseconds.
 
 use super::buckets::Buckets;
 use super::customer::{Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack};

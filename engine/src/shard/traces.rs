@@ -1,8 +1,8 @@
-//! Traces: the types and times of each customer's signals, kept in their record. What the customers of a shard share is here: the
-//! numbers of the types.
+//! Traces: the types and times of each customer's signals, stored in their record. This module holds the numbering of
+//! types that a shard's customers share.
 //!
-//! Apply alone gives a number, in the order in which types come. Code that applies in another order (a shard that is made from
-//! history, customer by customer) must know the numbers first.
+//! Only apply assigns numbers, in order of first appearance. Code that applies in another order, such as a rebuild from
+//! history, must load the numbers first.
 
 use super::customer::CustomerState;
 use super::decision::Decision;

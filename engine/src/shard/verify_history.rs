@@ -1,6 +1,5 @@
-//! Whether what another node gives as history is history of this shard: it is kept forever, so all of it is checked.
-//!
-//! It does not know where it is put.
+//! Verifies that history received from another node belongs to this shard. All of it is checked, because it may be kept
+//! indefinitely.
 
 use super::customer::unpack;
 use super::decision::Decision;

@@ -1,4 +1,4 @@
-//! The parts of a journey that are compared, each with what it says, in words.
+//! The parts of a journey that are compared, each with a readable description.
 
 use super::{Change, ChangeKind};
 use crate::compiled::{

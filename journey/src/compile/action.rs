@@ -1,4 +1,4 @@
-//! Actions: what they need, and their texts made into templates.
+//! Validates actions and compiles their text into templates.
 
 use super::{Builder, MAX_LISTED};
 use crate::action_kind::ActionKind;

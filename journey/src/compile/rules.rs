@@ -1,4 +1,4 @@
-//! What belongs to the journey as a whole: entry, exit, goal, deadlines, re-entry, variables.
+//! Compiles journey-level settings: entry, exit, goal, deadlines, re-entry and variables.
 
 use super::{Builder, MAX_LISTED, MAX_VARIABLES, listed};
 use crate::compiled::{CompiledEntry, Deadline, Exit, Goal, Reentry, Variable, VariableKind};

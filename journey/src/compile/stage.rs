@@ -1,4 +1,4 @@
-//! Stages and their transitions.
+//! Compiles stages and their transitions.
 
 use super::{Builder, MAX_LISTED, MAX_TRANSITIONS, listed};
 use crate::compiled::{Repeat, Stage, Transition, Trigger};

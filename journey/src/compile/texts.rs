@@ -1,5 +1,5 @@
-//! Expressions and templates of a journey: compiled, counted, their mentions gathered, their problems located in
-//! the document.
+//! Compiles and counts a journey's expressions and templates, collects the names that they use, and locates their
+//! problems in the document.
 
 use super::{Builder, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::compiled::FactPath;

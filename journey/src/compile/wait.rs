@@ -1,4 +1,4 @@
-//! Waits: from how they are written to what can be computed.
+//! Compiles durations and points in time.
 
 use super::Builder;
 use crate::definition::{Calendar, Count, Location, Prose, Span};

@@ -1,4 +1,4 @@
-//! Reading a tree into types, noting every problem and going on. Knows no type of its own.
+//! Reads a document tree into typed values, collecting every problem instead of stopping at the first.
 
 use crate::document::{Key, Kind, Node};
 use crate::problem::{Problem, Severity, nearest, short};

@@ -1,5 +1,4 @@
-//! The values of keys: names, texts, expressions, signal types, spans, actions. Knows how each is
-//! written and what its JSON Schema is.
+//! The syntax and JSON Schema of scalar values: names, strings, expressions, signal types, durations and actions.
 
 use super::Calendar;
 use super::read::{Location, Problems, Read, below, key_place, repeated};

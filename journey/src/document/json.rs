@@ -1,4 +1,4 @@
-//! What a text says as JSON, for programs that do not read YAML.
+//! Converts a document to JSON, for programs that cannot read YAML.
 
 use super::{Kind, Node, read};
 use serde_json::{Value, to_string};

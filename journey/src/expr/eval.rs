@@ -1,7 +1,7 @@
-//! Evaluation: three answers (a value, unknown, an error) and a budget. Knows no text and no parser.
+//! Evaluates an expression within a budget. The result is a value, unknown or an error.
 //!
-//! Where one side of an operator is unknown the whole is unknown, and unknown wins over an error: what has not arrived
-//! may yet put the error right. `&&`, `||`, `all` and `any` absorb both, whichever side they are on.
+//! An operator with an unknown operand is unknown. Unknown takes precedence over an error, because the missing value
+//! may still resolve the error. `&&`, `||`, `all` and `any` absorb both, on either side.
 
 use super::functions;
 use super::lookup;

@@ -1,4 +1,4 @@
-//! The functions of expressions: CEL's own, and those of its extension for texts. Knows no names of data.
+//! The built-in functions: CEL's standard functions and its string extensions.
 
 use super::Miss;
 use super::eval::Eval;

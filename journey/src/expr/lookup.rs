@@ -1,4 +1,4 @@
-//! What a name means when an expression is evaluated. Knows the scope and nothing of operators.
+//! Resolves names against the scope during evaluation.
 
 use super::Scope;
 use super::tree::{Path, Root};

@@ -1,5 +1,5 @@
-//! From the parser's tree to ours, with the guards: how many nodes, how deep, no macro within a macro, no function that
-//! does not exist. Knows no scope: what a name means when it is evaluated is `lookup`'s.
+//! Lowers the parser's tree to the evaluation tree. It limits size and depth, and rejects nested macros and unknown
+//! functions. `lookup` resolves names later.
 
 use super::functions::{self, Function};
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};

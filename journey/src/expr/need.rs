@@ -1,4 +1,4 @@
-//! What an expression can still be when something is never there: found before it is evaluated, from its tree alone.
+//! Statically determines what an expression can evaluate to when a value is always missing.
 
 use super::tree::{Node, Root};
 

@@ -1,4 +1,4 @@
-//! Arithmetic and order of values. Knows no nodes and no scope.
+//! Arithmetic and comparison of values.
 
 use super::Miss;
 use super::tree::Op;

@@ -1,5 +1,4 @@
-//! The parts of a condition in the author's own words: where `&&` (or `||`) is outside of brackets and texts.
-//! Knows nothing of what the parts mean.
+//! Splits a condition's source text at top-level `&&` or `||` operators, outside brackets and strings.
 
 /// How the parts belong together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The tree that is evaluated: names resolved, functions found, constants made. Knows no text.
+//! The evaluation tree, with names, functions and constants resolved.
 
 use super::functions::Function;
 use crate::value::Value;

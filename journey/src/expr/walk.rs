@@ -1,5 +1,5 @@
-//! `all`, `any`, `exists_one`, `map` and `filter`: one element after the other, each absorbing what is unknown as `&&` and
-//! `||` do. Knows nothing of how the body is evaluated.
+//! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element, absorbing unknown values as `&&` and
+//! `||` do.
 
 use super::Miss;
 use super::eval::{Eval, Out, size, truth, worse};

@@ -1,4 +1,4 @@
-//! What a condition wants to find, read from its tree: an example to begin from, not a proof.
+//! Infers example values that would satisfy a condition. They are a starting point and are not guaranteed to match.
 
 use super::Expression;
 use super::tree::{Node, Op, Path};

@@ -1,4 +1,5 @@
-//! Actions that cannot do what they are there for. Warnings: journeys were published with them while their kinds did nothing.
+//! Finds actions that cannot achieve their purpose. These are only warnings, because journeys were published with them
+//! before their kinds were implemented.
 
 use super::actions;
 use crate::action_kind::ActionKind;

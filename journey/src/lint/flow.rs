@@ -1,5 +1,4 @@
-//! Where executions can come and where they stay: unreachable stages, dead ends, loops that never wait, deadlines into
-//! their own stage.
+//! Finds unreachable stages, dead ends, loops that never wait, and deadlines that lead to their own stage.
 
 use crate::compiled::{Compiled, Stage, Trigger};
 use crate::definition::{self, Problems};

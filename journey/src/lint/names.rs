@@ -1,6 +1,6 @@
-//! Names that nothing provides, as far as that can be known: facts come from any signal of a customer, so only what
-//! can never arrive, or differs from something known by its case alone, is reported. This walk visits every expression,
-//! so it also reports divisions that may drop a fraction.
+//! Finds names that nothing provides. Facts can come from any signal, so this reports only names that can never arrive
+//! or that differ from a known name only in case. It visits every expression, so it also reports divisions that may
+//! drop a fraction.
 
 use super::{actions, templates};
 use crate::compiled::{Compiled, FactPath, Trigger};

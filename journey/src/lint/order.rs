@@ -1,4 +1,4 @@
-//! What can never be first: a rule or a transition before which another one always takes the signal, or time.
+//! Finds rules and transitions that an earlier one always pre-empts.
 
 use crate::compiled::{Compiled, Stage, Trigger};
 use crate::definition::{self, Location, Problems};

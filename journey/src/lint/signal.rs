@@ -1,5 +1,5 @@
-//! Where `signal` is asked for and none is there: what time, a condition or a hand brings about sees no signal. What can
-//! never work is an error, for it would never open, or be an incident of every execution that comes to it.
+//! Finds uses of `signal` where there is none: in anything caused by a timer, a condition or a manual operation. A use
+//! that can never work is an error, because it would never fire or would raise an incident in every execution.
 
 use super::templates;
 use crate::compiled::{Action, Compiled, FactPath, Stage, Transition, Trigger};

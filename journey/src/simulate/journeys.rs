@@ -1,4 +1,4 @@
-//! The catalog of a simulated run: each journey once, as version 1, live and active.
+//! A simulation's catalog, in which each journey has one version that is live and active.
 
 use crate::compiled::Compiled;
 use crate::plan::{Catalog, JourneyState};

@@ -1,4 +1,4 @@
-//! What a simulation reports, and the key by which it names executions.
+//! A simulation's results, and the key that identifies its executions.
 
 use super::Slot;
 use crate::event::Action;

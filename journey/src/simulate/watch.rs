@@ -1,4 +1,4 @@
-//! What others may do with a run while it goes on: look at every event, and end it.
+//! Lets a caller observe a simulation's events and stop it.
 
 use super::{Key, Recorded};
 use crate::customer::Customer;

@@ -1,4 +1,4 @@
-//! Durations kept one by one: exact, for runs that fit in memory.
+//! Stores durations individually, which gives exact statistics for runs that fit in memory.
 
 use super::Distribution;
 use crate::time::Span;

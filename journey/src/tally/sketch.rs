@@ -1,8 +1,7 @@
-//! A mergeable summary of durations: log-linear buckets, 256 to each power of two.
+//! A mergeable summary of durations, in log-linear buckets with 256 per power of two.
 //!
-//! The buckets of DDSketch need a logarithm, which may differ by a bit from one machine's library to the next, and
-//! replicas must agree to the bit. These need shifts only and are as mergeable. A quantile is within
-//! [`ACCURACY`] of the true value.
+//! DDSketch's buckets need a logarithm, whose last bit can differ between machines, but replicas must agree exactly.
+//! These buckets need only shifts. A quantile is within [`ACCURACY`] of the true value.
 
 use super::Distribution;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! What a step expects against what there is after it.
+//! Compares a step's expectations with its results.
 
 use super::form::{Expect, Step};
 use super::{Did, TestRun, span, time};

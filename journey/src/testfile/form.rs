@@ -1,4 +1,4 @@
-//! The shape of a test file, read from its text with the place of every step.
+//! Parses a test file, recording the location of each step.
 
 use super::problem;
 use crate::document::{self, Written};

@@ -1,4 +1,4 @@
-//! What a test would expect of a step that finds what this one found.
+//! Turns a step's actual results into expectations.
 
 use super::form::{Expect, Step};
 use super::trial::TrialDecision;

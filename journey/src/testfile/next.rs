@@ -1,4 +1,4 @@
-//! What a further step of a test could be.
+//! Suggests possible next steps for a test.
 
 use super::TestRun;
 use super::form::Step;

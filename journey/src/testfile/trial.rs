@@ -1,5 +1,5 @@
-//! A test file, shown step by step: what each step did and made, what can come next, and the same file with what was
-//! found as its expectations. For people who write a journey; what a test expects is compared as always.
+//! Runs a test file interactively for journey authors. It reports each step's effects, the possible next steps, and a
+//! copy of the file that expects the actual results. Existing expectations are checked as usual.
 
 use super::next::Next;
 use super::{Noted, TestRun, problem, read, write};

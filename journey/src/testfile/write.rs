@@ -1,4 +1,4 @@
-//! A test file as text. Writes what `form` reads; comments are not kept.
+//! Writes a test file in the format that `form` reads. Comments are not preserved.
 
 use super::form::{Step, Test};
 use serde_json::Value as Json;

@@ -1,4 +1,4 @@
-//! JSON, read and written. Knows our values and nothing of where they come from.
+//! Converts values to and from JSON.
 
 use super::{MAX_JSON_DEPTH, Value};
 use crate::time::Span;

@@ -1,4 +1,4 @@
-//! Spans and time zones as texts write them. Knows no journey and no calendar.
+//! Parses durations and time zones.
 
 use super::LONGEST;
 use crate::time::Span;

@@ -1,4 +1,4 @@
-//! An explanation in sentences. Knows what was found, not how.
+//! Formats an explanation as sentences.
 
 use super::{Explanation, Waiting, past};
 use crate::execution::{Execution, Failed};

@@ -1,4 +1,4 @@
-//! The Backups service: marks shards at their owners, and holds them there while they are read.
+//! The Backups service, which marks shards at their owners and retains their state while it is read.
 
 use super::cluster::shard_of;
 use super::context::ApiContext;

@@ -1,4 +1,4 @@
-//! The Cluster service: nodes, shards, changes.
+//! The Cluster service: nodes, shards and membership changes.
 
 use super::control::control;
 use super::upgrade;

@@ -1,4 +1,4 @@
-//! Commands by hand: override, hold, resume, stop, and retry or skip of a failed action.
+//! Manual operations: override, hold, resume, stop, and retrying or skipping a failed action.
 
 use super::executions::{ExecutionsService, Found, Target, find, target};
 use crate::errors::{self, status_of};

@@ -1,4 +1,4 @@
-//! What the services share: the replicas of this node, who owns the others, and how requests get there.
+//! State shared by the services: this node's replicas, the owners of other shards, and request routing.
 
 use crate::errors;
 use crate::forward::context::CallContext;

@@ -1,6 +1,6 @@
-//! Pausing, resuming and cancelling the change under way, at the owner of the catalog.
+//! Pauses, resumes and cancels the change in progress, on the catalog's owner.
 //!
-//! It does not know how a group is settled; [`crate::membership::cancel`] does.
+//! [`crate::membership::cancel`] cleans up the affected groups.
 
 use crate::errors;
 use crate::membership::{ClusterContext, cancel};

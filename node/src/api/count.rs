@@ -1,4 +1,4 @@
-//! Counting executions: how many a filter lets through, and how those inside are, stage by stage. Nothing is stored for it.
+//! Counts the executions that match a filter, optionally by stage. Counts are computed on demand.
 
 use super::every_shard::every_shard;
 use super::executions::{reading, unreadable};

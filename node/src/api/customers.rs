@@ -1,4 +1,4 @@
-//! The Customers service: who they are.
+//! The Customers service, which looks up customers.
 
 use super::every_shard::every_shard;
 use super::executions::{Target, find_customer, reading, unreadable};

@@ -1,5 +1,5 @@
-//! `Journeys.Delete`, where the catalog is owned: a journey that nobody is in leaves the lists. Its texts stay, for the timelines
-//! of those who were in it, and so do the numbers of its versions.
+//! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active executions, but keeps
+//! its definitions and version numbers so that old timelines stay readable.
 
 use super::journeys::{JourneysService, actor, published};
 use super::live::lagging;

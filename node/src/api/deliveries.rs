@@ -1,4 +1,4 @@
-//! The last deliveries to each hook, on the node that got them: for those who find out why nothing arrives. Only in memory.
+//! Keeps each hook's recent deliveries in memory on the receiving node, for troubleshooting.
 
 use parking_lot::Mutex;
 use sojourn_engine::actions::breaker::{Bucket, May};

@@ -1,5 +1,4 @@
-//! Drafts of journeys: kept in the catalog, so every node has them. They are read as this node has them, and changed where
-//! the catalog is owned.
+//! Journey drafts. They are read from the local catalog replica and changed on the catalog's owner.
 
 use super::journeys::actor;
 use crate::api::context::{ApiContext, workspace};

@@ -1,4 +1,4 @@
-//! What an endpoint may be: every field is checked before the catalog takes it.
+//! Validates an endpoint before it is stored in the catalog.
 
 use super::journeys::JourneysService;
 use crate::api::context::ApiContext;

@@ -1,4 +1,4 @@
-//! Asking every shard at once, without failing for those that nobody owns.
+//! Queries all shards concurrently, tolerating shards that have no owner.
 
 use crate::api::context::ApiContext;
 use crate::errors;

@@ -1,4 +1,4 @@
-//! The Executions service: where customers are, and why.
+//! The Executions service, which inspects and manages executions.
 
 use super::commands::Order;
 use crate::api::context::{ApiContext, identifier, workspace};

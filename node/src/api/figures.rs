@@ -1,4 +1,4 @@
-//! What the shards count, gathered from all of them: exactly, from every owner, or loosely, from whatever replica is here.
+//! Collects the shards' counters, either exactly from their owners or approximately from local replicas.
 
 use crate::api::context::ApiContext;
 use crate::errors;

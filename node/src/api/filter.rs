@@ -1,4 +1,4 @@
-//! Which executions are looked for.
+//! Filters for executions.
 
 use crate::api::context::{identifier, workspace};
 use crate::errors;

@@ -1,4 +1,4 @@
-//! The Hooks service: custom signals with an address of their own. Kept in the catalog, so every node takes them.
+//! The Hooks service. Hooks are stored in the catalog, so every node accepts their deliveries.
 
 use super::deliveries::KEPT;
 use super::journeys::actor;

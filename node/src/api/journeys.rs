@@ -1,6 +1,6 @@
-//! The Journeys service: validate, publish, list, switch on and off, report, endpoints.
+//! The Journeys service: validation, publishing, listing, activation, reports and endpoints.
 //!
-//! The catalog is read as this node has it, and changed where it is owned; how endpoints are is asked of all nodes.
+//! The catalog is read locally and changed on its owner. Endpoint state is collected from all nodes.
 
 use super::endpoints::{self, checked, disabled, users};
 use super::figures;

@@ -1,4 +1,4 @@
-//! The cluster's key, from which the secrets of hooks and of links in e-mails come. It is made once, when it is first needed.
+//! The cluster's key, from which the secrets in hook URLs and email links are derived. It is created on first use.
 
 use crate::api::context::ApiContext;
 use crate::errors;

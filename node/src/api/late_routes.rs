@@ -1,4 +1,4 @@
-//! Services of the peer port that are made after the port is opened: they need the node's parts, which need the port.
+//! Adds services to the peer port after it has opened. They depend on components that in turn depend on the port.
 
 use crate::forward::context::{FORWARDED, FromPeer};
 use axum::extract::Request;

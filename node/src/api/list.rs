@@ -1,5 +1,4 @@
-//! Listing executions: shard after shard, customers in key order, those in memory and those that ended, with filters
-//! and pages.
+//! Lists in-memory and ended executions, shard by shard in customer key order, with filters and paging.
 
 use super::executions::unreadable;
 use super::filter::Filter;

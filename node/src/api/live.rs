@@ -1,4 +1,4 @@
-//! Whether all shards decide with a position of the catalog, and which do not yet.
+//! Determines which shards have reached a given catalog position.
 
 use crate::api::context::ApiContext;
 use crate::membership::topology::Owner;

@@ -1,4 +1,4 @@
-//! The gRPC services: check, convert, ask the engine, convert, answer.
+//! The gRPC services. Each validates and converts a request, calls the engine, and converts the result.
 
 pub mod backups;
 pub mod cluster;

@@ -1,4 +1,5 @@
-//! Listing executions by time: the first of all shards, merged. There is no index: each page looks at all of them.
+//! Lists executions in time order by merging the first results of every shard. There is no index, so each page scans
+//! all executions.
 
 use super::every_shard::every_shard;
 use super::executions::{reading, unreadable};

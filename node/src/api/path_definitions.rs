@@ -1,5 +1,4 @@
-//! Path definitions: kept in the catalog, so every node has them. They are read as this node has them, and changed where the
-//! catalog is owned.
+//! Path definitions. They are read from the local catalog replica and changed on the catalog's owner.
 
 use super::journeys::actor;
 use super::live::lagging;

@@ -1,4 +1,4 @@
-//! From paths to a journey, and from a journey to the paths that it expects.
+//! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::executions::reading;
 use super::paths::{Found, PathsService, has_start, keys, log_of, not_made, query, sources};

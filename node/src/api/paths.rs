@@ -1,4 +1,4 @@
-//! The Paths service: reports on the traces of all customers, gathered from the owners of the shards.
+//! The Paths service, which reports on traces collected from the shards' owners.
 
 use super::every_shard::every_shard;
 use super::executions::{reading, unreadable};

@@ -1,4 +1,4 @@
-//! Drafts of path definitions: kept in the catalog beside those of journeys, and saved by the same rules.
+//! Drafts of path definitions, which are stored and saved in the same way as journey drafts.
 
 use super::drafts::{self, Saving};
 use super::journeys::actor;

@@ -1,5 +1,4 @@
-//! `Journeys.PlanPublish`: what publishing a text would change, and who is inside. It changes nothing, and nobody is moved:
-//! those inside stay on their version.
+//! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions. It changes nothing.
 
 use super::figures;
 use crate::api::context::ApiContext;

@@ -1,4 +1,4 @@
-//! `Journeys.Publish`, where the catalog is owned.
+//! `Journeys.Publish`, which runs on the catalog's owner.
 
 use super::drafts;
 use super::journeys::{JourneysService, actor};

@@ -1,4 +1,4 @@
-//! What the history of a shard has of one customer, as steps that can be run again.
+//! Converts a customer's history to steps that can be replayed.
 
 use crate::limits;
 use sojourn_engine::convert::signal::signal_from;

@@ -1,5 +1,5 @@
-//! `Journeys.Replay`: what was recorded of a journey's customers, run through its live version and through a text. Each
-//! shard's owner does that with its customers; nothing is changed.
+//! `Journeys.Replay`, which runs recorded inputs through the live version and a new definition. Each shard's owner
+//! replays its own customers, and nothing is changed.
 
 use super::every_shard::every_shard;
 use super::executions::{reading, unreadable};

@@ -1,4 +1,4 @@
-//! The figures of a journey, as `Journeys.Report` answers them.
+//! Builds the response of `Journeys.Report`.
 
 use crate::api::context::ApiContext;
 use crate::forward::context::CallContext;

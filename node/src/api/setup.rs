@@ -1,4 +1,4 @@
-//! The Setup service of a node that has a cluster; before that it is `crate::identity::newcomer`'s.
+//! The Setup service for a node that belongs to a cluster. Before that, `crate::identity::newcomer` serves it.
 
 use super::context::ApiContext;
 use crate::errors::{self, with_reason};

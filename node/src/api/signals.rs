@@ -1,4 +1,4 @@
-//! The Signals service: one, several, or a stream.
+//! The Signals service, which accepts signals singly, in batches and as streams.
 
 use super::titles;
 use crate::api::context::{ApiContext, workspace};

@@ -1,4 +1,4 @@
-//! The Tasks service: what journeys want people to do. What is done with a task is a command to its execution.
+//! The Tasks service. Each operation on a task is a command to its execution.
 
 use super::commands::Order;
 use super::every_shard::every_shard;

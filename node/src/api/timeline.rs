@@ -1,4 +1,4 @@
-//! Timelines: what happened, oldest or newest first, in pages.
+//! Reads timelines in pages, oldest or newest first.
 
 use super::executions::{Target, find, find_customer, target, unreadable};
 use crate::errors;

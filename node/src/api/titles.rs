@@ -1,4 +1,4 @@
-//! What people call types of signals: kept in the catalog, so every node knows it.
+//! Display names for signal types, stored in the catalog.
 
 use super::journeys::actor;
 use crate::api::context::{ApiContext, workspace};

@@ -1,5 +1,5 @@
-//! The signals that moved nothing: shard after shard, newest first, with filters and pages; and a sample of those that
-//! concerned no execution.
+//! Lists signals that moved nothing, newest first within each shard, and a sample of signals that concerned no
+//! execution.
 
 use super::executions::unreadable;
 use crate::api::context::{ApiContext, workspace};

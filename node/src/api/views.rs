@@ -1,4 +1,4 @@
-//! The Views service: addresses of the console under names that people gave them. Kept in the catalog, so every node has them.
+//! The Views service, which stores named console addresses in the catalog.
 
 use super::journeys::actor;
 use crate::api::context::{ApiContext, workspace};

@@ -1,8 +1,7 @@
-//! Watching: what happens from now on, of each shard from this node's replica, or where there is none from another
-//! node's.
+//! Streams new events from each shard, using the local replica if there is one and another node's otherwise.
 //!
-//! Where a source ends (the replica is let go, the other node is lost) the watch goes on from the next one, and says by
-//! `missed` that something may be missing.
+//! If a source ends because its replica is removed or its node is lost, the watch switches to another and uses `missed`
+//! to report a possible gap.
 
 use super::timeline::{entry, execution_id};
 use crate::api::context::{ApiContext, identifier, workspace};

@@ -1,4 +1,4 @@
-//! By which ways customers moved, as `Journeys.Report` answers it.
+//! Breaks down a journey's moves by transition, for `Journeys.Report`.
 
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::changes;

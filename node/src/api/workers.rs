@@ -1,4 +1,5 @@
-//! The Workers service: calls of journeys, done by programs. Any node serves a worker: it takes calls from the boards of all.
+//! The Workers service, which delivers `call` actions to workers. Any node can serve a worker, taking calls from the
+//! work boards of all nodes.
 
 use super::tasks::{owed, result};
 use crate::api::context::{ApiContext, workspace};

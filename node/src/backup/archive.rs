@@ -1,4 +1,4 @@
-//! The folder or bucket where backups are kept, a folder for each. Files of other names are neither read nor deleted.
+//! The directory or bucket that holds backups, one subdirectory each. Unrelated files are never read or deleted.
 
 use super::BackupError;
 use super::manifest::{FORMAT, Manifest, Object, time_of};

@@ -1,4 +1,4 @@
-//! Makes a backup of a working cluster: all states, and the history since the backup before.
+//! Backs up a running cluster: the full state, and the history since the previous backup.
 
 use super::archive::Archive;
 use super::manifest::{self, Group, Manifest, Segment};

@@ -1,4 +1,5 @@
-//! `ID/manifest.json`: all that a backup consists of. It is written last; without it there is no backup. Added to, never edited.
+//! `ID/manifest.json`, which lists a backup's contents. It is written last, and a backup without it does not exist. Add
+//! fields but never change them.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
-//! Backups: made through the public service ([`make`], [`schedule`]), kept in a folder or a bucket ([`archive`], [`manifest`]), and
-//! turned into a new cluster ([`restore`]), as is the folder of a node that survived ([`salvage`]).
-//! Why so: docs/decisions/0008-backups.md.
+//! Backups. They are made through the public service ([`make`], [`schedule`]) and stored in a directory or bucket
+//! ([`archive`], [`manifest`]). A new cluster can be created from a backup ([`restore`]) or from a surviving node's
+//! data directory ([`salvage`]). See docs/decisions/0008-backups.md.
 
 pub mod archive;
 pub mod make;

@@ -1,5 +1,5 @@
-//! The data folder of a new cluster of one node, made of states from elsewhere. It has another id than the cluster that they are
-//! from, so the two never speak; and it is no data folder before all is in it.
+//! Creates the data directory of a new single-node cluster from existing states. The cluster gets a new ID, so it never
+//! communicates with the original, and the directory is not valid until it is complete.
 
 use super::BackupError;
 use crate::folder::{self, Folder, Found};

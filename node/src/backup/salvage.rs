@@ -1,4 +1,4 @@
-//! A new cluster from the data folder of one node, with all that this node had. The folder itself stays as it is.
+//! Creates a new cluster from everything in one node's data directory, which is left unchanged.
 
 use super::BackupError::{self, Damaged};
 use super::new_cluster::{NewCluster, Restored, in_folder};

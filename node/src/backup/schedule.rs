@@ -1,4 +1,4 @@
-//! Backups by the plan of the configuration, made by the node that owns the catalog.
+//! Runs scheduled backups on the node that owns the catalog.
 
 use super::archive::Archive;
 use super::{BackupError, make, manifest};

@@ -1,4 +1,4 @@
-//! `backup` and `restore`. Only `backup now` needs a cluster.
+//! The `backup` and `restore` commands. Only `backup now` needs a running cluster.
 
 use super::ServerExit;
 use super::run::say;
@@ -14,13 +14,13 @@ use sojourn_client::cli::GlobalOpts;
 use sojourn_client::cli::table::{Align, Table};
 use std::path::{Path, PathBuf};
 
-/// Backups: make one while the cluster works, list them, check one
+/// Create, list and check backups
 #[derive(Debug, clap::Args)]
 pub struct BackupArgs {
-    /// Where backups are: a folder of this machine, or s3://BUCKET/PREFIX [default: backup.to of the configuration]
+    /// Backup location: a local directory or s3://BUCKET/PREFIX [default: backup.to in the configuration]
     #[arg(long, visible_alias = "from", global = true, value_name = "PLACE")]
     to: Option<String>,
-    /// The configuration file
+    /// Configuration file
     #[arg(long, env = "SOJOURN_CONFIG", global = true, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(subcommand)]
@@ -29,40 +29,40 @@ pub struct BackupArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum BackupCommand {
-    /// Make a backup, and delete those that are too old
+    /// Back up a running cluster and delete expired backups
     Now {
-        /// With all history, not only that since the last backup
+        /// Include all history, not just what was added since the last backup
         #[arg(long)]
         full: bool,
-        /// Delete this cluster's backups after so many days [default: backup.keep_days, 35]
+        /// Delete this cluster's backups after this many days [default: backup.keep_days, or 35]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
         keep_days: Option<u16>,
     },
-    /// Show the backups, oldest first
+    /// List backups, oldest first
     List,
-    /// Read all of a backup, and compare its check sums
+    /// Read an entire backup and verify its checksums
     Check {
-        /// Which [default: the newest]
+        /// Backup ID [default: the newest]
         id: Option<String>,
         /// Check a backup of this cluster, if several write to the same place
         #[arg(long, value_name = "ID")]
         cluster: Option<String>,
-        /// Also restore it in a temporary folder, and compare the hash of every shard
+        /// Also restore it to a temporary directory and verify every shard's hash
         #[arg(long)]
         restore: bool,
     },
 }
 
-/// Make the data folder of a new cluster from a backup, or from the folder of one node
+/// Create a new cluster's data directory from a backup or from a stopped node
 #[derive(Debug, clap::Args)]
 pub struct RestoreArgs {
-    /// Where backups are, a folder or s3://BUCKET/PREFIX; or the data folder of a stopped node
+    /// Backup location (a directory or s3://BUCKET/PREFIX), or the data directory of a stopped node
     #[arg(value_name = "PLACE")]
     from: String,
-    /// The new data folder
+    /// Data directory to create
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Which backup [default: the newest]
+    /// Backup ID [default: the newest]
     #[arg(long, value_name = "ID")]
     at: Option<String>,
     /// Restore a backup of this cluster. Required if several write to the same place, unless --at is given

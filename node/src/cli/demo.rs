@@ -1,4 +1,4 @@
-//! `demo`: the main job in one command, through the public API.
+//! `demo`: runs an example journey through the public API.
 
 use super::run::{Local, client, program, say, temporary};
 use super::stop_signal::StopSignal;

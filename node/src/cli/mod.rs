@@ -1,4 +1,5 @@
-//! The commands that need the server itself: `dev`, `serve`, `demo`, `repair`, `backup`, `restore`. All others are the client's.
+//! The commands that need the server's code: `dev`, `serve`, `demo`, `repair`, `backup` and `restore`. All others are
+//! in the client crate.
 
 pub mod backup;
 pub mod demo;
@@ -10,81 +11,81 @@ mod stop_signal;
 use crate::config::{Config, Flags};
 use std::path::PathBuf;
 
-/// Run one node for development: data in a folder or a temporary one, and what to type next
+/// Run a local server for development; its data is temporary unless you pass --data
 #[derive(Debug, clap::Args)]
 pub struct DevArgs {
     #[command(flatten)]
     flags: Flags,
-    /// How many nodes, each a process of its own; their ports are 10 apart
+    /// Number of nodes, each in its own process, with ports 10 apart
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Publish these journeys at the start
+    /// Journey file to publish at startup; can be repeated
     #[arg(long = "journey", value_name = "FILE")]
     journeys: Vec<PathBuf>,
 }
 
-/// Run a node as configured
+/// Run a production node
 #[derive(Debug, clap::Args)]
 pub struct ServeArgs {
-    /// The configuration file
+    /// Configuration file
     #[arg(long, env = "SOJOURN_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
     flags: Flags,
-    /// With a new data folder: begin a new cluster, unless there is a sign of one
+    /// Create a cluster if the data directory is new and no existing cluster is detected
     #[arg(long)]
     bootstrap: bool,
-    /// Peer addresses of nodes: a new data folder joins their cluster or waits for `cluster init`, any other finds them there
+    /// Peer addresses of other nodes; a new node joins their cluster or waits for `cluster init`
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     join: Vec<String>,
-    /// The host under which clients and other nodes reach this node
+    /// Host name or IP address at which clients and other nodes reach this node
     #[arg(long, value_name = "HOST")]
     advertise: Option<String>,
-    /// This node's name, for people
+    /// Display name of this node
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// What fails together with this node: replicas are kept in different zones
+    /// Failure domain of this node; replicas are placed in different zones
     #[arg(long, value_name = "ZONE")]
     zone: Option<String>,
-    /// Stop when the standard input ends: for who starts nodes and may die
+    /// Exit when stdin closes, so that the node does not outlive its parent process
     #[arg(long, hide = true)]
     end_with_stdin: bool,
     /// Without a relay, collect mail in an inbox: for the nodes that `dev` and `demo` start
     #[arg(long, hide = true)]
     inbox: bool,
-    /// Check the configuration, print it, and stop
+    /// Validate and print the configuration, then exit
     #[arg(long)]
     check: bool,
 }
 
-/// See it work: a journey is published, customers move, timelines are shown, the server stays
+/// Run an example journey with a few customers, and leave the server running
 #[derive(Debug, clap::Args)]
 pub struct DemoArgs {
     #[command(flatten)]
     flags: Flags,
-    /// How many nodes, each a process of its own; their ports are 10 apart
+    /// Number of nodes, each in its own process, with ports 10 apart
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Stop after the story instead of leaving the server running
+    /// Exit after the example instead of leaving the server running
     #[arg(long)]
     once: bool,
 }
 
-/// Show what is damaged in the data folder of a stopped node, and what repairing it would lose; change nothing
+/// Check a stopped node's data directory for damage; changes nothing without --apply
 #[derive(Debug, clap::Args)]
 pub struct RepairArgs {
-    /// The configuration file
+    /// Configuration file
     #[arg(long, env = "SOJOURN_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// The data folder
+    /// Data directory
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// Repair what can be repaired: cut the log at its first damage, set damaged checkpoints aside
+    /// Perform the repair: truncate the log at the first damaged record and move damaged checkpoints aside
     #[arg(long)]
     apply: bool,
 }
 
-/// The commands of the server.
+/// The server commands.
 #[derive(Debug, clap::Subcommand)]
 pub enum ServerCommand {
     #[command(name = "dev")]

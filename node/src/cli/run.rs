@@ -1,4 +1,4 @@
-//! `dev` and `serve`: a node until it gets a signal to stop.
+//! `dev` and `serve`: run a node until it is told to stop.
 
 use super::several::Several;
 use super::stop_signal::StopSignal;

@@ -1,6 +1,6 @@
-//! Several nodes on this machine, for development: real processes of this very binary, each with its own data folder.
+//! Runs several local nodes for development, each as a process of this binary with its own data directory.
 //!
-//! It knows no more of them than any client: it reads what they print, asks them over the wire, and ends them by signal.
+//! It manages them from outside, by reading their output, calling their API and sending them signals.
 
 use crate::config::Config;
 use sojourn_proto::v1;

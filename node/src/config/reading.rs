@@ -1,4 +1,4 @@
-//! Values as people write them, and what is wrong with them in words.
+//! Parses configuration values and describes errors in them.
 
 use figment::error::Kind;
 use serde::{Deserialize, Deserializer};

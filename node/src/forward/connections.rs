@@ -1,6 +1,6 @@
-//! Connections to the other nodes, over which calls are forwarded: those of the peer port, with its TLS.
+//! Connections for forwarding requests to other nodes, over the peer port and its TLS.
 //!
-//! A node of an earlier version does not serve calls there yet. Its public port is used until it is upgraded.
+//! Older nodes do not serve forwarded requests on that port, so their public port is used until they are upgraded.
 
 use crate::membership::topology::Topology;
 use parking_lot::Mutex;

@@ -1,4 +1,4 @@
-//! What is known of a call that is served: until when, and whether another node forwarded it.
+//! The context of a request: its deadline, and whether another node forwarded it.
 
 use crate::errors;
 use crate::limits;

@@ -1,8 +1,8 @@
-//! From any node one hop to the owner: connections to the other nodes ([`connections`]), signals that wait for
-//! their owner ([`queue`]) and their streams ([`stream`]), and everything else as calls ([`context`], [`to_owner`]).
+//! Forwards requests one hop to the owner, over [`connections`] to the other nodes. Signals wait in a [`queue`] and
+//! travel on a [`stream`]. All other requests are unary calls ([`context`], [`to_owner`]).
 //!
-//! Who the owner is, is a hint: the owner itself refuses what is not its, and a call that was handed over once is not
-//! handed over again. It does not know what a signal means, nor what a call answers.
+//! Ownership information is only a hint. A node rejects requests for shards that it does not own, and a forwarded
+//! request is never forwarded again.
 
 pub mod connections;
 pub mod context;

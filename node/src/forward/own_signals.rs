@@ -1,4 +1,4 @@
-//! Signals that this node sends itself, for journeys: to their customers, wherever these are decided.
+//! Delivers the signals that journeys send, to whichever node owns the recipient.
 
 use super::queue::ForwardQueue;
 use futures::FutureExt;

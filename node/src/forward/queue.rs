@@ -1,13 +1,11 @@
-//! Signals that cannot be decided on this node at once: they wait for the owner of their shard, or for its answer from
-//! another node, in one queue per customer.
+//! Per-customer queues for signals that this node cannot process immediately. They wait for their shard to have an
+//! owner, or for a remote owner's response.
 //!
-//! Of one customer one signal at a time goes to another node: were the second taken after the first was refused, their
-//! order would be lost. On this node they may follow one another at once, for one actor takes them in order; if one comes
-//! back, the queue waits until all have. One that another node may have got when the connection to it broke is sent
-//! again, with the same id, before any later one: that is safe, for a signal that was decided is answered with its first
-//! receipt. It is *unknown* only when its deadline passes like that.
-//!
-//! It does not know what a signal means, nor how it travels.
+//! Only one signal per customer is forwarded at a time, because order would be lost if a second were accepted after the
+//! first was rejected. Local signals can be pipelined, because a single actor takes them in order; if one is returned,
+//! the queue waits for the rest. A signal that may have been delivered before a connection broke is resent with the
+//! same ID ahead of any later one. That is safe, because a duplicate returns its original receipt. Its outcome is
+//! *unknown* only if its deadline passes first.
 
 mod keeper;
 

@@ -1,7 +1,7 @@
-//! The stream of signals to one other node: one for all customers, kept open, opened again when it breaks.
+//! A long-lived, reconnecting stream of signals to one other node, shared by all customers.
 //!
-//! When it breaks, what was given to the connection and not answered is unknown; what was not given to it yet is known
-//! not to be sent. It does not know in what order signals may go.
+//! If it breaks, unanswered signals that were written to the connection have an unknown outcome, and the rest are known
+//! not to have been sent. The queue decides the order.
 
 use super::connections::Connection;
 use super::context::FORWARDED;

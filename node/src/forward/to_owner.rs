@@ -1,6 +1,5 @@
-//! Calls that the owner of a shard, or of the catalog, must answer: done here when it is this node, else forwarded once,
-//! over the peer port. While there is no owner the call waits, within its deadline, and what was certainly not done is
-//! tried again.
+//! Runs a request on the owner of a shard or the catalog, either locally or by forwarding it once over the peer port.
+//! While there is no owner, the request waits until its deadline. It is retried only if it certainly had no effect.
 
 use super::connections::Connections;
 use super::context::CallContext;

@@ -1,5 +1,5 @@
-//! How the cluster is, seen from this node. One list of [`problems`] is behind `cluster status`, [`readiness`], the metrics and the
-//! log, so they agree.
+//! The cluster's health, as seen from this node. `cluster status`, [`readiness`], the metrics and the log all use one
+//! list of [`problems`], so they always agree.
 
 pub mod problems;
 pub mod readiness;

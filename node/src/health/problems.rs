@@ -1,4 +1,4 @@
-//! From the status of a cluster to what is wrong with it, and what heals it. Pure.
+//! Derives a cluster's problems and their remedies from its status. This module is pure.
 
 use super::listed;
 use crate::membership::status::{differs, wanted_replicas};

@@ -1,4 +1,4 @@
-//! Whether this node serves, and whether the whole cluster does, as it is seen from here.
+//! Determines whether this node and the cluster are ready to serve requests.
 
 use super::listed;
 use crate::api::context::ApiContext;

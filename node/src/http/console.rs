@@ -1,4 +1,4 @@
-//! The web console: its files, with the headers that keep it from running or loading anything else.
+//! Serves the web console's files, with headers that stop it from loading or running anything else.
 
 use axum::http::{HeaderMap, HeaderName, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};

@@ -1,4 +1,4 @@
-//! `POST /hooks/…`: what other applications send in a form of their own.
+//! `POST /hooks/…`: accepts incoming webhooks.
 
 use super::answer::{self, Answered};
 use crate::api::context::ApiContext;

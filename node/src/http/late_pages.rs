@@ -1,5 +1,5 @@
-//! What the HTTP port answers from the first moment, before the parts exist that its pages need: a long start is no reason
-//! to end the process.
+//! Serves the HTTP port during startup, before the other components exist, so that a slow start does not fail a
+//! liveness probe.
 
 use axum::Router;
 use axum::extract::Request;

@@ -1,9 +1,8 @@
-//! Keeps pages of other sites out. A browser lets any page send requests to any address, also to a server on loopback that
-//! asks nobody who they are. It says where a request comes from, though: in `Sec-Fetch-Site` and `Origin`. Programs that are
-//! no browsers send neither.
+//! Rejects cross-site requests. A browser lets any page send requests to any address, including an unauthenticated
+//! server on loopback, but it reveals their origin in `Sec-Fetch-Site` and `Origin`. Other clients send neither header.
 //!
-//! Only requests that may do something are looked at; what a page of another site reads, the browser keeps from it, for this
-//! server sends no CORS headers.
+//! Only requests that can have side effects are checked. The browser already hides responses from other sites, because
+//! this server sends no CORS headers.
 
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};

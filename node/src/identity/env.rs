@@ -1,4 +1,4 @@
-//! What the identity of a node uses of its process: connections, the file `peers` and the catalog. Simulated worlds replace them.
+//! The resources that node identity uses: connections, the `peers` file and the catalog. Simulations replace them.
 
 use super::introductions::{Introductions, Process};
 use super::peers_file;

@@ -1,4 +1,5 @@
-//! Whether a node with a new data folder may begin a cluster: not where there is a sign of another.
+//! Decides whether a node with a new data directory may create a cluster. It may not if there is any sign of an
+//! existing one.
 
 use super::env::Connection;
 use super::{address_of, cause, who_is};

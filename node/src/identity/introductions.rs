@@ -1,6 +1,6 @@
-//! What follows when two processes meet: they admit one another, or one of them is a copy and stops.
+//! The handshake between two processes. Either they admit each other, or one is a stale copy and stops.
 //!
-//! Both sides judge alike, whichever called. It does not know where others are looked for.
+//! Both sides reach the same verdict, whichever one called.
 
 use super::env::Env;
 use super::{address_of, peers_file, who_is};

@@ -1,8 +1,8 @@
-//! One cluster, and one process for each of its nodes.
+//! Ensures that there is one cluster, and one process for each of its nodes.
 //!
-//! A new data folder joins a cluster or begins one ([`newcomer`]). From then on it remembers its own starts and those of the
-//! other nodes ([`peers_file`]), and two processes compare these before they work together ([`introductions`]), wherever they find
-//! one another ([`search`]). Why: docs/decisions/0007-identity.md.
+//! A node with a new data directory joins or creates a cluster ([`newcomer`]). It then records its own starts and those
+//! of other nodes ([`peers_file`]). When two processes find each other ([`search`]), they compare these records before
+//! cooperating ([`introductions`]). See docs/decisions/0007-identity.md.
 
 pub mod env;
 pub mod founder;

@@ -1,5 +1,5 @@
-//! A node with a new data folder: it joins the cluster of the nodes that it was given, waits for `sojourn cluster init` while
-//! they have none, or begins one with `--bootstrap` if there is no sign of another.
+//! Starts a node with a new data directory. It joins the cluster of the configured nodes, waits for
+//! `sojourn cluster init` if they have none, or creates one with `--bootstrap` if no other is detected.
 
 use super::founder::{Founder, Obstacle};
 use crate::bootstrap::{NodeInfo, Seeds, peer_config};

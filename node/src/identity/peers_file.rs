@@ -1,6 +1,6 @@
-//! The file `peers`: the last starts on this data folder, and of each other node the last start that was met.
+//! The `peers` file, which records this data directory's recent starts and the latest known start of every other node.
 //!
-//! A folder that lacks a start which another node remembers is a copy from before it.
+//! A directory that lacks a start that another node remembers is a stale copy.
 
 use crate::folder::write_durably;
 use prost::Message;

@@ -1,5 +1,5 @@
-//! Looks for the other nodes wherever they may be: where they were met last, where the catalog has them, where others met them,
-//! and at the addresses of `cluster.join`. One that is found is enough to find all that it knows.
+//! Finds the other nodes, using their last known addresses, the catalog, addresses reported by peers, and
+//! `cluster.join`. Finding one node is enough to find all the nodes that it knows.
 
 use super::env::{Connection, Roster};
 use super::introductions::Introductions;

@@ -1,5 +1,5 @@
-//! Changes that no operator asks for: shards are spread again when a node has joined or they lack members, and a node that was not
-//! reached for long is replaced. Only the owner of the catalog begins them, and never beside another change.
+//! Starts automatic changes. It rebalances when a node joins or shards lack replicas, and replaces nodes that have been
+//! unreachable for too long. Only the catalog's owner does this, and never during another change.
 
 use super::{ClusterContext, changes};
 use crate::config;

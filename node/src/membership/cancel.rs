@@ -1,5 +1,5 @@
-//! What becomes of a change that is cancelled: what it has begun in a group is ended or taken back, and the layout is what
-//! the groups are then.
+//! Cleans up a cancelled change. Each group's partial steps are completed or undone, and the layout is set to the
+//! resulting membership.
 
 use super::ClusterContext;
 use super::executor::{AGAIN, For, take, truth};

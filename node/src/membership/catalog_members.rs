@@ -1,6 +1,4 @@
-//! Keeps the catalog's own members right: every node listens, and up to five vote.
-//!
-//! It does not know about shards.
+//! Maintains the catalog group's membership: every node has a replica, and up to five are voters.
 
 use super::topology::Heard;
 use super::{ClusterContext, changes};

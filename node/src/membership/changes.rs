@@ -1,6 +1,6 @@
-//! What a change would be: from the nodes that the catalog knows and what is wished, to the layout that follows.
+//! Computes the layout that a requested change would produce.
 //!
-//! Pure but for what it is given of who can be reached. It carries nothing out.
+//! It depends only on the catalog's nodes and the reachability that the caller passes in, and it changes nothing.
 
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::planner::{self, Move, Plan, PlanNode, Standing, Wishes};

@@ -1,7 +1,7 @@
-//! The room on this node's disk, and whether signals are admitted.
+//! Monitors free disk space and decides whether to admit signals.
 //!
-//! A node that is short gives ownership away and goes on as a follower. Where the nodes with room are no majority, signals are
-//! refused: they would fill the disks that the shard cannot do without.
+//! A node that is low on space hands over its shards and continues as a follower. If the nodes with enough space are
+//! not a majority, signals are rejected, because they would fill disks that the shard depends on.
 
 use super::ClusterContext;
 use sojourn_cluster::NodeId;

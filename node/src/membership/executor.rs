@@ -1,8 +1,6 @@
-//! Carries out the change under way: moves each group's membership, which is the truth, towards the layout, which is the
-//! intent. Only the owner of the catalog does, one step at a time per shard and a few shards at a time; each step is
-//! recorded before and after, and looks at the membership first, so that the next owner of the catalog goes on.
-//!
-//! It does not know why the layout is as it is.
+//! Carries out the change in progress by moving each group's membership towards the layout. The catalog's owner does
+//! this, one step per shard and a few shards at a time. Each step checks the membership first and is recorded before
+//! and after it runs, so that a new catalog owner can continue.
 
 use super::step::{Around, Next, Truth, Waits, describe, next_step};
 use super::{ClusterContext, own_groups};

@@ -1,4 +1,4 @@
-//! How a node without an id gets one, and how one with an id says where it is.
+//! Assigns IDs to new nodes, and updates the addresses of existing ones.
 
 use crate::node_error::NodeError;
 use sojourn_cluster::NodeId;

@@ -1,5 +1,5 @@
-//! Gives the shards that this node owns, and should not, to the voter that the layout prefers: one at a time, and only to
-//! one that is there and has everything. On stopping, all of them, to nodes that can take them.
+//! Transfers shards to their preferred owners, one at a time and only to a reachable, caught-up voter. On shutdown, it
+//! transfers all shards to any nodes that can take them.
 
 use super::{ClusterContext, own_groups};
 use sojourn_cluster::{Group, GroupId, NodeId, Role, ShardId};

@@ -1,8 +1,7 @@
-//! Which node holds and owns what: joining ([`join`]), the replicas of this node ([`replica_manager`], [`shards`]), what is known of
-//! the others ([`peer_status`], [`topology`]), what they ask ([`peer_api`]); how the layout is changed ([`changes`], [`auto_rebalance`]) and
-//! made true ([`executor`], [`leader_balancer`], [`catalog_members`]) or given up ([`cancel`]).
-//!
-//! It does not know what a shard decides, nor how a request gets to its owner.
+//! Cluster membership and ownership: joining ([`join`]), this node's replicas ([`replica_manager`], [`shards`]), the
+//! state of other nodes ([`peer_status`], [`topology`]) and their requests ([`peer_api`]). Layout changes are planned
+//! ([`changes`], [`auto_rebalance`]) and then carried out ([`executor`], [`leader_balancer`], [`catalog_members`]) or
+//! cancelled ([`cancel`]).
 
 pub mod auto_rebalance;
 pub mod cancel;

@@ -1,4 +1,4 @@
-//! The groups of this node: how each is, and the steps of a change that are taken in them. Called here, and by other nodes
+//! Reports the status of this node's groups and runs change steps in them. It is called locally, and by other nodes
 //! through [`super::peer_api`].
 
 use super::ClusterContext;

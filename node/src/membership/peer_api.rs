@@ -1,4 +1,4 @@
-//! What the nodes of a cluster ask one another, on the peer port.
+//! The internal service that nodes call on each other's peer ports.
 
 use super::{ClusterContext, join, level, own_groups};
 use crate::errors;

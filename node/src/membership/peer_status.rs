@@ -1,6 +1,5 @@
-//! Asks the other nodes how they are, all the time: a question waits at the other node until something changes there.
-//! From the answers this node knows who owns what, who is away and since when, whether its clock can be trusted, and
-//! whether the cluster still wants it.
+//! Long-polls the other nodes for their status. The responses tell this node who owns each shard, which nodes are down
+//! and since when, whether its own clock is reliable, and whether it is still a member.
 
 use super::topology::Topology;
 use crate::identity::introductions::Introductions;

@@ -1,7 +1,6 @@
-//! Opens on this node the replicas that the layout names, and lets go of those that it does not name any more.
+//! Opens the replicas that the layout assigns to this node, and removes those that it no longer assigns.
 //!
-//! It does not move anything: who votes in a group is changed by [`super::executor`], and this only sees that a replica is
-//! there to be spoken to.
+//! It only makes sure that a replica exists. [`super::executor`] changes a group's voters.
 
 use super::shards::Shards;
 use super::topology::{Owner, Topology};

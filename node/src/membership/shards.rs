@@ -1,6 +1,4 @@
-//! The replicas of shards that are open on this node, by number.
-//!
-//! It does not know which should be; the layout says so.
+//! The shard replicas that are open on this node, by shard number.
 
 use parking_lot::RwLock;
 use sojourn_cluster::ring;

@@ -1,4 +1,4 @@
-//! Nodes, shards and changes as the API shows them, from what this node has and has heard. It does not judge.
+//! Builds the API's view of nodes, shards and changes from local state and peer reports. It does not assess health.
 
 use super::topology::Owner;
 use super::{ClusterContext, own_groups};

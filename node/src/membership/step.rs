@@ -1,6 +1,6 @@
-//! Which step brings a group nearer to the voters that the layout wants, and which has to wait.
+//! Chooses the next step that moves a group towards the layout's voters, or the reason to wait.
 //!
-//! Pure but for [`Around::of`]. It takes no step.
+//! It is pure except for [`Around::of`], and does not run the step.
 
 use super::{ClusterContext, leader_balancer};
 use sojourn_cluster::NodeId;

@@ -1,5 +1,5 @@
-//! Who owns which shard, as far as this node knows: of its own replicas from their groups, of the others from what the
-//! nodes say. A hint for the API; the owner itself refuses what is not its.
+//! Tracks each shard's owner, from local groups and from other nodes' reports. This is only a routing hint, because a
+//! node rejects requests for shards that it does not own.
 
 use super::divergence::Divergence;
 use super::shards::Shards;

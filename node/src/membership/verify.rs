@@ -1,4 +1,4 @@
-//! Has every replica of a shard hash its state at one position, and compares.
+//! Compares the state hashes of a shard's replicas at the same log position.
 
 use super::topology::Owner;
 use super::{ClusterContext, executor, own_groups};

@@ -1,7 +1,8 @@
-//! The blocks that a thread has freed last, for its next allocations.
+//! A per-thread cache of recently freed blocks.
 //!
-//! mimalloc hands out all other free blocks of a page before one that was just freed, so most allocations begin with a cache miss.
-//! This reuses the block that is still in the processor's cache. It only holds addresses, and never reads or writes a block.
+//! mimalloc hands out all of a page's other free blocks before one that was just freed, so most allocations start with
+//! a cache miss. This cache reuses blocks that are still in the CPU cache. It stores only addresses and never reads or
+//! writes a block.
 
 use std::cell::Cell;
 use std::ptr::null_mut;

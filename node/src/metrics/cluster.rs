@@ -1,4 +1,4 @@
-//! What a node shows of its replicas, of its log and of the other nodes; read when it is scraped.
+//! Metrics for this node's replicas, log and peers, read at scrape time.
 
 use crate::api::context::ApiContext;
 use crate::membership::status;

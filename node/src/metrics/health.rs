@@ -1,4 +1,4 @@
-//! What `cluster status` says, as metrics.
+//! Exposes the results of `cluster status` as metrics.
 
 use crate::health::problems;
 use sojourn_proto::v1::{ClusterStatus, HealthLevel, RelayState};

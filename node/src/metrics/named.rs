@@ -1,6 +1,6 @@
-//! The same figures under names of their own, as Prometheus asks for: one quantity and one unit each, counters with
-//! `_total`. The families `sojourn_node`, `sojourn_shard`, `sojourn_peer` and `sojourn_endpoint` with their label `what`
-//! stay for dashboards that were made for them.
+//! Exposes metrics under conventional Prometheus names, with one quantity and unit each and `_total` for counters. The
+//! `sojourn_node`, `sojourn_shard`, `sojourn_peer` and `sojourn_endpoint` families, with their `what` label, remain for
+//! existing dashboards.
 
 use prometheus::proto::{Metric, MetricFamily};
 use std::collections::BTreeMap;

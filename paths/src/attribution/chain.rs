@@ -1,4 +1,5 @@
-//! A chain of first order: from the begin through the touches to a conversion or to none, each step as likely as it was.
+//! A first-order Markov chain from the start, through the touches, to conversion or loss, with the observed transition
+//! probabilities.
 
 use super::Path;
 

@@ -1,4 +1,4 @@
-//! One definition of several, and its text. A definition is a view, so the new one shows the past of all of them.
+//! Merges several definitions into one and writes its text. The result covers the past signals of all of them.
 
 use super::{Definition, Repeats, Source, Stage};
 use std::fmt::Write as _;

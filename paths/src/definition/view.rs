@@ -1,4 +1,4 @@
-//! A log as a definition sees it: a case for each path, with stages instead of signals.
+//! Applies a definition to a log, producing one case per path, with stages instead of signals.
 
 use super::{Definition, MARK, Repeats, Stage, fits};
 use crate::log::{Activity, Log, LogBuilder};

@@ -1,4 +1,4 @@
-//! The event that all readers give and all writers take.
+//! The event type shared by all readers and writers.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The attributes of one event or case, which have a limit.
+//! A size-limited set of attributes for one event or case.
 
 use super::event::Attribute;
 use super::{Error, LONGEST};

@@ -1,4 +1,4 @@
-//! XML piece by piece: with the line of each, names without prefixes, and limits to what one may hold.
+//! A streaming XML reader that tracks line numbers, strips namespace prefixes and limits the size of each item.
 
 use super::tag::{Simple, Tag};
 use super::{Error, LONGEST};

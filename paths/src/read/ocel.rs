@@ -1,8 +1,7 @@
-//! OCEL 2.0: a log has events and objects, and an event names the objects that it is about. The objects of one type are the
-//! cases; an event counts once in each whose object it names.
+//! Reads OCEL 2.0, in which events refer to objects. The objects of one type are the cases, and an event counts once
+//! for each such object that it refers to.
 //!
-//! Objects may be behind the events in a file, so it is read twice: first for its objects, of which only the names are kept,
-//! then for its events.
+//! Objects can come after events, so the file is read twice: first for the objects' names, and then for the events.
 
 mod index;
 mod json;

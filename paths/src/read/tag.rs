@@ -1,4 +1,4 @@
-//! The begin of an element: its name and attributes.
+//! An XML start tag, with its name and attributes.
 
 use super::Error;
 use quick_xml::XmlVersion::Implicit1_0;

@@ -1,4 +1,4 @@
-//! Names for cases that have none.
+//! Generates names for unnamed cases.
 
 use super::event::{Attribute, Value};
 use sha2::{Digest as _, Sha256};

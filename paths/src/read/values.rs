@@ -1,4 +1,4 @@
-//! The values of a JSON object one by one, as the lists in it may be longer than memory.
+//! Streams the values of a JSON object, whose arrays may not fit in memory.
 
 use super::markup::lines;
 use super::{Error, LONGEST};

@@ -1,5 +1,5 @@
-//! XES (IEEE 1849): a log has traces, a trace has events, and each has attributes. The attributes of a trace are before its
-//! events, so no trace has to be held.
+//! Reads XES (IEEE 1849), in which a log contains traces and a trace contains events. A trace's attributes precede its
+//! events, so traces do not need to be buffered.
 
 use super::Error;
 use super::event::{Attribute, Case, Event, Kind, Value, key};

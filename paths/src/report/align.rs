@@ -1,4 +1,4 @@
-//! The cheapest way to turn a case into a walk through a model.
+//! Finds the cheapest alignment of a case with a model.
 
 use super::conformance::Model;
 use crate::log::Activity;

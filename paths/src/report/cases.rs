@@ -1,4 +1,4 @@
-//! Whose paths were counted.
+//! Lists the cases that match a filter.
 
 use super::statistics::{instant, seconds};
 use crate::log::{Activity, Case, Log};

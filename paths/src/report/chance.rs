@@ -1,4 +1,4 @@
-//! Whether two groups differ by more than chance.
+//! Significance tests for the differences between two groups.
 
 use std::f64::consts::SQRT_2;
 

@@ -1,4 +1,4 @@
-//! Two groups of cases beside each other: what the one does more often or more slowly, and whether that may be chance.
+//! Compares the frequencies and durations of two groups of cases, and tests the differences for significance.
 
 use super::counts::Distinct;
 use super::edges::Places;

@@ -1,4 +1,4 @@
-//! Whether cases go the ways of a model: the one that was given, or else that of the most frequent variants.
+//! Measures how closely cases follow the given model or, without one, the most frequent variants.
 
 use super::align::Aligner;
 use super::statistics::share;

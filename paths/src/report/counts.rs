@@ -1,4 +1,4 @@
-//! What can be counted case by case.
+//! Reports that are counted case by case.
 
 use super::edges;
 use super::statistics::{instant, share, statistics};

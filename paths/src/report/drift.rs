@@ -1,6 +1,6 @@
-//! What has changed of late: steps from one activity to the next, those of the last days beside those of the days before.
+//! Detects recent changes by comparing the steps of the last few days with those of the preceding period.
 //!
-//! A step belongs to the time when it was done. So those who are still on their way do not look as if they had stopped.
+//! A step counts at the time it was completed, so customers who are still in progress do not appear to have stopped.
 
 use super::chance;
 use super::edges::Places;

@@ -1,4 +1,4 @@
-//! Which activity directly follows which, and how long that takes.
+//! The directly-follows graph and the durations of its edges.
 
 use super::counts::by_name;
 use super::statistics::{median_twice, seconds, statistics, sum};

@@ -1,4 +1,4 @@
-//! How cases flow from step to step, counted from their begin or from an activity of choice.
+//! Step-by-step flows, counted from the start of each case or from a chosen activity.
 
 use crate::filter::{Condition, Flow, FlowReport};
 use crate::log::{Activity, Log};

@@ -1,4 +1,4 @@
-//! How far cases get through steps that must follow one another.
+//! Funnels: how far cases get through a sequence of steps.
 
 use super::chosen;
 use super::statistics::{seconds, share, statistics};

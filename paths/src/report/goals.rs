@@ -1,4 +1,4 @@
-//! Who reaches a goal, when, and who is lost where.
+//! Conversion and drop-off: which cases reach a goal and when, and where the others end.
 
 use super::Goals;
 use super::counts::{Distinct, by_name};

@@ -1,4 +1,4 @@
-//! Logs that say when events began: how long each took, and how long the next one waited for it.
+//! Activity durations and waiting times, for logs whose events have start times.
 
 use super::counts::by_name;
 use super::statistics::statistics;

@@ -1,4 +1,4 @@
-//! Whether figures of two groups differ, and by so much that it matters.
+//! Decides whether the difference between two groups is both significant and large enough to report.
 
 use super::chance;
 use super::statistics::{share, statistics};

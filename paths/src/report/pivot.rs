@@ -1,4 +1,4 @@
-//! A table of figures: its rows and columns are what events, or whole cases, have in common.
+//! Pivot tables, which group events or whole cases into rows and columns.
 
 use super::Goals;
 use super::statistics::{instant, share, statistics};

@@ -1,4 +1,4 @@
-//! Cases as they are: cut into sessions, and some of them in full.
+//! Splits cases into sessions, and lists sample cases in full.
 
 use super::statistics::{instant, share, statistics};
 use crate::log::Log;

@@ -1,4 +1,4 @@
-//! Activities taken together as stages, by the expressions of the query.
+//! Groups activities into stages, using the query's regular expressions.
 
 use super::ReportError;
 use super::statistics::statistics;

@@ -1,4 +1,4 @@
-//! From whole numbers to what people read: seconds and shares with at most six decimals.
+//! Converts integer totals to seconds and shares, with at most six decimal places.
 
 use serde_json::{Map, Value, json};
 

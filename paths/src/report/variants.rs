@@ -1,4 +1,4 @@
-//! Variants: the whole sequence of a case, and how many cases have the same.
+//! Variants: the distinct activity sequences, and the number of cases with each.
 
 use super::statistics::{share, statistics};
 use crate::log::{Activity, Log};

@@ -1,4 +1,4 @@
-//! A table in text. A text that a spreadsheet would run as a formula is written as one that gives the text.
+//! Writes CSV. Text that a spreadsheet would run as a formula is written as a formula that returns the text.
 
 use super::outline::{Outline, unseen};
 use super::plain::plain;

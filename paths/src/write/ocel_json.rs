@@ -1,4 +1,4 @@
-//! OCEL 2.0 in JSON.
+//! Writes OCEL 2.0 as JSON.
 
 use super::outline::{Kinds, Outline, activity, kind_name, own};
 use super::plain::plain;

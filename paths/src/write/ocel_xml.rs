@@ -1,4 +1,4 @@
-//! OCEL 2.0 in XML. Other programs need the types before the objects, and these before the events.
+//! Writes OCEL 2.0 as XML, in the order that other programs require: types, objects and then events.
 
 use super::ocel_json::ALWAYS;
 use super::outline::{Kinds, Outline, activity, kind_name, own};

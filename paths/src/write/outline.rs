@@ -1,4 +1,4 @@
-//! What a format says before the first event.
+//! The declarations that a format needs before the first event.
 
 use super::Format;
 use super::plain::plain;

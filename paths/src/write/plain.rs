@@ -1,4 +1,4 @@
-//! Values in the form that all formats share.
+//! Converts values to the form that all formats share.
 
 use crate::read::{Kind, Value};
 use jiff::Timestamp;

@@ -1,4 +1,4 @@
-//! An event of several cases, which a reader gives once for each, is one event again.
+//! Merges the copies of an event that a reader yields once per case.
 
 use crate::read::{Event, key};
 use std::collections::HashSet;

@@ -1,4 +1,4 @@
-//! XES (IEEE 1849).
+//! Writes XES (IEEE 1849).
 
 use super::plain::{for_xml, plain};
 use crate::read::{Attribute, Case, Event, Kind, Value, key};

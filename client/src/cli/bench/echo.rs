@@ -1,5 +1,5 @@
-//! The yardstick: a tonic server that takes the same messages as a real one and answers at once with a receipt of the
-//! usual size. It runs in a process of its own, as a server does, so that CPU is shared out alike.
+//! The benchmark baseline: a tonic server that accepts the same messages as a real one and immediately returns a
+//! receipt of typical size. Like a real server, it runs in its own process, so it competes for CPU in the same way.
 
 use crate::cli::Output;
 use crate::cli::exit::{CliError, Exit};

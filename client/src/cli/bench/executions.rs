@@ -1,4 +1,4 @@
-//! `bench executions`: many executions as fast as the server makes them, and what they cost in memory.
+//! `bench executions`: creates executions as fast as possible and measures their memory use.
 
 use super::{ExecutionsArgs, data, measure, prepare, run_id};
 use crate::cli::exit::{CliError, Exit};

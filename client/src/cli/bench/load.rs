@@ -1,6 +1,5 @@
-//! The load: virtual clients that each send the next signal when the last is answered (closed loop), or signals that
-//! begin at their time whatever came of the others (open loop). The same code for a server and for the echo: both take
-//! the same messages.
+//! The load generator, shared by the server and echo runs. In a closed loop, each virtual client sends its next signal
+//! when the previous one is answered. In an open loop, signals start on schedule regardless of responses.
 
 mod stream;
 

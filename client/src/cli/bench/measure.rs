@@ -1,5 +1,5 @@
-//! What a run measured: latencies, counts, and the CPU time and memory of a process. Linux only where it looks at
-//! processes.
+//! Benchmark measurements: latencies, counts, and a process's CPU time and memory. Process statistics are available
+//! only on Linux.
 
 use crate::cli::exit::CliError;
 use hdrhistogram::Histogram;

@@ -1,4 +1,4 @@
-//! `bench signals`: runs of echo and server in turn, for each number in flight, and their table.
+//! `bench signals`: alternates echo and server runs at each concurrency level and prints the results.
 
 use super::echo::Child;
 use super::load::{self, Connections, Load, Target};

@@ -1,4 +1,4 @@
-//! Following a cluster by asking for its status again and again: until a change has ended, or until Ctrl-C.
+//! Polls the cluster's status until a change ends or the user presses Ctrl-C.
 
 use super::{json, text};
 use crate::cli::Output;

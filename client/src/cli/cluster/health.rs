@@ -1,4 +1,5 @@
-//! The verdict on a cluster. The node judges; one of an earlier version does not, and then its shards are looked at.
+//! Determines whether a cluster is healthy. Current nodes report this themselves; for older nodes, it is derived from
+//! their shards.
 
 use super::text;
 use sojourn_proto::v1::{self, HealthLevel};

@@ -1,4 +1,4 @@
-//! The cluster as JSON for programs. Added to, never edited: scripts depend on it.
+//! JSON output for the cluster commands. Scripts depend on it, so add fields but never change them.
 
 use super::text;
 use crate::cli::json::time;

@@ -1,4 +1,4 @@
-//! The cluster in human-readable form: tables, and what is wrong in words. Knows no connection.
+//! Tables and problem descriptions for the cluster commands.
 
 use crate::cli::show;
 use crate::cli::table::{Align, Table};

@@ -1,42 +1,42 @@
-//! Which executions are listed or counted.
+//! Filter flags for listing and counting executions.
 
 use crate::signal::Identifier;
 use sojourn_proto::v1;
 
-/// Which executions.
+/// Filters for listing and counting executions.
 #[derive(Debug, clap::Args)]
 pub struct FilterArgs {
-    /// In this journey
+    /// Only executions of this journey
     #[arg(long, value_name = "NAME")]
     pub(super) journey: Option<String>,
-    /// In this stage
+    /// Only executions in this stage
     #[arg(long)]
     pub(super) stage: Option<String>,
-    /// With one of these statuses
+    /// Only executions with one of these statuses
     #[arg(long, value_delimiter = ',')]
     pub(super) status: Vec<StatusArg>,
-    /// Of this customer
+    /// Only executions of this customer
     #[arg(long, value_name = "NAME=VALUE")]
     pub(super) customer: Option<Identifier>,
-    /// On this version
+    /// Only executions of this journey version
     #[arg(long, value_name = "N")]
     pub(super) version: Option<u32>,
-    /// With an incident
+    /// Only executions with an incident
     #[arg(long)]
     pub(super) incident: bool,
-    /// Past a stage deadline
+    /// Only executions that have passed a stage deadline
     #[arg(long)]
     pub(super) overdue: bool,
-    /// Stalled
+    /// Only stalled executions
     #[arg(long)]
     pub(super) stalled: bool,
-    /// That have ever been in this stage
+    /// Only executions that have visited this stage
     #[arg(long, value_name = "STAGE")]
     pub(super) visited: Vec<String>,
-    /// That have ever moved from one stage directly to the other
+    /// Only executions that have moved directly from FROM to TO
     #[arg(long, value_name = "FROM:TO", value_parser = stage_move)]
     pub(super) moved: Vec<v1::StageMove>,
-    /// For which this holds, as in a journey: "vars.amount > 1000"
+    /// Only executions for which this expression is true, such as "vars.amount > 1000"
     #[arg(long = "where", value_name = "EXPRESSION")]
     pub(super) condition: Option<String>,
 }

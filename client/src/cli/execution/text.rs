@@ -1,4 +1,4 @@
-//! Executions, decisions and explanations as human-readable text.
+//! Formats executions, decisions and explanations as text.
 
 use crate::cli::{json, show};
 use sojourn_journey::execution::VARIABLE_SINCE;

@@ -1,4 +1,4 @@
-//! `signal import --paths`: keeps the signals of files for reports on paths, also where no journey takes them.
+//! `signal import --paths`: keeps imported signals for path reports even if no journey uses them.
 
 use crate::cli::Output;
 use crate::cli::exit::CliError;

@@ -1,5 +1,5 @@
-//! Looks through the files before the first row is sent: what is sent cannot be taken back, and a server takes signals in
-//! the order in which they arrive.
+//! Scans the files before sending anything, because a server processes signals in arrival order and they cannot be
+//! taken back.
 
 use super::ImportArgs;
 use super::old_rows::OldRows;
@@ -12,12 +12,12 @@ use crate::input::{Course, Mapping, Reader, Spool};
 use crate::signal::Signal;
 use std::path::{Path, PathBuf};
 
-/// In which order rows are sent.
+/// The order in which rows are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Order {
-    /// As they are in the file.
+    /// In file order.
     File,
-    /// By their times.
+    /// In time order.
     Time,
 }
 

@@ -1,5 +1,4 @@
-//! A progress bar for the person who waits: rows, rate, remaining time. Only on a terminal, and only on the standard
-//! error.
+//! A progress bar with the row count, rate and remaining time. It appears only when stderr is a terminal.
 
 use indicatif::{ProgressBar, ProgressStyle};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! The progress of an import, beside the data, so that it can go on after it was broken off. Losing the file costs time
-//! and nothing else: importing again from the start is safe.
+//! Saves an import's progress next to its data, so that it can resume after an interruption. Losing the file only costs
+//! time, because importing again is safe.
 
 use super::plan::Batch;
 use super::summary::Summary;

@@ -1,4 +1,4 @@
-//! Where the rows of an import come from: a file as it is read, or rows that were put in order before.
+//! The source of an import's rows: either a file being read, or rows that were sorted first.
 
 use crate::cli::show;
 use crate::history::History;

@@ -1,4 +1,4 @@
-//! What became of the rows of a file: every row in exactly one place, so that they add up.
+//! Counts the results of an import. Each row is counted exactly once, so the totals add up.
 
 use crate::cli::show;
 use crate::cli::table::{Align, Table};

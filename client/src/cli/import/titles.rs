@@ -1,4 +1,4 @@
-//! What the files call the types of their signals: a server shows it in reports on paths.
+//! Saves the files' original names for signal types as titles, which path reports display.
 
 use super::source::Source;
 use crate::cli::Output;

@@ -1,5 +1,5 @@
-//! `journey draft`: texts that people work on together. A save names the revision that it was made from, so nobody
-//! overwrites what another has saved meanwhile.
+//! `journey draft`: manages shared drafts. Each save names the revision that it was based on, which prevents lost
+//! updates.
 
 use super::read;
 use crate::cli::exit::{CliError, Exit};
@@ -12,31 +12,31 @@ use std::path::PathBuf;
 /// `sojourn journey draft …`.
 #[derive(Debug, clap::Subcommand)]
 pub enum DraftCommand {
-    /// Save the draft of a journey; it need not be valid
+    /// Save a journey's draft, which does not have to be valid
     Put(PutArgs),
-    /// Show the draft of a journey
+    /// Show a journey's draft
     Show(ShowArgs),
-    /// List all drafts
+    /// List drafts
     List,
-    /// Delete the draft of a journey
+    /// Delete a journey's draft
     Delete(DeleteArgs),
 }
 
 /// `sojourn journey draft put FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The text
+    /// Journey file
     file: PathBuf,
-    /// The journey [default: the one that the text names]
+    /// Journey name [default: the name in the file]
     #[arg(long, value_name = "NAME")]
     journey: Option<String>,
-    /// The revision that it was made from; 0: there was none
+    /// Revision that you edited, or 0 for a new draft; fails if someone has saved another since
     #[arg(long, value_name = "N", default_value_t = 0)]
     revision: u64,
-    /// The published version that it was begun from
+    /// Published version that the draft is based on
     #[arg(long, value_name = "N", default_value_t = 0)]
     base: u32,
-    /// A test file to keep with it
+    /// Test file to store with the draft
     #[arg(long, value_name = "FILE")]
     tests: Option<PathBuf>,
     #[command(flatten)]
@@ -46,9 +46,9 @@ pub struct PutArgs {
 /// `sojourn journey draft show NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// The tests that are kept with it, instead of the text
+    /// Print the draft's tests instead of its definition
     #[arg(long)]
     tests: bool,
 }
@@ -56,9 +56,9 @@ pub struct ShowArgs {
 /// `sojourn journey draft delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
-    /// The journey
+    /// Journey name
     name: String,
-    /// Only if it still has this revision
+    /// Fail unless the draft still has this revision
     #[arg(long, value_name = "N")]
     revision: Option<u64>,
     #[command(flatten)]

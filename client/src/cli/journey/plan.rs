@@ -1,4 +1,4 @@
-//! `journey plan`: what a publish would change, and who is inside.
+//! `journey plan`: previews what publishing would change.
 
 use super::{read, tell_wire};
 use crate::cli::exit::{CliError, Exit};
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 /// `sojourn journey plan FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PlanArgs {
-    /// The journey, YAML or JSON
+    /// Journey file, in YAML or JSON
     file: PathBuf,
 }
 

@@ -1,4 +1,4 @@
-//! `journey publish`: a text becomes a version.
+//! `journey publish`: publishes a definition as a new version.
 
 use super::{read, tell_wire};
 use crate::cli::exit::{CliError, Exit};
@@ -10,15 +10,15 @@ use std::path::PathBuf;
 /// `sojourn journey publish FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PublishArgs {
-    /// The journey, YAML or JSON
+    /// Journey file, in YAML or JSON
     file: PathBuf,
-    /// Refuse it when another version is live; 0: when there is any
+    /// Fail unless this version is live; 0 means that none has been published
     #[arg(long, value_name = "N")]
     expected_live: Option<u32>,
-    /// Why; kept with the version
+    /// Note to store with the version
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
-    /// A test file to keep with the version
+    /// Test file to store with the version
     #[arg(long, value_name = "FILE")]
     tests: Option<PathBuf>,
     #[command(flatten)]

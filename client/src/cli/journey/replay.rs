@@ -1,4 +1,4 @@
-//! `journey replay`: what a text would have done with the customers of the last weeks.
+//! `journey replay`: shows how a definition would have handled recent customers.
 
 use super::{read, tell_wire};
 use crate::cli::exit::{CliError, Exit};
@@ -13,18 +13,18 @@ use std::path::PathBuf;
 /// `sojourn journey replay FILE`.
 #[derive(Debug, clap::Args)]
 pub struct ReplayArgs {
-    /// The text, YAML or JSON
+    /// Journey file, in YAML or JSON
     file: PathBuf,
-    /// Whose customers [default: those of the journey of the text]
+    /// Journey whose customers to replay [default: the name in the file]
     #[arg(long, value_name = "NAME")]
     journey: Option<String>,
-    /// How many customers at most, those who started last [default: 1000]
+    /// Maximum number of customers, taking those who started most recently [default: 1000]
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
-    /// Only those who started then or later
+    /// Only customers who started at or after this time
     #[arg(long, value_name = "TIME", value_parser = args::time)]
     since: Option<Timestamp>,
-    /// Only those who started before
+    /// Only customers who started before this time
     #[arg(long, value_name = "TIME", value_parser = args::time)]
     until: Option<Timestamp>,
 }

@@ -1,4 +1,4 @@
-//! Which events and whose paths a command is about, and the reports on them: of a file, or of what the server has.
+//! Selects the events that a path command analyses, and fetches reports on them from a file or a server.
 
 use super::read::{self, Called, LeftOut};
 use crate::cli::exit::{CliError, Exit};
@@ -12,43 +12,44 @@ use sojourn_journey::marks::Conditions;
 use sojourn_paths::{Definition, Filter, Log, Model, Query, report};
 use std::path::{Path, PathBuf};
 
-/// Which events.
+/// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
 pub(super) struct LogArgs {
-    /// The event log: a table, XES, OCEL or CloudEvents; - is the standard input [default: the signals that the server has]
+    /// Event log (CSV, XES, OCEL or CloudEvents); - reads stdin [default: the signals on the server]
     #[arg(value_name = "LOG")]
     pub log: Option<PathBuf>,
-    /// What is asked: columns, goals, steps of a funnel and so on, as JSON
+    /// JSON file with the report configuration, such as columns, goals and funnel steps
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Only the paths of this definition: a file, or a name that the server knows
+    /// Use this path definition, given as a file or a published name
     #[arg(long, value_name = "FILE|NAME")]
     pub definition: Option<String>,
-    /// The stages that customers of this journey went through, instead of their signals
+    /// Analyse the stages of this journey instead of signals
     #[arg(long, value_name = "JOURNEY", conflicts_with_all = ["log", "definition"])]
     pub stages_of: Option<String>,
-    /// Only those who began in this version of the journey
+    /// Only executions that started in this version of the journey
     #[arg(long, value_name = "VERSION", requires = "stages_of")]
     pub journey_version: Option<u32>,
-    /// Also what happened in the stages: failed actions, moves by hand, missed deadlines, goals
+    /// Include events within stages: failed actions, manual moves, missed deadlines and goals
     #[arg(long, requires = "stages_of")]
     details: bool,
-    /// What is known of each customer, for conditions and figures: the newest signal that has it counts
+    /// Define a customer variable for filters and pivot tables; the newest signal that has a value is used
     #[arg(long, value_name = "NAME=EXPRESSION")]
     variable: Vec<String>,
-    /// Leave out the events of this activity; bank.* is all that begin so
+    /// Ignore this activity; bank.* matches a prefix
     #[arg(long, value_name = "ACTIVITY")]
     hide: Vec<String>,
-    /// Only the signals that this journey names, a file or a name that the server knows; `conformance` compares with its ways
+    /// Only the signals used by this journey (a file or a published name); `conformance` compares paths with its
+    /// transitions
     #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"])]
     pub model: Option<String>,
-    /// Only customers whose paths fulfil this condition, as JSON: '{"has": "paid"}'; docs/paths.md has them all
+    /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/paths.md
     #[arg(long, value_name = "CONDITION")]
     filter: Vec<String>,
-    /// Only paths that begin at this date or time, in UTC unless it has an offset, or later
+    /// Only paths that start at or after this date or time, in UTC unless it has an offset
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Only paths that begin before this date or time
+    /// Only paths that start before this date or time
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
     #[command(flatten)]

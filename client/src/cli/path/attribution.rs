@@ -1,4 +1,4 @@
-//! `path attribution`: which channels bring conversions, from a table of paths.
+//! `path attribution`: attributes conversions to channels, from a table of paths.
 
 use super::read::LeftOut;
 use crate::cli::Output;
@@ -14,11 +14,11 @@ const PATH: &str = "path";
 const CONVERSIONS: &str = "total_conversions";
 const NULLS: &str = "total_null";
 
-/// Which table.
+/// `sojourn path attribution FILE`.
 #[derive(Debug, clap::Args)]
 pub struct AttributionArgs {
-    /// A table with the columns path (mail > ads > shop), total_conversions and, where it is known, total_null: how many went
-    /// this way without a conversion; - is the standard input
+    /// Table with the columns path (such as mail > ads > shop), total_conversions and, optionally, total_null
+    /// (customers who did not convert); - reads stdin
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `path compare`: what two groups of customers do differently.
+//! `path compare`: compares two groups of customers.
 
 use super::asked::{LogArgs, Wanted, conditions};
 use crate::cli::exit::CliError;
@@ -10,15 +10,15 @@ use serde_json::{Value, json};
 /// The end of a path, as reports call it.
 const END: &str = "__END__";
 
-/// Which groups.
+/// `sojourn path compare`.
 #[derive(Debug, clap::Args)]
 pub struct CompareArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// The first group: customers whose paths fulfil this condition, as JSON; of several all must hold
+    /// JSON condition that selects the first group; if repeated, all must be met
     #[arg(long, required = true, value_name = "CONDITION")]
     group: Vec<String>,
-    /// The second group [default: all who are not in the first]
+    /// JSON condition that selects the second group [default: everyone else]
     #[arg(long, value_name = "CONDITION")]
     with: Vec<String>,
 }

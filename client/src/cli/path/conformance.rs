@@ -1,4 +1,4 @@
-//! `path conformance`: where customers leave the ways of a model.
+//! `path conformance`: shows where customers deviate from a model.
 
 use super::asked::{LogArgs, Wanted};
 use crate::cli::exit::CliError;
@@ -7,12 +7,12 @@ use crate::cli::table::{Align, Table};
 use crate::cli::{GlobalOpts, Output};
 use serde_json::Value;
 
-/// Whose paths, and how much is shown.
+/// `sojourn path conformance`.
 #[derive(Debug, clap::Args)]
 pub struct ConformanceArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// How many steps are listed at most
+    /// Maximum number of steps to list
     #[arg(long, default_value = "20", value_name = "COUNT")]
     top: usize,
 }

@@ -1,4 +1,4 @@
-//! `path customers`: whose paths were counted.
+//! `path customers`: lists the customers that match a filter.
 
 use crate::cli::output::Output;
 use crate::cli::show::{count, span};

@@ -1,4 +1,4 @@
-//! Path definitions: which signals are touchpoints, in which stages.
+//! Commands that manage path definitions.
 
 use super::put;
 use crate::cli::exit::CliError;
@@ -10,16 +10,16 @@ use sojourn_journey::marks::Conditions;
 use sojourn_paths::Definition;
 use std::path::PathBuf;
 
-/// Which text.
+/// `sojourn path publish FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PublishArgs {
-    /// The definition, YAML or JSON
+    /// Path definition file, in YAML or JSON
     #[arg(value_name = "FILE", required_unless_present = "draft")]
     file: Option<PathBuf>,
-    /// The draft of this name instead of a file; it is deleted then
+    /// Publish the draft with this name instead of a file, and then delete the draft
     #[arg(long, value_name = "NAME", conflicts_with = "file")]
     draft: Option<String>,
-    /// Why, for the record
+    /// Note to store with the version
     #[arg(
         long,
         default_value = "",
@@ -31,39 +31,39 @@ pub struct PublishArgs {
     actor: ActorArgs,
 }
 
-/// Which definition.
+/// `sojourn path show NAME`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {
-    /// Its name
+    /// Path definition name
     #[arg(value_name = "NAME")]
     name: String,
-    /// Its draft instead
+    /// Show its draft instead
     #[arg(long)]
     draft: bool,
 }
 
-/// What is listed.
+/// `sojourn path list`.
 #[derive(Debug, clap::Args)]
 pub struct ListArgs {
-    /// The drafts instead
+    /// List drafts instead
     #[arg(long)]
     drafts: bool,
 }
 
-/// Which definition, and who deletes it.
+/// `sojourn path delete NAME`.
 #[derive(Debug, clap::Args)]
 pub struct DeleteArgs {
     #[command(flatten)]
     change: ChangeArgs,
-    /// Only its draft
+    /// Delete only its draft
     #[arg(long)]
     draft: bool,
 }
 
-/// Which definition, and who changes it.
+/// Arguments for changing a path definition.
 #[derive(Debug, clap::Args)]
 pub struct ChangeArgs {
-    /// Its name
+    /// Path definition name
     #[arg(value_name = "NAME")]
     name: String,
     #[command(flatten)]
@@ -111,13 +111,13 @@ pub(super) async fn publish(
     Ok(())
 }
 
-/// What is copied, and to which name.
+/// `sojourn path merge NAME…`.
 #[derive(Debug, clap::Args)]
 pub struct MergeArgs {
-    /// The definitions; one alone is copied
+    /// Path definitions to merge; a single one is copied
     #[arg(required = true, value_name = "NAME")]
     names: Vec<String>,
-    /// What the new one is called
+    /// Name of the new path definition
     #[arg(long, value_name = "NEW")]
     into: String,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `path draft`: a journey along the most frequent paths, with what it does with the customers who took them.
+//! `path draft`: generates a journey from the most frequent paths and tests it on the customers who took them.
 
 use super::asked::{LogArgs, invalid};
 use super::read::Called;
@@ -11,15 +11,15 @@ use sojourn_paths::draft::{Along, Draft, Proof};
 use sojourn_paths::report;
 use std::sync::Arc;
 
-/// What becomes a journey.
+/// `sojourn path draft`.
 #[derive(Debug, clap::Args)]
 pub struct DraftArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// How many paths it follows, the most frequent first
+    /// Number of paths to include, taking the most frequent
     #[arg(long, default_value = "4", value_name = "COUNT")]
     variants: usize,
-    /// What the journey is called
+    /// Name of the generated journey
     #[arg(long, default_value = "draft", value_name = "NAME")]
     journey: String,
 }

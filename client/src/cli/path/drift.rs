@@ -1,4 +1,4 @@
-//! `path drift`: what customers do differently of late.
+//! `path drift`: detects recent changes in customer behaviour.
 
 use super::asked::{LogArgs, Wanted};
 use super::compare::differences;
@@ -6,15 +6,15 @@ use crate::cli::exit::{CliError, Exit};
 use crate::cli::{GlobalOpts, Output};
 use serde_json::json;
 
-/// Which days.
+/// `sojourn path drift`.
 #[derive(Debug, clap::Args)]
 pub struct DriftArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// How many of the last days are compared
+    /// Number of recent days to examine
     #[arg(long, default_value = "7", value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     days: u32,
-    /// With how many days before them
+    /// Number of preceding days to compare them with
     #[arg(long, default_value = "28", value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     before: u32,
 }

@@ -1,4 +1,4 @@
-//! `path export`: an event log in the format of another program.
+//! `path export`: converts an event log to another format.
 
 use super::read;
 use crate::cli::Output;
@@ -14,25 +14,25 @@ use std::io::{self, BufWriter};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What is written as what.
+/// `sojourn path export LOG`.
 #[derive(Debug, clap::Args)]
 pub struct ExportArgs {
-    /// The event log: a table, XES, OCEL or CloudEvents
+    /// Event log (CSV, XES, OCEL or CloudEvents)
     #[arg(value_name = "LOG")]
     log: PathBuf,
-    /// The format that is written
+    /// Output format
     #[arg(long, value_name = "FORMAT")]
     to: ExportFormat,
     #[command(flatten)]
     mapping: MappingArgs,
 }
 
-/// Formats that other programs read.
+/// An output format for event logs.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum ExportFormat {
-    /// A table
+    /// CSV
     Csv,
-    /// XES, case by case
+    /// XES, grouped by case
     Xes,
     /// OCEL 2.0 in JSON
     OcelJson,

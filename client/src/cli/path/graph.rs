@@ -1,4 +1,4 @@
-//! `path graph`: which activity follows which, as text for Mermaid and for Graphviz.
+//! `path graph`: prints the directly-follows graph for Mermaid or Graphviz.
 
 use crate::cli::show::{count, span};
 use serde_json::Value;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// What it is made of.
 pub(super) const REPORTS: &str = "dfg,activities,start_activities,end_activities";
 
-/// Which language a graph is written in.
+/// A diagram format.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 pub enum GraphFormat {
     /// Mermaid

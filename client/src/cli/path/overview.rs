@@ -1,4 +1,4 @@
-//! `path overview`: the reports that people read first, as tables.
+//! `path overview`: prints the main reports as tables.
 
 use crate::cli::show::{count, decimal, span};
 use crate::cli::table::{Align, Table};

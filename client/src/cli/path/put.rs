@@ -1,5 +1,5 @@
-//! Drafts of path definitions: texts that people work on together. A save names the revision that it was made from, so nobody
-//! overwrites what another has saved meanwhile.
+//! `path put`: saves shared drafts of path definitions. Each save names the revision that it was based on, which
+//! prevents lost updates.
 
 use crate::cli::exit::CliError;
 use crate::cli::journey::draft::named;
@@ -13,13 +13,13 @@ use std::path::PathBuf;
 /// `sojourn path put FILE`.
 #[derive(Debug, clap::Args)]
 pub struct PutArgs {
-    /// The text
+    /// Path definition file
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The path definition [default: the one that the text names]
+    /// Path definition name [default: the name in the file]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// The revision that it was made from; 0: there was none
+    /// Revision that you edited, or 0 for a new draft; fails if someone has saved another since
     #[arg(long, value_name = "N", default_value_t = 0)]
     revision: u64,
     #[command(flatten)]

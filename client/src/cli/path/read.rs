@@ -1,4 +1,5 @@
-//! From a file to an event log in memory: the readers of `signal import`, with activities as the file has them.
+//! Loads a file into an in-memory event log, using the readers of `signal import` but keeping the original activity
+//! names.
 
 use super::asked::invalid;
 use crate::cli::Output;

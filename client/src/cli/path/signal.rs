@@ -1,5 +1,5 @@
-//! `path signal`: acting on those behind a number. The id of each signal is made of what was asked and of the customer, so the same
-//! command again gives it to nobody twice, as long as the server recognises repeated signals (`limits.dedup_seconds`).
+//! `path signal`: sends a signal to the customers that match a filter. Each signal's ID is derived from the request and
+//! the customer, so repeating the command within `limits.dedup_seconds` reaches no one twice.
 
 use super::asked::{LogArgs, Wanted};
 use crate::cli::exit::{CliError, Exit};
@@ -15,18 +15,18 @@ const MOST: usize = 50_000;
 /// Signals under way at once.
 const AT_ONCE: usize = 1_000;
 
-/// What is sent, and to whom.
+/// `sojourn path signal TYPE`.
 #[derive(Debug, clap::Args)]
 pub struct SignalArgs {
-    /// The signal's type, for example shop.offer.made
+    /// Signal type, such as shop.offer.made
     #[arg(id = "signal_type", value_name = "TYPE")]
     kind: String,
     #[command(flatten)]
     log: LogArgs,
-    /// What it carries: a JSON object
+    /// Signal data, as a JSON object
     #[arg(long, value_name = "JSON")]
     payload: Option<String>,
-    /// Send it; without this the command says to how many it would
+    /// Send the signal; without this flag, only count the recipients
     #[arg(long)]
     yes: bool,
 }

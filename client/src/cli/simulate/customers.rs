@@ -1,5 +1,5 @@
-//! Gives signals to the journeys, one customer after the other. Customers do not touch one another, so this comes out as if
-//! all went on at the same time, and only one of them has to be in memory.
+//! Runs the simulation one customer at a time. Customers are independent, so the result is the same as running them
+//! together, and only one needs to be in memory.
 
 use super::converted;
 use super::types::Types;

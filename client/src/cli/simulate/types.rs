@@ -1,4 +1,5 @@
-//! Types of signals that no journey names, where one names nearly the same: a letter in another case, a prefix left out.
+//! Finds signal types that no journey uses but that nearly match one that does, such as by letter case or a missing
+//! prefix.
 
 use crate::cli::{Output, show};
 use std::collections::{BTreeMap, BTreeSet};

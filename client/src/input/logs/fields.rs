@@ -1,4 +1,4 @@
-//! Which attributes become data, and in which form.
+//! Selects and converts the attributes that become signal data.
 
 use crate::input::RowError;
 use crate::input::header::{FORMS, Form};

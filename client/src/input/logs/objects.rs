@@ -1,4 +1,4 @@
-//! A log in OCEL is read twice: its objects may be behind the events that name them.
+//! Reads an OCEL log's objects in a first pass, because they can come after the events that refer to them.
 
 use crate::input::OpenError;
 use crate::input::open::{self, Opened};

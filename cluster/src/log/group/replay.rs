@@ -1,4 +1,4 @@
-//! A group's log as its state machine sees it, read without Raft: for backups and restores.
+//! Reads a group's log as its state machine sees it, without Raft, for backups and restores.
 
 use super::{GroupLog, LIMITED_READ_BYTES};
 use crate::machine::{EntryKind, MachineEntry};

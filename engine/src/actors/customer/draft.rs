@@ -1,5 +1,5 @@
-//! What a customer decides, before it has an id: a signal for all executions that it concerns, an input of one
-//! execution, or that the customer leaves memory. Proposes nothing.
+//! Builds a decision before it is assigned an ID and proposed. A decision covers a signal for all affected executions,
+//! an input for one execution, or the customer's eviction.
 
 use super::CustomerActorState;
 use super::part::PartContext;

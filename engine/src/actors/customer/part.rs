@@ -1,4 +1,4 @@
-//! One execution's part of a decision: finds or wakes its actor, asks it, and copes when it fails.
+//! Gets one execution's part of a decision by finding or starting its actor, and handles that actor's failure.
 
 use super::{CustomerActorState, StartExecution};
 use crate::actors::execution::{Decide, Decided, ExecutionActor};

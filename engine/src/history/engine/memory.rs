@@ -1,4 +1,4 @@
-//! Keys and values in memory, as a disk would keep them: for simulated worlds.
+//! An in-memory key-value store that behaves like a disk, for simulations.
 
 use fjall::{KvPair, Result, UserKey, UserValue};
 use parking_lot::Mutex;

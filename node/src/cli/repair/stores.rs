@@ -1,4 +1,4 @@
-//! Checkpoints and history, read through in a copy: opening either of them writes.
+//! Verifies checkpoints and history using a copy, because opening either store writes to it.
 
 use serde::Serialize;
 use sojourn_cluster::format::decode_manifest;

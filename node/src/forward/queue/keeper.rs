@@ -1,4 +1,5 @@
-//! Keeps the queues: sees who owns each shard, sends what may go, takes answers, and answers what has waited too long.
+//! Drives the queues: tracks each shard's owner, sends the signals that are ready, collects responses and expires
+//! signals that have waited too long.
 
 use super::{Event, ForwardQueue, Handed, Item, RETRY_AFTER, submit_here};
 use crate::errors::{self, Moved, NOT_OWNER};

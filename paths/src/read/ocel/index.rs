@@ -1,4 +1,4 @@
-//! What is kept of a file while its events are read: the objects, by their names alone, and the types of attributes.
+//! The object names and attribute types that are kept in memory while events are read.
 
 use super::{Part, Parts, Wanted};
 use crate::read::{Attribute, Error, Kind, Value};

@@ -1,4 +1,4 @@
-//! OCEL in JSON.
+//! Reads OCEL's JSON format.
 
 use super::{EventPart, Part, Wanted, kind};
 use crate::read::values::Values;

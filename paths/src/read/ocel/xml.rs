@@ -1,4 +1,4 @@
-//! OCEL in XML.
+//! Reads OCEL's XML format.
 
 use super::{EventPart, Part, Wanted, kind};
 use crate::read::markup::{Markup, Piece};

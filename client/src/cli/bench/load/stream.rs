@@ -1,4 +1,4 @@
-//! One stream of the load, closed or open loop.
+//! Generates closed-loop or open-loop load on one stream.
 
 use super::{LAST_ANSWERS, Load, OPEN_MAX, Target, Turn, signal};
 use crate::cli::bench::measure::Run;
