@@ -26,7 +26,7 @@ pub struct Template {
 #[derive(Debug)]
 enum Piece {
     Text(String),
-    Value(Placeholder),
+    Value(Box<Placeholder>),
 }
 
 impl Template {
@@ -63,7 +63,7 @@ impl Template {
                 message: format!("`{{{{ {} }}}}` {why}", crate::problem::short(text)),
                 place: None,
             })?;
-            pieces.push(Piece::Value(placeholder));
+            pieces.push(Piece::Value(Box::new(placeholder)));
             rest = &inner[end + 2..];
         }
         if !rest.is_empty() {
@@ -155,7 +155,7 @@ impl Template {
     fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Text(_) => None,
-            Piece::Value(placeholder) => Some(placeholder),
+            Piece::Value(placeholder) => Some(&**placeholder),
         })
     }
 
