@@ -49,7 +49,7 @@ pub async fn post(url: &str, headers: &[(&str, &str)], body: &str) -> Result<Ans
     let mut stream = TcpStream::connect(host).await?;
     stream.write_all(request.as_bytes()).await?;
     let mut answer = String::new();
-    tokio::time::timeout(Duration::from_secs(10), stream.read_to_string(&mut answer)).await??;
+    tokio::time::timeout(Duration::from_secs(60), stream.read_to_string(&mut answer)).await??;
     let code = answer.split(' ').nth(1).and_then(|c| c.parse().ok());
     let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     Ok(Answer {

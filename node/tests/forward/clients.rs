@@ -148,6 +148,7 @@ async fn reflection_of_both_versions_lists_what_the_port_serves() {
         "Paths",
         "Views",
         "Templates",
+        "Suppressions",
         "Hooks",
         "Tasks",
         "Workers",
