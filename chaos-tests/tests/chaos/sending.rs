@@ -24,7 +24,7 @@ stages:
       - email: { to: "{{ customer.email }}", subject: Terms, text: x, required: true }
       - email: { to: staff@example.com, subject: "About {{ customer.id }}", text: x }
     leave: [{ email: { to: "{{ customer.email }}", subject: Goodbye, text: x } }]
-    transitions: [{ to: browsing, on: shop.browsed }]
+    transitions: [{ to: browsing, on: shop.browsed }, { to: browsing, on: shop.looked, where: has(signal.data.long) }]
   - { stage: browsing, end: done }
 "#;
 
@@ -196,6 +196,34 @@ async fn a_hold_pauses_messages_until_it_ends() -> Result<()> {
         "withdrawn: the journey was deactivated",
     )?;
     ensure!(shop.relay.got().len() == 2, "{:?}", shop.relay.got());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_purchase_during_a_hold_withdraws_the_paused_reminder() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, CART).await?;
+    shop.relay.stall(Some(Step::Recipient));
+    shop.start("shop.left", "ann").await?;
+    eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
+    let ann = latest(&customer("ann"), "cart");
+    shop.client.hold(&ann, &Command::new("cy", "test")).await?;
+    // These are released one at a time, which gives the reminder the chance to overtake the purchase.
+    for _ in 0..30 {
+        shop.start("shop.looked", "ann").await?;
+    }
+    shop.start("shop.paid", "ann").await?;
+    shop.client
+        .resume(&ann, &Command::new("cy", "test"))
+        .await?;
+    shop.relay.stall(None);
+    until_execution(&shop.client, &customer("ann"), "cart", "has exited", |e| {
+        e.ended_at.is_some()
+    })
+    .await?;
+    shop.settled("ann", "cart").await?;
+    let got = shop.subjects("ann@example.org");
+    ensure!(got == ["Goodbye", "Terms"], "{got:?}");
     Ok(())
 }
 

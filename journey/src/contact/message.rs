@@ -84,6 +84,9 @@ pub fn standing(
         Standing::Paused("paused: the execution is on hold")
     } else if journey == JourneyState::Held {
         Standing::Paused("paused: the journey is on hold")
+    } else if execution.has_waiting() && journey != JourneyState::Dropped {
+        // One of them may be the purchase that ends the execution.
+        Standing::Paused("paused: the signals that arrived during the hold come first")
     } else {
         Standing::Wanted
     }
