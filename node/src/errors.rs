@@ -269,3 +269,6 @@ pub fn item_error(status: &Status) -> v1::ItemError {
             .unwrap_or_default(),
     }
 }
+
+#[cfg(test)]
+mod tests;

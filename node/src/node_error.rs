@@ -62,3 +62,6 @@ impl NodeError {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -264,3 +264,6 @@ pub async fn disable_gone(api: Arc<ApiContext>, mut gone: mpsc::UnboundedReceive
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -306,3 +306,6 @@ fn missing(status: &v1::ClusterStatus, count: usize) -> Option<String> {
         .filter(|c| c.state() == v1::ChangeState::Running)
         .map(|c| format!("change {} is under way", c.id))
 }
+
+#[cfg(test)]
+mod tests;

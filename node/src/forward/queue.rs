@@ -298,3 +298,6 @@ pub fn submit_here(
         reply,
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -122,3 +122,6 @@ where
         Either::Right(ready(Ok(refused)))
     }
 }
+
+#[cfg(test)]
+mod tests;

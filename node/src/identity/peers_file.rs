@@ -62,3 +62,6 @@ pub fn continues(starts: &[Start], seen: &Start) -> bool {
             .is_some_and(|oldest| seen.number < oldest.number),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -292,3 +292,6 @@ pub fn change_id() -> String {
     let id = rand::random::<u32>();
     format!("{id:08x}")
 }
+
+#[cfg(test)]
+mod tests;

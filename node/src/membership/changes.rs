@@ -365,3 +365,6 @@ pub fn catalog_voters(nodes: usize) -> usize {
         _ => 5,
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -170,3 +170,6 @@ pub fn median(mut offsets: Vec<i64>) -> Option<i64> {
     let two = [offsets.get(middle - 1)?, offsets.get(middle)?];
     two.into_iter().min_by_key(|o| o.abs()).copied()
 }
+
+#[cfg(test)]
+mod tests;

@@ -146,3 +146,6 @@ pub fn describe(step: &Step) -> String {
         Step::Transfer(node) => format!("give the ownership to node {node}"),
     }
 }
+
+#[cfg(test)]
+mod tests;

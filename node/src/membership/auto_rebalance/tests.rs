@@ -1,7 +1,7 @@
 //! Nodes whose replacement was cancelled.
 
+use crate::membership::auto_rebalance::Spared;
 use sojourn_engine::catalog::ClusterState;
-use sojourn_node::membership::auto_rebalance::Spared;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Which pages may call a node.
 
+use crate::http::OwnPages;
 use http::{HeaderMap, HeaderValue, Method, header};
-use sojourn_node::http::OwnPages;
 
 #[test]
 fn only_programs_and_own_pages_may_post() {

@@ -1,6 +1,6 @@
 //! An endpoint as all nodes know it.
 
-use sojourn_node::api::endpoints::add;
+use crate::api::endpoints::add;
 use sojourn_proto::v1::{Breaker, EndpointState};
 
 #[test]

@@ -1,8 +1,8 @@
 //! Changes of the cluster that make sense, and others.
 
+use crate::membership::changes::{notes, plan};
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::ClusterState;
-use sojourn_node::membership::changes::{notes, plan};
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use v1::wish::Wish as Kind;
@@ -207,7 +207,7 @@ fn a_plan_heals_a_shard_with_fewer_voters_than_the_layout_names() {
     };
     assert!(planned().is_empty());
     assert_eq!(
-        sojourn_node::health::problems::of(&status)[0].kind,
+        crate::health::problems::of(&status)[0].kind,
         "layout_differs"
     );
     assert_eq!(planned().healing(&status).plan.moves[0].add, [3]);

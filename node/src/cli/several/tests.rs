@@ -1,6 +1,6 @@
 //! Nodes as processes of one command.
 
-use sojourn_node::cli::several::Addresses;
+use crate::cli::several::Addresses;
 
 #[test]
 fn what_a_node_prints_is_understood() {

@@ -1,9 +1,9 @@
 //! Signals that wait for the owner of their shard.
 
+use crate::forward::queue::ForwardQueue;
+use crate::membership::shards::Shards;
 use sojourn_engine::actors::{CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
 use sojourn_journey::signal::Identifier;
-use sojourn_node::forward::queue::ForwardQueue;
-use sojourn_node::membership::shards::Shards;
 use std::sync::Arc;
 use tokio::time::Instant;
 

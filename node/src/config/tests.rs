@@ -1,6 +1,6 @@
 //! Configuration: flags, file, defaults.
 
-use sojourn_node::config::{Config, Flags};
+use crate::config::{Config, Flags};
 
 #[test]
 fn a_flag_wins_over_the_file_and_the_file_over_the_default() {

@@ -1,7 +1,7 @@
 //! Metrics under names of their own.
 
+use crate::metrics::named::text;
 use prometheus::{IntGaugeVec, Opts, Registry};
-use sojourn_node::metrics::named::text;
 
 #[test]
 fn each_quantity_has_a_family_of_its_own() {

@@ -1,7 +1,7 @@
 //! One step after the other, from one layout to the next.
 
+use crate::membership::step::{Around, Next, Truth, describe, next_step};
 use sojourn_cluster::NodeId;
-use sojourn_node::membership::step::{Around, Next, Truth, describe, next_step};
 use std::collections::BTreeSet;
 
 fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {

@@ -1,6 +1,6 @@
 //! The clocks of the other nodes.
 
-use sojourn_node::membership::peer_status::median;
+use crate::membership::peer_status::median;
 
 #[test]
 fn one_clock_against_two_is_wrong_and_against_one_nobody_knows() {

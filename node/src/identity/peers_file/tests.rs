@@ -1,7 +1,7 @@
 //! Folders that are started, run, are copied and put back, by seed: the starts tell exactly those that have forgotten something.
 
+use crate::identity::peers_file::{add_start, continues};
 use sojourn_cluster::sim::Dice;
-use sojourn_node::identity::peers_file::{add_start, continues};
 use sojourn_proto::cluster::Start;
 
 #[derive(Clone, Default)]
