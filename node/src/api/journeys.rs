@@ -466,16 +466,23 @@ impl JourneysService {
         let call = CallContext::of(&request)?;
         let request = request.into_inner();
         let space = workspace(&request.workspace)?;
-        let planned = match self.compile(space, request.text.clone()).await? {
-            Ok(checked) => {
-                plan_publish::plan(&self.api, &call, space, &checked, &request.text).await?
+        let here = || async {
+            match self.compile(space, request.text.clone()).await? {
+                Ok(checked) => {
+                    plan_publish::plan(&self.api, &call, space, &checked, &request.text).await
+                }
+                Err(problems) => Ok(v1::PlanPublishResponse {
+                    problems: problems.iter().map(problem_to).collect(),
+                    ..Default::default()
+                }),
             }
-            Err(problems) => v1::PlanPublishResponse {
-                problems: problems.iter().map(problem_to).collect(),
-                ..Default::default()
-            },
         };
-        Ok(Response::new(planned))
+        // Another node may not know yet which version is live.
+        let there = |channel, onward| async move { journeys(channel).plan_publish(onward).await };
+        self.api
+            .owners
+            .at_catalog_owner(&call, &request, here, there)
+            .await
     }
 
     async fn replay(
