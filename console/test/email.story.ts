@@ -57,6 +57,8 @@ test("a template is previewed for a customer as the server renders it, and a tes
   await htmlPart(user).getByText("Dear there,").waitFor();
 
   const message = user.page.getByLabel("Message");
+  await user.page.getByLabel("Subject", { exact: true }).fill("For {{ customer.email }}");
+  await user.sees("For sample@example.org");
   await user.page.getByLabel("Subject", { exact: true }).fill("News from {{ customer.city }}");
   await message.fill(
     `${await message.inputValue()}Your **style=1** awaits.\n\n<a href="https://shop.example/buy" style="color: rgb(200, 0, 0)">Buy now</a>\n\n![Our logo](https://shop.example/logo.png)`,

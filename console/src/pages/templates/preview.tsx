@@ -133,6 +133,8 @@ export function Preview({ workspace, text }: { workspace: string; text: string }
       } catch (error) {
         if (troubleOf(error).passing) throw error;
       }
+      // Whoever gets an email has an address, so the sample customer has one too.
+      if (request.customer === undefined) request.attributes = JSON.stringify({ email: "sample@example.org" });
       const unknownCustomer = who !== "" && request.customer === undefined;
       return { request, unknownCustomer, ...(await call(Templates.method.preview, request, signal)) };
     },
