@@ -123,3 +123,11 @@ stories() {
     [ -x "$binary" ] || { echo "$binary was not built" >&2; return 1; }
     SOJOURN_BIN=$binary console run stories
 }
+
+# The full-disk tests skip themselves for a user who may not mount, but here they must run.
+disk_tests_ran() {
+    if grep -q 'cannot mount a tmpfs' "$log"; then
+        echo "the full-disk tests need root or CAP_SYS_ADMIN" >&2
+        return 1
+    fi
+}
