@@ -275,9 +275,9 @@ test("caps and quiet hours set in the form hold back email, and an exit withdraw
   await user.sees(/waiting: .*quiet hours/);
   await user.page.getByRole("list", { name: "Pending actions" }).getByText("Issue 3").waitFor();
   await send(api, [{ who: "bob@example.com", type: "order.paid" }], workspace);
-  await user.sees(/withdrawn if no longer wanted|skipped: withdrawn/);
+  await user.sees(/skipped: withdrawn/);
 
-  // A message is withdrawn when its turn comes at the latest, so these quiet hours end soon.
+  // The same holds when the exit follows at once and the quiet hours end soon.
   const end = new Date(Date.now() + 15_000).toISOString().slice(11, 19);
   const text = `quiet: [{ of: email, from: "${hoursFromNow(-1)}", to: "${end}" }]`;
   await api.templates.putContactPolicy({ workspace, text, actor: "Ada" });
