@@ -206,7 +206,7 @@ fn percent_decode(text: &str) -> String {
     String::from_utf8(out).unwrap_or_else(|_| text.to_owned())
 }
 
-/// Answers the CloudEvents webhook handshake: every sender is allowed, at the rate it asks for.
+/// Handles the CloudEvents webhook validation handshake. Any origin and any requested rate are accepted.
 pub async fn may_send(headers: HeaderMap) -> Response {
     let asked = |name: &str| headers.get(name).cloned();
     let mut response = Response::default();
