@@ -89,7 +89,7 @@ pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
     hash_of(&[journey, instance.unwrap_or_default()])
 }
 
-fn hash_of(parts: &[&str]) -> u64 {
+pub(crate) fn hash_of(parts: &[&str]) -> u64 {
     let mut bytes = Vec::with_capacity(parts.iter().map(|p| p.len() + 2).sum());
     for part in parts {
         // Every part has a limit far below 64 KiB; beyond it the length is cut, which still is one value per text.

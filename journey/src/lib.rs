@@ -136,6 +136,7 @@ pub mod conformance;
 pub mod contact;
 #[cfg(feature = "rules")]
 pub mod decide;
+pub mod draw;
 #[cfg(feature = "rules")]
 pub mod early;
 #[cfg(feature = "rules")]

@@ -1,0 +1,33 @@
+//! The stable draw that places a customer in a split's group or in a version's share.
+
+use crate::identifier::hash_of;
+use crate::signal::Identifier;
+
+/// The number of possible draws. One percent is 100 of them.
+pub const DRAWS: u32 = 10_000;
+
+/// A number below [`DRAWS`] that depends only on the arguments. Draws under different names are independent.
+///
+/// ```
+/// use sojourn_journey::draw::draw;
+/// use sojourn_journey::signal::Identifier;
+///
+/// let customer = Identifier::new("crm_id", "4711").unwrap();
+/// assert_eq!(draw("default", "trial", "offer", &customer), 4808);
+/// ```
+pub fn draw(workspace: &str, journey: &str, name: &str, customer: &Identifier) -> u32 {
+    let hash = hash_of(&[workspace, journey, name, &customer.name, &customer.value]);
+    (hash % u64::from(DRAWS)) as u32
+}
+
+/// Whether a customer is among the `percent` who get this version of a journey. Raising the percentage only adds customers.
+pub fn is_in_share(
+    workspace: &str,
+    journey: &str,
+    version: u32,
+    customer: &Identifier,
+    percent: u32,
+) -> bool {
+    let drawn = draw(workspace, journey, &format!("version/{version}"), customer);
+    drawn / (DRAWS / 100) < percent
+}
