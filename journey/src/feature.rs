@@ -21,6 +21,8 @@ pub enum Feature {
     JourneyDeletion,
     /// Saved views.
     SavedViews,
+    /// Dashboards and their email schedules.
+    Dashboards,
     /// Titles of signal types.
     Titles,
     /// Path definitions and their drafts.
@@ -126,6 +128,7 @@ impl Feature {
             Feature::Traces => (7, "signal traces"),
             Feature::JourneyDeletion => (7, "journey deletion"),
             Feature::SavedViews => (7, "saved views"),
+            Feature::Dashboards => (8, "dashboards"),
             Feature::Titles => (7, "signal type titles"),
             Feature::PathDefinitions => (7, "path definitions"),
             Feature::Templates => (7, "templates"),

@@ -145,6 +145,8 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         }
         Change::Draft(text) => row.text("journey draft", text),
         Change::PathsDraft(text) => row.text("path draft", text),
+        Change::Dashboard(text) => row.text("dashboard", text),
+        Change::DashboardSchedule(text) => row.text("dashboard schedule", text),
         Change::Template(text) => row.text("template", text),
         Change::ContactPolicy(text) => row.text("contact policy", text),
         Change::Integration(text) => row.text("integration", text),

@@ -1,5 +1,7 @@
 //! The catalog's replicated state. Applying an entry involves no compilation or validation.
 
+mod replica;
+
 use super::cluster::ClusterState;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
@@ -10,13 +12,9 @@ use super::suppressions::Suppressions;
 use super::titles::Titles;
 use super::workspaces::Workspaces;
 use crate::access::AccessState;
-use crate::audit;
-use crate::history::{CatalogCopy, Store};
-use bytes::Bytes;
+use crate::history::Store;
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_cluster::id::Position;
-use sojourn_cluster::{Cut, EntryKind, HistoryPieces, Machine, Rebuilt};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
@@ -49,6 +47,10 @@ pub struct CatalogState {
     pub paths: PathDefinitions,
     /// Their drafts.
     pub paths_drafts: Texts,
+    /// Dashboards.
+    pub dashboards: Texts,
+    /// Their email schedules.
+    pub dashboard_schedules: Texts,
     /// Templates of e-mails.
     pub templates: Texts,
     /// Caps and quiet hours.
@@ -79,6 +81,8 @@ impl CatalogState {
         match kind {
             TextKind::JourneyDraft => &self.drafts,
             TextKind::PathsDraft => &self.paths_drafts,
+            TextKind::Dashboard => &self.dashboards,
+            TextKind::DashboardSchedule => &self.dashboard_schedules,
             TextKind::Template => &self.templates,
             TextKind::ContactPolicy => &self.contact_policies,
             TextKind::Integration => &self.integrations,
@@ -158,6 +162,19 @@ impl CatalogState {
             Some(Change::PathsDraft(text)) => {
                 let changed = self.paths_drafts.change(index, at, actor, text.into());
                 return changed.err();
+            }
+            Some(Change::Dashboard(text)) => {
+                let key = (text.workspace.clone(), text.journey.clone());
+                let is_deletion = text.save.is_none();
+                let changed = self.dashboards.change(index, at, actor, text.into());
+                if is_deletion && changed.is_ok() {
+                    self.dashboard_schedules.remove(&key);
+                }
+                return changed.err();
+            }
+            Some(Change::DashboardSchedule(text)) => {
+                let schedules = &mut self.dashboard_schedules;
+                return schedules.change(index, at, actor, text.into()).err();
             }
             Some(Change::Template(text)) => {
                 return self.templates.change(index, at, actor, text.into()).err();
@@ -314,6 +331,8 @@ impl CatalogState {
             views: self.views.to_stored(),
             titles: self.titles.to_stored(),
             paths_drafts: self.paths_drafts.to_stored(),
+            dashboards: self.dashboards.to_stored(),
+            dashboard_schedules: self.dashboard_schedules.to_stored(),
             templates: self.templates.to_stored(),
             hooks: self.hooks.to_stored(),
             contact_policies: self.contact_policies.to_stored(),
@@ -363,6 +382,8 @@ impl CatalogState {
             views: Views::from_stored(from.views),
             titles: Titles::from_stored(from.titles),
             paths_drafts: Texts::from_stored(from.paths_drafts),
+            dashboards: Texts::from_stored(from.dashboards),
+            dashboard_schedules: Texts::from_stored(from.dashboard_schedules),
             templates: Texts::from_stored(from.templates),
             contact_policies: Texts::from_stored(from.contact_policies),
             integrations: Texts::from_stored(from.integrations),
@@ -372,8 +393,6 @@ impl CatalogState {
 }
 
 const FORMAT: u8 = 1;
-/// Bytes of a chunk of the catalog's checkpoint.
-const CHUNK_BYTES: usize = 16 * 1024;
 
 /// The catalog's machine.
 pub struct CatalogMachine {
@@ -440,144 +459,6 @@ impl CatalogMachine {
     pub fn state(&self) -> Arc<CatalogState> {
         self.state.lock().clone()
     }
-}
-
-impl Machine for CatalogMachine {
-    fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
-        if kind == EntryKind::Decisions {
-            let mut change = stored::CatalogChange::decode(body.clone())
-                .unwrap_or_else(|e| panic!("the catalog cannot apply log entry {}: {e}", at.index));
-            assert!(
-                change.change.is_some(),
-                "the catalog cannot apply log entry {}: a change that this version does not know",
-                at.index
-            );
-            let mut state = self.state.lock();
-            let state = Arc::make_mut(&mut *state);
-            let cluster = state.cluster.position;
-            let rows = std::mem::take(&mut change.audit);
-            let conflict = state.change(at.index, change);
-            if conflict.is_none() {
-                audit::catalog::append(&mut state.audit, &self.history, at.index, rows);
-            }
-            if state.cluster.position != cluster {
-                self.cluster.send_replace(Arc::new(state.cluster.clone()));
-            }
-            if state.access.position == at.index {
-                self.access.send_replace(state.access.clone());
-            }
-            self.position.send_replace(state.position);
-            return conflict.unwrap_or_default().into();
-        }
-        Bytes::new()
-    }
-
-    fn cut(&self, _at: Position, _full: bool) -> Box<dyn Cut> {
-        let mut bytes = vec![FORMAT];
-        // encoding into a Vec cannot fail: it grows
-        self.state()
-            .to_stored()
-            .encode(&mut bytes)
-            .unwrap_or_default();
-        Box::new(CatalogCut {
-            bytes,
-            next: 0,
-            history: self.history.clone(),
-        })
-    }
-
-    /// Every cut is whole, so an older one would only keep what has been erased since.
-    fn needs_full_cut(&self) -> bool {
-        true
-    }
-
-    fn waiting_bytes(&self) -> u64 {
-        0
-    }
-
-    fn restore_begin(&self) {
-        // what there is stays until the other is whole: views are built of it
-        self.restoring.lock().clear();
-    }
-
-    fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String> {
-        // every cut is whole: one that begins again replaces what came before
-        let Some((&first, rest)) = chunk.split_first() else {
-            return Err("an empty chunk of the catalog".into());
-        };
-        let mut restoring = self.restoring.lock();
-        if first == 0 {
-            restoring.clear();
-        }
-        restoring.extend_from_slice(rest);
-        Ok(())
-    }
-
-    fn restore_end(&self, _at: Option<Position>) -> Result<(), String> {
-        let bytes = std::mem::take(&mut *self.restoring.lock());
-        self.take_over(&bytes)
-    }
-
-    fn rebuild(&self) -> Result<Option<Rebuilt>, String> {
-        let copy = self.history.catalog().map_err(|e| e.to_string())?;
-        let Some(CatalogCopy { manifest, state }) = copy else {
-            return Ok(None);
-        };
-        self.take_over(&state)?;
-        Ok(Some(Rebuilt { manifest }))
-    }
-
-    /// The catalog's only history is its audit trail, which each snapshot carries in full.
-    fn history_after(
-        &self,
-        _: Option<Position>,
-        _: Position,
-    ) -> Result<Option<Box<dyn HistoryPieces>>, String> {
-        let Some(last) = self.state().audit.as_ref().map(|chain| chain.number) else {
-            return Ok(None);
-        };
-        let rows = self.history.give_catalog_audit(last);
-        Ok(Some(Box::new(rows.map_err(|e| e.to_string())?)))
-    }
-
-    fn take_history(&self, piece: &[u8]) -> Result<(), String> {
-        self.history.take_catalog_audit(piece)
-    }
-
-    fn history_taken(&self, _: Position) -> Result<(), String> {
-        self.history.sync_audit().map_err(|e| e.to_string())
-    }
-
-    fn hash(&self) -> u128 {
-        xxhash_rust::xxh3::xxh3_128(&self.state().to_stored().encode_to_vec())
-    }
-}
-
-struct CatalogCut {
-    bytes: Vec<u8>,
-    next: usize,
-    history: Arc<Store>,
-}
-
-impl Cut for CatalogCut {
-    fn before(&mut self, manifest: &[u8]) -> Result<(), String> {
-        self.history
-            .write_catalog(manifest, &self.bytes)
-            .and_then(|()| self.history.expire_audit(None, crate::clock::wall()))
-            .map_err(|e| e.to_string())
-    }
-
-    fn next_chunk(&mut self) -> Option<Vec<u8>> {
-        let rest = self.bytes.get(self.next..).filter(|r| !r.is_empty())?;
-        let take = rest.len().min(CHUNK_BYTES);
-        // the first byte tells the first chunk from those that follow it
-        let mut chunk = vec![u8::from(self.next > 0)];
-        chunk.extend_from_slice(&rest[..take]);
-        self.next += take;
-        Some(chunk)
-    }
-
-    fn done(self: Box<Self>, _ok: bool) {}
 }
 
 #[cfg(test)]

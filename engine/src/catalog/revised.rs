@@ -20,6 +20,10 @@ pub enum TextKind {
     JourneyDraft,
     /// Drafts of path definitions, likewise.
     PathsDraft,
+    /// Dashboards.
+    Dashboard,
+    /// The email schedules of dashboards, each under its dashboard's name.
+    DashboardSchedule,
     /// What e-mails say.
     Template,
     /// Caps and quiet hours, one for each workspace.
@@ -33,6 +37,8 @@ impl TextKind {
         match self {
             TextKind::JourneyDraft => Change::Draft(change),
             TextKind::PathsDraft => Change::PathsDraft(change),
+            TextKind::Dashboard => Change::Dashboard(change),
+            TextKind::DashboardSchedule => Change::DashboardSchedule(change),
             TextKind::Template => Change::Template(change),
             TextKind::ContactPolicy => Change::ContactPolicy(change),
             TextKind::Integration => Change::Integration(change),
@@ -165,6 +171,11 @@ impl<T: Stored> Revised<T> {
             }
         }
         Ok(())
+    }
+
+    /// Removes an item, whatever its revision.
+    pub(super) fn remove(&mut self, key: &Key) {
+        self.0.remove(key);
     }
 
     pub(super) fn to_stored(&self) -> Vec<T> {

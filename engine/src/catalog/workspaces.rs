@@ -137,6 +137,7 @@ impl CatalogState {
         for texts in [
             &self.drafts,
             &self.paths_drafts,
+            &self.dashboards,
             &self.templates,
             &self.contact_policies,
         ] {
