@@ -25,6 +25,7 @@ pub mod membership;
 pub mod metrics;
 pub mod node;
 mod node_error;
+pub mod notify;
 pub mod people;
 
 pub mod privacy;

@@ -7,6 +7,7 @@ mod compose;
 mod entities;
 mod inbox;
 pub mod links;
+pub mod notice;
 pub mod preview;
 mod relay;
 mod reply;

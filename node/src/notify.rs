@@ -1,0 +1,53 @@
+//! Sends messages to a workspace's staff, outside any journey. Callers remember what has been sent, and retry.
+
+use crate::context::ApiContext;
+use sojourn_engine::actions::email::{notice, preview};
+use sojourn_proto::v1;
+use std::time::Duration;
+
+/// How long the relay may take to accept a message.
+const EMAIL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The content of an email.
+#[derive(Clone, Debug, Default)]
+pub struct Message {
+    /// The subject line.
+    pub subject: String,
+    /// The body as plain text.
+    pub text: String,
+    /// The body as an HTML document.
+    pub html: Option<String>,
+}
+
+/// Validates an email address, and returns it as it appears in a header.
+///
+/// # Errors
+/// The text is not exactly one address.
+pub fn check_address(to: &str) -> Result<String, String> {
+    preview::test_recipient(to)
+}
+
+/// Sends an email. Use the same `id` for every attempt, so that the recipient can recognise a duplicate.
+///
+/// # Errors
+/// There is no relay, or it did not accept the message.
+pub async fn email(
+    api: &ApiContext,
+    workspace: &str,
+    id: &str,
+    to: &str,
+    message: &Message,
+) -> Result<(), String> {
+    let relay = api.actions.relay.as_ref();
+    let relay = relay.ok_or("the server has no email relay; set `email.relay`")?;
+    let email = v1::Email {
+        to: to.to_owned(),
+        subject: message.subject.clone(),
+        text: Some(message.text.clone()),
+        html: message.html.clone(),
+        ..Default::default()
+    };
+    let sending = Box::pin(notice::send(relay, workspace, id, email));
+    let sent = tokio::time::timeout(EMAIL_TIMEOUT, sending).await;
+    sent.map_err(|_| format!("the email relay did not respond within {EMAIL_TIMEOUT:?}"))?
+}
