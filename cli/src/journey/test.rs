@@ -1,0 +1,116 @@
+//! `journey test`: runs test files offline.
+
+use super::{compile, count_of, line, read};
+use crate::Output;
+use crate::exit::{CliError, Exit};
+use serde_json::{Value, json};
+use sojourn_journey::testfile;
+use std::path::{Path, PathBuf};
+
+/// `sojourn journey test FILE…`.
+#[derive(Debug, clap::Args)]
+pub struct TestArgs {
+    /// Test files; X.test.yaml tests X.yaml or, failing that, journey.yaml in the same directory
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Journey file to test
+    #[arg(long, value_name = "FILE")]
+    journey: Option<PathBuf>,
+}
+
+/// The journey that a test file tests, by the names.
+fn tested(file: &Path) -> Result<PathBuf, CliError> {
+    let name = file
+        .file_name()
+        .map(|n| n.to_string_lossy().into_owned())
+        .unwrap_or_default();
+    let stem = [".test.yaml", ".test.yml", ".test.json"]
+        .iter()
+        .find_map(|ending| name.strip_suffix(ending));
+    let mut tried = Vec::new();
+    for stem in stem.into_iter().chain(["journey"]) {
+        for ending in ["yaml", "yml", "json"] {
+            let candidate = file.with_file_name(format!("{stem}.{ending}"));
+            if candidate != file && candidate.is_file() {
+                return Ok(candidate);
+            }
+        }
+        tried.push(
+            file.with_file_name(format!("{stem}.yaml"))
+                .display()
+                .to_string(),
+        );
+    }
+    Err(CliError::usage(format!(
+        "{}: cannot tell which journey it tests: found no {}; specify one with --journey FILE",
+        file.display(),
+        tried.join(" and no ")
+    )))
+}
+
+pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
+    let mut exit = Exit::Done;
+    let mut files = Vec::new();
+    let (mut passed, mut failed) = (0_usize, 0_usize);
+    for path in &args.files {
+        let journey = match &args.journey {
+            Some(journey) => journey.clone(),
+            None => tested(path)?,
+        };
+        let Some(compiled) = compile(&journey, output)? else {
+            return Err(CliError::no(format!(
+                "{}: the journey has errors, so nothing was tested",
+                journey.display()
+            )));
+        };
+        let report =
+            testfile::run(&read(path)?, &compiled).map_err(|p| CliError::no(line(path, &p)))?;
+        if !report.passed() {
+            exit = Exit::No;
+        }
+        let mut tests = Vec::new();
+        for test in &report.tests {
+            let ok = test.failures.is_empty();
+            if ok {
+                passed += 1;
+            } else {
+                failed += 1;
+            }
+            if output.json() {
+                let failures: Vec<Value> = test
+                    .failures
+                    .iter()
+                    .map(|f| json!({ "step": f.step, "line": f.line, "message": f.message }))
+                    .collect();
+                tests.push(json!({
+                    "test": test.name, "line": test.line, "steps": test.steps, "passed": ok, "failures": failures,
+                }));
+                continue;
+            }
+            let word = if ok { "passed" } else { "FAILED" };
+            output.data(format_args!(
+                "{word}  {} ({})",
+                test.name,
+                count_of(test.steps, "step")
+            ));
+            for failure in &test.failures {
+                output.data(format_args!(
+                    "    {}:{}: step {}: {}",
+                    path.display(),
+                    failure.line,
+                    failure.step,
+                    failure.message
+                ));
+            }
+        }
+        files.push(
+            json!({ "file": path.display().to_string(), "journey": compiled.name, "tests": tests }),
+        );
+    }
+    if output.json() {
+        output.value(&json!({ "passed": passed, "failed": failed, "files": files }));
+    } else {
+        output.talk(format_args!("{passed} passed, {failed} failed"));
+    }
+    Ok(exit)
+}
