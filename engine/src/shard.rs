@@ -13,6 +13,7 @@ pub mod confirm;
 pub mod customer;
 pub mod decision;
 pub mod env;
+pub mod filter;
 pub mod machine;
 pub mod owner;
 pub mod pace;

@@ -7,32 +7,22 @@ use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::convert::event::status_from;
 use sojourn_engine::shard::customer::{Bucket, customer_of};
+use sojourn_engine::shard::filter::Criteria;
+pub(crate) use sojourn_engine::shard::filter::deadline;
 use sojourn_engine::shard::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_engine::shard::read_stages::stages_of;
-use sojourn_journey::execution::{Execution, Status as Stands, TimerKind};
-use sojourn_journey::expr::{Base, Expression, Scope};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::execution::{Execution, Status as Stands};
+use sojourn_journey::expr::Expression;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Status;
-
-/// What one evaluation of `where` may cost: it is made for each execution.
-const WHERE: Base = Base::with_cost(10_000);
 
 /// What is looked for.
 pub(crate) struct Filter {
     pub workspace: String,
     /// All of them must let an execution through.
-    parts: Vec<Part>,
-}
-
-/// A filter as it was sent, checked.
-struct Part {
-    wire: v1::ExecutionFilter,
-    statuses: Vec<Stands>,
-    customers: Vec<Identifier>,
-    condition: Option<Expression>,
+    parts: Vec<Criteria>,
 }
 
 impl Filter {
@@ -59,7 +49,7 @@ impl Filter {
             some => Some(identifier("customer", some)?),
         };
         let given = |text: String| Some(text).filter(|t| !t.is_empty()).into_iter().collect();
-        filter.parts.push(Part {
+        filter.parts.push(Criteria {
             statuses: statuses("statuses", &request.statuses)?,
             customers: customer.into_iter().collect(),
             condition: None,
@@ -122,7 +112,7 @@ impl Filter {
         e: &Execution,
         known: &mut Option<(u64, Arc<Bucket>)>,
     ) -> Result<bool, ReadError> {
-        if self.parts.iter().any(Part::needs_stages) {
+        if self.parts.iter().any(Criteria::needs_stages) {
             let stages = stages_of(shard, &shard.context.stage_paths, hash, e)?;
             if !self.parts.iter().all(|part| part.went(&stages)) {
                 return Ok(false);
@@ -139,77 +129,10 @@ impl Filter {
         let Some(found) = customer_of(&bucket, &self.workspace, &e.customer) else {
             return Ok(false);
         };
-        let scope = Scope {
-            signal: None,
-            customer: &found.customer,
-            execution: Some(e),
-            now: sojourn_engine::clock::wall(),
-        };
-        let is_one = |p: &Part| {
-            let identifiers = &found.customer.identifiers;
-            p.customers.is_empty() || p.customers.iter().any(|c| identifiers.contains(c))
-        };
-        // what is unknown, or cannot be computed, does not hold
-        let holds = |c: &Expression| c.holds(&WHERE, &scope) == Ok(true);
+        let now = sojourn_engine::clock::wall();
         let mut parts = self.parts.iter();
-        Ok(parts.all(|p| is_one(p) && p.condition.as_ref().is_none_or(holds)))
+        Ok(parts.all(|part| part.customer(&found.customer, e, now)))
     }
-}
-
-impl Part {
-    fn execution(&self, e: &Execution) -> bool {
-        let wire = &self.wire;
-        let named =
-            |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
-        named(&wire.journeys, &e.journey)
-            && named(&wire.stages, &e.visit.stage)
-            && named(&wire.outcomes, e.outcome.as_deref().unwrap_or_default())
-            && (wire.versions.is_empty() || wire.versions.contains(&e.version))
-            && (self.statuses.is_empty() || self.statuses.contains(&e.status))
-            && wire
-                .incident
-                .is_none_or(|want| e.incident.is_some() == want)
-            && wire.overdue.is_none_or(|want| e.overdue == want)
-            && wire.stalled.is_none_or(|want| e.stalled == want)
-            && within(&wire.started, || Some(e.started.occurred.0))
-            && within(&wire.entered, || Some(e.visit.began.occurred.0))
-            && within(&wire.ended, || e.ended.map(|ended| ended.at.0))
-            && within(&wire.due, || deadline(e))
-    }
-
-    fn needs_stages(&self) -> bool {
-        !self.wire.visited.is_empty() || !self.wire.moved.is_empty()
-    }
-
-    /// `stages`: all that it went through, in order.
-    fn went(&self, stages: &[String]) -> bool {
-        let (visited, moved) = (&self.wire.visited, &self.wire.moved);
-        let is_one = |two: &[String]| moved.iter().any(|m| m.from == two[0] && m.to == two[1]);
-        (visited.is_empty() || stages.iter().any(|stage| visited.contains(stage)))
-            && (moved.is_empty() || stages.windows(2).any(is_one))
-    }
-
-    fn needs_customer(&self, e: &Execution) -> bool {
-        let is_key = self.customers.is_empty() || self.customers.contains(&e.customer);
-        !is_key || self.condition.is_some()
-    }
-}
-
-/// When the stage or the journey runs out of time, whichever is first.
-pub(crate) fn deadline(e: &Execution) -> Option<i64> {
-    let ours = e.timers.iter().filter(|t| {
-        (t.kind == TimerKind::StageDeadline && t.visit == e.visit.number)
-            || t.kind == TimerKind::JourneyDeadline
-    });
-    ours.map(|t| t.due.0).min()
-}
-
-fn within(ranges: &[v1::TimeRange], time: impl FnOnce() -> Option<i64>) -> bool {
-    let is_in = |t: i64| {
-        let mut ranges = ranges.iter();
-        ranges.any(|r| r.from.is_none_or(|from| t >= from) && r.to.is_none_or(|to| t < to))
-    };
-    ranges.is_empty() || time().is_some_and(is_in)
 }
 
 fn statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
@@ -224,7 +147,7 @@ fn statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
     Ok(statuses)
 }
 
-async fn part(wire: v1::ExecutionFilter) -> Result<Part, Status> {
+async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     let mut customers = Vec::new();
     for (i, customer) in wire.customers.iter().enumerate() {
         let field = format!("filter.customers[{i}]");
@@ -234,7 +157,7 @@ async fn part(wire: v1::ExecutionFilter) -> Result<Part, Status> {
         "" => None,
         text => Some(condition(text.to_owned()).await?),
     };
-    Ok(Part {
+    Ok(Criteria {
         statuses: statuses("filter.statuses", &wire.statuses)?,
         customers,
         condition,
