@@ -309,6 +309,11 @@ fn event(e: &v1::Event) -> Value {
                 json!({ "from": m.from, "to": m.to, "visit": m.visit, "cause": cause }),
             )
         }
+        Some(W::Migrated(m)) => (
+            "migrated",
+            json!({ "from_version": m.from_version, "version": m.version, "from_stage": m.from_stage, "stage": m.stage,
+                "by": m.by.as_ref().map(by), "timers": m.timers.iter().map(timer).collect::<Vec<_>>() }),
+        ),
         Some(W::TimerArmed(t)) => ("timer_armed", t.timer.as_ref().map_or(Value::Null, timer)),
         Some(W::TimerFired(t)) => ("timer_fired", timer_ref(t)),
         Some(W::TimerCancelled(t)) => ("timer_cancelled", timer_ref(t)),

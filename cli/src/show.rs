@@ -191,6 +191,14 @@ pub(super) fn event(event: &v1::Event) -> String {
                 by(cause.and_then(|c| c.by.as_ref()))
             )
         }
+        Some(W::Migrated(e)) => format!(
+            "migrated from version {} ({}) to version {} ({}){}",
+            e.from_version,
+            e.from_stage,
+            e.version,
+            e.stage,
+            by(e.by.as_ref())
+        ),
         Some(W::TimerArmed(e)) => match &e.timer {
             Some(timer) => format!("timer armed for {}: {}", time(Some(timer.due)), timer.place),
             None => "timer armed".to_owned(),

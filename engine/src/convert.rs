@@ -5,6 +5,7 @@ mod activity;
 pub mod api;
 pub mod event;
 pub mod linking;
+pub mod migration;
 pub mod signal;
 pub mod state;
 pub mod tally;

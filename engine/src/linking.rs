@@ -16,6 +16,7 @@ use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_journey::linking::Conflict;
 use sojourn_journey::signal::Identifier;
+use sojourn_proto::v1::{TimelineRequest, TimelineResponse};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -33,6 +34,12 @@ pub const MERGING: Reply = Reply::Overloaded {
 pub trait Records: Send + Sync {
     /// Sends an input to exactly this record and waits for the reply, at most until `until`.
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply>;
+
+    /// Reads a page of the timeline of `request.record`, which is empty if that record does not exist. Returns `None` if it
+    /// cannot be read now.
+    fn timeline(&self, _request: TimelineRequest) -> BoxFuture<'_, Option<TimelineResponse>> {
+        Box::pin(async { None })
+    }
 }
 
 /// The routing node's instructions for a signal in a workspace that links identifiers.

@@ -20,6 +20,7 @@ pub mod pace;
 pub mod pending;
 pub mod proposer;
 pub mod read;
+pub mod read_backfill;
 pub mod read_links;
 pub mod read_marked;
 pub mod read_stages;

@@ -141,6 +141,11 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
     all
 }
 
+/// A text that is equal for two lists of actions if they do the same.
+pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
+    parts::does(actions).value
+}
+
 /// Where a way leads, and what it says.
 type Way<'a> = (&'a str, Part);
 

@@ -216,6 +216,7 @@ impl Customer {
         matches!(
             event.what,
             EventKind::Started { .. }
+                | EventKind::Migrated(_)
                 | EventKind::Held { .. }
                 | EventKind::Resumed { .. }
                 | EventKind::Ended { .. }
@@ -255,6 +256,7 @@ impl Customer {
             .find(|r| r.run == run && r.is_of(journey, instance));
         let Some(found) = found else { return };
         match &event.what {
+            EventKind::Migrated(migrated) => found.version = migrated.version,
             EventKind::Held { .. } => found.status = Status::Held,
             EventKind::Resumed { .. } => found.status = Status::Active,
             EventKind::Ended {

@@ -9,6 +9,7 @@ mod failed;
 mod history;
 mod incident;
 pub(crate) mod merged;
+mod migrate;
 mod moves;
 mod release;
 mod remind;
@@ -23,11 +24,15 @@ use crate::event::{Event, EventKind};
 use crate::execution::{Execution, Status};
 use crate::expr::{Expression, Miss, Scope};
 use crate::feature::{Feature, NEWEST_LEVEL};
+use crate::migration::Migration;
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
 pub(crate) use history::HISTORY_IMPORT;
 use history::Replay;
+pub use migrate::migrate;
+pub(crate) use migrate::{rehearse, replay_facts};
+pub(crate) use moves::stalled_place;
 pub use release::backlog_ends;
 use std::fmt;
 
@@ -129,6 +134,8 @@ pub enum ByHand {
         /// Whether the actions of the transition that leads there run too.
         run_actions: bool,
     },
+    /// Continue on another version. This needs both versions, so [`migrate`] decides it.
+    Migrate(Box<Migration>),
     /// Nothing moves until it is resumed.
     Hold,
     /// It goes on.
@@ -175,6 +182,7 @@ impl ByHand {
     pub fn word(&self) -> &'static str {
         match self {
             ByHand::Override { .. } => "override",
+            ByHand::Migrate(_) => "migrate",
             ByHand::Hold => "hold",
             ByHand::Resume => "resume",
             ByHand::Stop { .. } => "stop",
@@ -194,7 +202,11 @@ impl ByHand {
             | ByHand::ClaimTask { .. }
             | ByHand::CompleteTask { .. }
             | ByHand::ClearIncident => true,
-            ByHand::Override { .. } | ByHand::Hold | ByHand::Resume | ByHand::Stop { .. } => false,
+            ByHand::Override { .. }
+            | ByHand::Migrate(_)
+            | ByHand::Hold
+            | ByHand::Resume
+            | ByHand::Stop { .. } => false,
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::action_kind::ActionKind;
 use crate::execution::{Status, Timer};
+use crate::migration::Migrated;
 use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use crate::value::Value;
@@ -88,6 +89,8 @@ pub enum EventKind {
         /// What made it.
         cause: Cause,
     },
+    /// The execution changed version. Its visit continues.
+    Migrated(Box<Migrated>),
     /// A transition without `to` was taken. Its actions follow, and the visit continues.
     Acted {
         /// The transition's place.

@@ -5,6 +5,7 @@ use crate::event::{Action, ActionOutcome, Cause, Event, EventKind};
 use crate::execution::{
     Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit, acted_key,
 };
+use crate::migration::{self, pins};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -135,7 +136,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 stage: to.clone(),
                 began: stamp,
             };
-            state.patterns.clear();
+            state.patterns.retain(|key, _| pins::outlives_visit(key));
             state.timers.retain(|t| t.visit == 0);
             state.overdue = false;
             state.stalled = false;
@@ -144,6 +145,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 state.incident = None;
             }
         }
+        EventKind::Migrated(migrated) => migration::apply(state, migrated),
         EventKind::Acted { place } => {
             let mark = RecentSignal {
                 step: 0,
@@ -314,6 +316,7 @@ fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
         next: None,
         decided: is_ordered.then_some(at),
         claimed: None,
+        carried: None,
     });
 }
 
@@ -328,6 +331,7 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
             attempts,
             error: error.to_owned(),
             at,
+            carried: owed.carried,
         });
     }
 }
@@ -345,6 +349,7 @@ fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
             next: None,
             decided: None,
             claimed: None,
+            carried: failed.carried,
         };
         let after = state.owed.iter().take_while(|o| o.number < number).count();
         state.owed.insert(after, owed);

@@ -2,6 +2,7 @@
 
 use crate::event::{Action, By};
 use crate::identifier::Origin;
+use crate::migration::Carried;
 use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use crate::value::Value;
@@ -245,6 +246,8 @@ pub struct Owed {
     pub decided: Option<Time>,
     /// Whose task it is.
     pub claimed: Option<String>,
+    /// Where it was created, if the execution has been migrated since.
+    pub carried: Option<Box<Carried>>,
 }
 
 /// An action that failed: no attempt follows by itself.
@@ -262,6 +265,8 @@ pub struct Failed {
     pub error: String,
     /// When it failed (`at`).
     pub at: Time,
+    /// Where it was created, if the execution has been migrated since.
+    pub carried: Option<Box<Carried>>,
 }
 
 /// Something that a person should look at.

@@ -85,6 +85,8 @@ pub enum Feature {
     Re2Patterns,
     /// Fingerprints in idempotency keys, which keep different actions apart after a restore.
     ActionFingerprints,
+    /// The migration of executions to another version.
+    Migration,
     /// The function `happened`, and the signal times that customer records keep for it.
     Happened,
     /// The keys `stage`, `from`, `until` and `at_most` of entry rules.
@@ -160,6 +162,7 @@ impl Feature {
             Feature::Operations => (8, "endpoint operations, credentials or integrations"),
             Feature::Re2Patterns => (8, "this regular expression syntax"),
             Feature::ActionFingerprints => (8, "fingerprints in idempotency keys"),
+            Feature::Migration => (8, "migration"),
             Feature::Happened => (8, "`happened`"),
             Feature::EntryOptions => (8, "entry rules with `stage`, `from`, `until` or `at_most`"),
             Feature::MessageCounts => (8, "message counts"),

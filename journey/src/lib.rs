@@ -156,6 +156,8 @@ pub mod linking {
 #[cfg(feature = "rules")]
 pub mod marks;
 #[cfg(feature = "rules")]
+pub mod migration;
+#[cfg(feature = "rules")]
 pub mod owed;
 #[cfg(feature = "rules")]
 pub mod plan;

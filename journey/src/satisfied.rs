@@ -4,6 +4,7 @@
 use crate::compiled::{Transition, Trigger};
 use crate::execution::Execution;
 use crate::expr::{Base, Miss, Scope};
+use crate::migration::pins;
 use crate::time::Time;
 use crate::value::Value;
 
@@ -27,6 +28,9 @@ pub(crate) fn satisfied(
         .timers
         .iter()
         .any(|t| t.visit == visit.number && t.place == *place);
+    let has_come = |due: Result<Time, Miss>| {
+        due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
+    };
     match &transition.trigger {
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),
@@ -45,25 +49,21 @@ pub(crate) fn satisfied(
             ..
         } => match wait.expression() {
             Some(_) => seen.iter().any(|s| s.step == STAYED_AWAY),
-            None => seen.is_empty() && has_come(wait.due(visit.began.at, base, scope), scope),
+            None => seen.is_empty() && has_come(wait.due(visit.began.at, base, scope)),
         },
         // a time that what is known gives is marked when it has come, and may be put off afterwards
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);
             match wait.expression() {
-                Some(_) => !seen.is_empty() && (due.is_err() || has_come(due, scope)),
-                None => has_come(due, scope),
+                Some(_) => !seen.is_empty() && (due.is_err() || has_come(due)),
+                None => has_come(due),
             }
         }
         Trigger::At(expression) => {
             let due = point(expression.eval(base, scope), base);
-            !seen.is_empty() && (due.is_err() || has_come(due, scope))
+            !seen.is_empty() && (due.is_err() || has_come(due))
         }
     }
-}
-
-fn has_come(due: Result<Time, Miss>, scope: &Scope<'_>) -> bool {
-    due.is_ok_and(|due| due <= scope.now)
 }
 
 /// A value as a point in time.

@@ -66,6 +66,10 @@ pub struct StageTally<D = Sketch> {
     pub entered: u64,
     /// Visits ended.
     pub completed: u64,
+    /// Visits that began on another version and continued here.
+    pub migrated_in: u64,
+    /// Visits that continued on another version.
+    pub migrated_out: u64,
     /// Sum of the time in it of completed visits, microseconds.
     pub sum_micros: i64,
     /// Their distribution.
@@ -89,6 +93,8 @@ impl<D: Distribution> StageTally<D> {
         self.here += other.here;
         self.entered += other.entered;
         self.completed += other.completed;
+        self.migrated_in += other.migrated_in;
+        self.migrated_out += other.migrated_out;
         self.sum_micros = self.sum_micros.saturating_add(other.sum_micros);
         self.time.merge(&other.time);
     }
@@ -103,7 +109,17 @@ impl<D: Distribution> JourneyTally<D> {
     /// Executions that have not ended.
     pub fn active(&self) -> u64 {
         let ended: u64 = self.outcomes.values().sum();
-        self.started.saturating_sub(ended)
+        (self.started + self.migrated_in()).saturating_sub(ended + self.migrated_out())
+    }
+
+    /// Executions that came from another version.
+    pub fn migrated_in(&self) -> u64 {
+        self.stages.values().map(|stage| stage.migrated_in).sum()
+    }
+
+    /// Executions that left for another version.
+    pub fn migrated_out(&self) -> u64 {
+        self.stages.values().map(|stage| stage.migrated_out).sum()
     }
 
     /// Adds another shard's, or version's.
@@ -176,6 +192,10 @@ impl<'a> Standing<'a> {
                 began,
             }),
             EventKind::Moved { .. } => before.map(|before| Standing { began, ..before }),
+            EventKind::Migrated(migrated) => before.map(|before| Standing {
+                version: migrated.version,
+                ..before
+            }),
             _ => before,
         }
     }
@@ -290,6 +310,16 @@ impl<D: Distribution> Tally<D> {
                     .outcomes
                     .entry((*status, outcome, stage.clone()))
                     .or_default() += 1;
+            }
+            (EventKind::Migrated(migrated), Some(before)) => {
+                let old = self.of(workspace, before.journey, migrated.from_version);
+                let left = old.stage(&migrated.from_stage);
+                left.here = left.here.saturating_sub(1);
+                left.migrated_out += 1;
+                let new = self.of(workspace, before.journey, migrated.version);
+                let reached = new.stage(&migrated.stage);
+                reached.here += 1;
+                reached.migrated_in += 1;
             }
             (EventKind::Incident { .. }, Some(before)) => {
                 self.of(workspace, before.journey, before.version).incidents += 1;

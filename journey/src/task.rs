@@ -93,6 +93,7 @@ impl<'a> Task<'a> {
     /// Why the open task may no longer be needed: the customer has moved on since it was opened.
     pub fn stale(&self, execution: &Execution) -> Option<String> {
         let opened = Time::parse(&self.keys.get("opened")?.to_text()).ok()?;
+        let execution = execution.as_seen_by(self.action);
         let mut place = self.action.place.split('/');
         // These lists run during a visit, so their task was left behind even if the visit took no time.
         let of_another_stage = matches!(

@@ -14,6 +14,7 @@ pub mod hooks;
 mod integrations;
 pub mod journeys;
 pub mod linking;
+pub(crate) mod migrations;
 pub mod paths;
 mod people;
 mod privacy;

@@ -264,7 +264,8 @@ fn sent_since(
                 let owed = e.owed.iter().map(|o| (o.number, &o.action));
                 let execution = e.id(&who.workspace).to_string();
                 for (number, action) in owed.chain(e.failed.iter().map(|f| (f.number, &f.action))) {
-                    let name = capped_channel(compiled.as_deref(), action, &known.customer);
+                    let own = space.and_then(|s| s.version(&e.journey, e.version_of(action)));
+                    let name = capped_channel(own.as_deref(), action, &known.customer);
                     channels.extend(name.clone().map(|name| (id(number), name)));
                     // A message in flight counts until its result says otherwise.
                     let mut in_flight = adopt.in_flight.iter();
@@ -294,6 +295,11 @@ fn sent_since(
                                 .and_then(|s| s.version(&part.journey, *version))
                                 .map(|c| (id(0), c)),
                         );
+                    }
+                    EventKind::Migrated(migrated) => {
+                        let compiled =
+                            space.and_then(|s| s.version(&part.journey, migrated.version));
+                        journeys.extend(compiled.map(|c| (id(0), c)));
                     }
                     EventKind::Action(action) => {
                         let compiled = journeys.get(&id(0)).map(|c| &**c);

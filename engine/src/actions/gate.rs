@@ -110,6 +110,7 @@ pub fn screen(
         | ActionKind::Task
         | ActionKind::Signal => return (Audience::System, Standing::Wanted),
     }
+    let execution = &*execution.as_seen_by(action);
     let compiled = space.and_then(|space| space.version(&execution.journey, execution.version));
     let defined = compiled
         .as_deref()

@@ -6,6 +6,7 @@ mod draft;
 mod erasing;
 mod history;
 mod linking;
+mod migration;
 mod part;
 mod planning;
 mod quota;

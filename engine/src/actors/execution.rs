@@ -8,11 +8,12 @@ use super::Input;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{self, Moment, Refusal};
+use sojourn_journey::decide::{self, ByHand, Moment, Refusal};
 use sojourn_journey::enter::{self, Start};
 use sojourn_journey::event::Event;
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
+use sojourn_journey::migration::{Filled, Versions};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -31,10 +32,20 @@ pub struct Decide {
     pub moment: Moment,
     /// For an entry: what to start.
     pub start: Option<Start>,
+    /// For a migration: the version to move to.
+    pub target: Option<Box<MigrationTarget>>,
     /// The signal is for others: only the customer record changed.
     pub touched: bool,
     /// Where the part goes.
     pub reply: oneshot::Sender<Result<Decided, Refusal>>,
+}
+
+/// The version that an execution is migrated to.
+pub struct MigrationTarget {
+    /// Its definition.
+    pub compiled: Arc<Compiled>,
+    /// The values that it takes from earlier signals.
+    pub filled: Filled,
 }
 
 /// A decided part.
@@ -70,6 +81,7 @@ impl Actor for ExecutionActor {
             compiled,
             moment,
             start,
+            target,
             touched,
             reply,
         } = message;
@@ -78,7 +90,9 @@ impl Actor for ExecutionActor {
             (true, Some(state)) => {
                 decide::decide(&compiled, state, &customer, decide::Input::Customer, moment)
             }
-            (false, state) => decide_part(state, &input, &customer, &compiled, moment, start),
+            (false, state) => {
+                decide_part(state, &input, &customer, &compiled, moment, start, target)
+            }
         };
         let answer = decided.map(|events| {
             let mut after = state.take();
@@ -114,6 +128,7 @@ fn decide_part(
     compiled: &Compiled,
     moment: Moment,
     start: Option<Start>,
+    target: Option<Box<MigrationTarget>>,
 ) -> Result<Vec<Event>, Refusal> {
     if let (Some(start), Input::Signal { signal, .. }) = (start, input) {
         return Ok(enter::start(compiled, start, customer, signal, moment));
@@ -121,6 +136,16 @@ fn decide_part(
     let Some(state) = state else {
         return Ok(Vec::new());
     };
+    if let (Some(target), Input::Command { command, .. }) = (target, input)
+        && let ByHand::Migrate(migration) = &command.what
+    {
+        let versions = Versions {
+            migration,
+            old: compiled,
+            new: &target.compiled,
+        };
+        return decide::migrate(versions, state, customer, command, &target.filled, moment);
+    }
     let input = match input {
         Input::Signal { signal, .. } => decide::Input::Signal(signal),
         Input::Command { command, .. } => decide::Input::Command(command),

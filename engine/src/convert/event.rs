@@ -1,5 +1,6 @@
 //! Converts events, actions, timers and fates.
 
+use super::migration::{migrated_from, migrated_to};
 use super::signal::{signal_from_stored, signal_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
@@ -105,6 +106,7 @@ fn what_to(what: &EventKind) -> wire::What {
             visit: *visit,
             cause: Some(cause_to(cause)),
         }),
+        EventKind::Migrated(migrated) => wire::What::Migrated(migrated_to(migrated)),
         EventKind::TimerArmed(timer) => wire::What::TimerArmed(wire::TimerArmed {
             timer: Some(timer_to(timer)),
         }),
@@ -254,6 +256,7 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             visit: m.visit,
             cause: cause_from(need(m.cause, "the cause of a move")?)?,
         },
+        wire::What::Migrated(m) => EventKind::Migrated(Box::new(migrated_from(m)?)),
         wire::What::TimerArmed(t) => EventKind::TimerArmed(timer_from(need(t.timer, "a timer")?)?),
         wire::What::TimerFired(t) => EventKind::TimerFired {
             visit: t.visit,

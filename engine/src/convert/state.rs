@@ -8,6 +8,7 @@ use super::linking::{
     conflict_to, conflicts_from, latest_from, latest_to, links_from, links_to, origin_from,
     origin_to,
 };
+use super::migration::{carried_from, carried_to};
 use super::signal::{signal_from_stored, signal_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
@@ -200,6 +201,7 @@ fn owed_to(o: &Owed) -> stored::Owed {
         before: o.before,
         decided: o.decided.map(|t| t.0),
         claimed: o.claimed.clone().unwrap_or_default(),
+        carried: o.carried.as_deref().map(carried_to),
     }
 }
 
@@ -213,6 +215,7 @@ fn owed_from(o: stored::Owed) -> Result<Owed, Unreadable> {
         next: o.next.map(Time),
         decided: o.decided.map(Time),
         claimed: Some(o.claimed).filter(|who| !who.is_empty()),
+        carried: o.carried.map(carried_from),
     })
 }
 
@@ -227,6 +230,7 @@ fn failed_to(f: &Failed) -> stored::Failed {
             before: 0,
             decided: None,
             claimed: String::new(),
+            carried: f.carried.as_deref().map(carried_to),
         }),
         error: f.error.clone(),
         at: f.at.0,
@@ -241,6 +245,7 @@ fn failed_from(f: stored::Failed) -> Result<Failed, Unreadable> {
         action: owed.action,
         attempts: owed.attempts,
         error: f.error,
+        carried: owed.carried,
         at: Time(f.at),
     })
 }

@@ -25,6 +25,8 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
                         here: s.here,
                         entered: s.entered,
                         completed: s.completed,
+                        migrated_in: s.migrated_in,
+                        migrated_out: s.migrated_out,
                         sum_micros: s.sum_micros,
                         sketch: Some(stored::Sketch {
                             zero: s.time.zero,
@@ -95,6 +97,8 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
                     here: s.here,
                     entered: s.entered,
                     completed: s.completed,
+                    migrated_in: s.migrated_in,
+                    migrated_out: s.migrated_out,
                     sum_micros: s.sum_micros,
                     time: Sketch {
                         zero: sketch.zero,

@@ -280,7 +280,7 @@ fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
 }
 
 /// A list of actions in one field.
-fn does(actions: &[Action]) -> Field {
+pub(super) fn does(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
         let (to, with) = (to(action), with(action));

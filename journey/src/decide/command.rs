@@ -8,8 +8,8 @@ use crate::event::{By, Cause, EventKind};
 use crate::execution::Status;
 
 impl Deciding<'_> {
-    /// One command.
-    pub(super) fn command(&mut self, command: &Command) -> Result<(), Refusal> {
+    /// Checks that a command still applies, and returns its author.
+    pub(super) fn accept(&self, command: &Command) -> Result<By, Refusal> {
         if let Some(ended) = self.state.ended
             && !command.what.may_follow_the_end()
         {
@@ -26,12 +26,18 @@ impl Deciding<'_> {
                 self.state.visit.stage
             )));
         }
-        let by = By {
+        Ok(By {
             actor: command.actor.clone(),
             reason: command.reason.clone(),
-        };
+        })
+    }
+
+    /// One command.
+    pub(super) fn command(&mut self, command: &Command) -> Result<(), Refusal> {
+        let by = self.accept(command)?;
         match &command.what {
             ByHand::Override { to, run_actions } => self.override_to(to, *run_actions, by),
+            ByHand::Migrate(_) => Err(Refusal::new("a migration needs the version to migrate to")),
             ByHand::Hold => self.hold(by),
             ByHand::Resume => self.resume(by),
             ByHand::Stop { outcome } => self.stop(outcome.as_deref(), by),

@@ -101,7 +101,7 @@ impl Deciding<'_> {
         self.unsettled |= changed;
     }
 
-    fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
+    pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
         // What a signal says is as old as the signal. What counts or gathers, by asking for variables, takes every one.
         let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
@@ -227,7 +227,7 @@ fn since_path(name: &str) -> String {
 }
 
 /// The value as the variable may hold it; local times are of this zone.
-fn fit(kind: VariableKind, value: Value, zone: &TimeZone) -> Result<Value, String> {
+pub(super) fn fit(kind: VariableKind, value: Value, zone: &TimeZone) -> Result<Value, String> {
     match (kind, value) {
         (VariableKind::Any, value)
         | (VariableKind::Text, value @ Value::String(_))
@@ -248,7 +248,7 @@ fn fit(kind: VariableKind, value: Value, zone: &TimeZone) -> Result<Value, Strin
     }
 }
 
-fn expected(kind: VariableKind) -> &'static str {
+pub(super) fn expected(kind: VariableKind) -> &'static str {
     match kind {
         VariableKind::Text => "text",
         VariableKind::Number => "a number",

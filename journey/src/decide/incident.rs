@@ -106,6 +106,20 @@ impl Deciding<'_> {
         }
     }
 
+    /// After a migration, clears an incident about an expression or variable of the old version. It returns if the new
+    /// version has the same problem.
+    pub(super) fn clear_superseded(&mut self) {
+        let variables = &self.compiled.variables;
+        let about = |incident: &&Incident| match Cause::of(incident) {
+            Cause::Expression(_) => true,
+            Cause::Variable(name) => variables.iter().all(|variable| variable.name != name),
+            Cause::FailedAction | Cause::Loss | Cause::Other => false,
+        };
+        if let Some(number) = self.state.incident.as_ref().filter(about).map(|i| i.number) {
+            self.cleared(number, None);
+        }
+    }
+
     fn cleared(&mut self, incident: u64, by: Option<By>) {
         if Feature::IncidentClearing.is_available_at(self.level) {
             self.emit(EventKind::IncidentCleared { incident, by });

@@ -6,6 +6,7 @@ use crate::event::{By, Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
 use crate::expr::{Expression, Miss};
 use crate::limits;
+use crate::migration::pins;
 use crate::satisfied::{point, satisfied};
 use crate::signal::Signal;
 use crate::time::Time;
@@ -447,7 +448,7 @@ impl Deciding<'_> {
                 1,
             ),
         };
-        if again {
+        if again && !pins::holds(&self.state, place, due) {
             self.arm(visit, kind, place, due, round);
         }
     }

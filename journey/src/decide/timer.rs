@@ -7,6 +7,7 @@ use crate::event::{Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
 use crate::expr::Miss;
 use crate::limits;
+use crate::migration::pins;
 use crate::satisfied::STAYED_AWAY;
 use crate::time::Time;
 use crate::wait::Wait;
@@ -142,7 +143,7 @@ impl Deciding<'_> {
     /// The first point of the rhythm after `from`. A repeat that missed several rounds fires once and stays in step.
     fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
-        let begin = self.state.visit.began.at;
+        let begin = pins::rhythm_start(&self.state, &repeat.place);
         match every.next_in_rhythm(begin, last, from) {
             Ok(due) => Some(due),
             Err(Miss::Unknown(_)) => None,

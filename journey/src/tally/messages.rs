@@ -143,7 +143,10 @@ impl<D: Distribution> Tally<D> {
             let (Some(action), Some(standing)) = (action, standing) else {
                 continue;
             };
-            let journey = self.of(workspace, standing.journey, standing.version);
+            // After a migration, the action's place still refers to the version that created it.
+            let earlier = before.filter(|execution| *number < execution.next);
+            let version = earlier.map_or(standing.version, |e| e.version_of(action));
+            let journey = self.of(workspace, standing.journey, version);
             let counts = journey.messages.entry(action.place.clone()).or_default();
             if let EventKind::Settled {
                 outcome, attempt, ..

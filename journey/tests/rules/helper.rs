@@ -369,6 +369,7 @@ pub fn short(event: &Event) -> Option<String> {
         EventKind::Variable { name, value, .. } => format!("var {name}={}", value.to_json()),
         EventKind::Kept { name, value } => format!("keep {name}={}", value.to_json()),
         EventKind::Seen { place: p, step } => format!("saw {} #{step}", place(p)),
+        EventKind::Migrated(m) => format!("migrate {} {}", m.version, m.stage),
         EventKind::Acted { place: p } => format!("act {}", place(p)),
         EventKind::TimerCancelled { place: p, .. } => format!("cancel {}", place(p)),
         EventKind::Forgotten { place: p } => format!("forgot {}", place(p)),

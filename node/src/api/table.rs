@@ -108,6 +108,7 @@ rpcs! {
         Why => ExecutionsService::why, Receiver, ExecutionsRead;
         Watch => ExecutionsService::watch, Receiver, ExecutionsRead;
         Override => ExecutionsService::r#override, Receiver, ExecutionsOverride;
+        Migrate => ExecutionsService::migrate, Receiver, ExecutionsOverride, needs Migration;
         Hold => ExecutionsService::hold, Receiver, ExecutionsAct;
         Resume => ExecutionsService::resume, Receiver, ExecutionsAct;
         Stop => ExecutionsService::stop, Receiver, ExecutionsAct;
@@ -144,6 +145,7 @@ rpcs! {
         DeleteEndpoint => JourneysService::delete_endpoint, CatalogOwner, EndpointsWrite;
         Try => JourneysService::r#try, Receiver, JourneysDraft;
         PlanPublish => JourneysService::plan_publish, CatalogOwner, JourneysDraft;
+        PlanMigration => JourneysService::plan_migration, Receiver, ExecutionsRead, needs Migration;
         Replay => JourneysService::replay, Receiver, ExecutionsRead;
         PutDraft => journeys::drafts::put, CatalogOwner, JourneysDraft, check journeys::drafts::check;
         GetDraft => JourneysService::get_draft, Receiver, JourneysRead;

@@ -2,6 +2,7 @@
 //! visit several records, so signals with the same first identifier are routed one at a time to keep their order.
 
 use super::peer;
+use crate::api::executions::timeline;
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
@@ -16,6 +17,7 @@ use sojourn_engine::linking::route::Router;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::linking::{Route, Settings};
 use sojourn_journey::plan::Catalog as _;
+use sojourn_proto::v1;
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, OnceLock, Weak};
@@ -224,6 +226,19 @@ impl Records for SignalRouter {
             match peer::ask(&api, &call, &record, &step).await {
                 Ok(answer) => Reply::Link(answer),
                 Err(status) => Reply::Error(errors::item_error(&status)),
+            }
+        })
+    }
+
+    fn timeline(
+        &self,
+        request: v1::TimelineRequest,
+    ) -> BoxFuture<'_, Option<v1::TimelineResponse>> {
+        Box::pin(async move {
+            let api = self.api.get().and_then(Weak::upgrade)?;
+            match timeline::read(&api, &CallContext::internal(), &request).await {
+                Err(status) if status.code() == tonic::Code::NotFound => Some(Default::default()),
+                page => page.ok(),
             }
         })
     }

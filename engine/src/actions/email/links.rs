@@ -215,7 +215,7 @@ pub(super) fn link_of(attempt: &Attempt, mut about: BTreeMap<String, Value>) -> 
     if shard.is_some_and(|shard| shard.has(Feature::MessageCounts))
         && let Some(sender) = attempt.snapshot()
     {
-        let version = Value::Int(sender.execution.version.into());
+        let version = Value::Int(sender.execution.version_of(&attempt.action).into());
         about.insert("version".to_owned(), version);
     }
     MailLink {

@@ -236,7 +236,7 @@ impl CustomerActorState {
     ) -> Result<Draft, Reply> {
         let known = self.known.as_ref();
         let customer = known.map(|k| k.customer.clone());
-        let Some(customer) = customer else {
+        let Some(mut customer) = customer else {
             return Err(Reply::NotFound(format!(
                 "no customer {} exists in workspace {}",
                 self.me.key, self.me.workspace
@@ -293,6 +293,11 @@ impl CustomerActorState {
         let view = self.context.view();
         let empty = WorkspaceView::default();
         let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        let mut change = CustomerChange::default();
+        if super::migration::asked_by(input).is_some() {
+            let recalled = self.recall_for_migration(workspace, view.position, &mut customer);
+            change = Box::pin(recalled).await?;
+        }
         let context = PartContext {
             input,
             customer: &customer,
@@ -334,7 +339,7 @@ impl CustomerActorState {
             cause,
             moment,
             customer,
-            change: Default::default(),
+            change,
             parts: vec![part],
             afters: after.into_iter().collect(),
             content,

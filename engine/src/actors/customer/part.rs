@@ -1,6 +1,6 @@
 //! Gets one execution's part of a decision by finding or starting its actor, and handles that actor's failure.
 
-use super::{CustomerActorState, StartExecution, quota};
+use super::{CustomerActorState, StartExecution, migration, quota};
 use crate::actors::execution::{Decide, Decided, ExecutionActor};
 use crate::actors::{ExecutionKey, Input, Reply, Request};
 use crate::catalog::WorkspaceView;
@@ -79,6 +79,11 @@ impl CustomerActorState {
             let reason = format!("version {version} cannot be compiled by this build of Sojourn");
             return Ok((refused(key, reason), None));
         };
+        let mut target = None;
+        if let (Some(asked), Some(execution)) = (migration::asked_by(context.input), &pending) {
+            let prepared = self.migration_target(context, asked, &compiled, execution);
+            target = Some(Box::new(Box::pin(prepared).await?));
+        }
         let held = matches!(
             context.workspace.state(&key.journey),
             JourneyState::Held | JourneyState::Dropped
@@ -123,6 +128,7 @@ impl CustomerActorState {
             compiled,
             moment,
             start,
+            target,
             touched: context.touched,
             reply: tx,
         };

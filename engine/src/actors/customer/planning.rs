@@ -98,7 +98,7 @@ impl CustomerActorState {
     }
 
     /// The signals that the trace has and the record lacks, because they arrived before any journey asked about their type.
-    async fn recall(
+    pub(super) async fn recall(
         &mut self,
         workspace: &WorkspaceView,
         position: u64,

@@ -252,7 +252,10 @@ fn is_of(
         v1::TimelineKind::Moves => events.any(|e| {
             matches!(
                 e,
-                Event::Started { .. } | Event::Moved { .. } | Event::Ended { .. }
+                Event::Started { .. }
+                    | Event::Moved { .. }
+                    | Event::Migrated(_)
+                    | Event::Ended { .. }
             )
         }),
         v1::TimelineKind::Signals => matches!(decision.cause, Cause::Signal(_)),

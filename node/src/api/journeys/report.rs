@@ -89,6 +89,8 @@ pub(crate) fn report(
                 here: c.here,
                 entered: c.entered,
                 completed: c.completed,
+                migrated_in: c.migrated_in,
+                migrated_out: c.migrated_out,
                 mean_seconds: mean,
                 median_seconds: c.time.median(),
                 p90_seconds: c.time.quantile(0.9),
@@ -125,6 +127,8 @@ pub(crate) fn report(
         positions,
         overrides: counters.overrides,
         incidents: counters.incidents,
+        migrated_in: counters.migrated_in(),
+        migrated_out: counters.migrated_out(),
         ..Default::default()
     }
 }

@@ -185,6 +185,9 @@ fn event(execution: &str, event: &Event) -> Option<String> {
         EventKind::Moved { from, to, .. } => {
             json!({ "kind": "event", "event": "moved", "from": from, "to": to })
         }
+        EventKind::Migrated(migrated) => {
+            json!({ "kind": "event", "event": "migrated", "version": migrated.version, "stage": migrated.stage })
+        }
         EventKind::Ended {
             status, outcome, ..
         } => {

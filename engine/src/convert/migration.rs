@@ -1,0 +1,92 @@
+//! Converts migrations, their events, and the origin of actions that were carried over.
+
+use super::event::{by_from, by_to, timer_from, timer_to};
+use super::value::{value_from, value_to};
+use super::{Unreadable, need};
+use sojourn_journey::execution::RecentSignal;
+use sojourn_journey::migration::{Carried, Migrated, Migration, MovedNote};
+use sojourn_journey::time::Time;
+use sojourn_proto::v1::event::migrated as wire;
+use sojourn_proto::{stored, v1};
+
+/// From the wire.
+pub fn migration_from(migration: &v1::Migration) -> Migration {
+    Migration {
+        from: migration.from_version,
+        to: migration.to_version,
+        stages: migration.stages.clone(),
+        recompute: migration.recompute_timers,
+        share: migration.share,
+    }
+}
+
+pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
+    let pattern = |(place, seen): (&String, &Vec<RecentSignal>)| wire::Pattern {
+        place: place.clone(),
+        steps: seen.iter().map(|signal| signal.step).collect(),
+        times: seen.iter().map(|signal| signal.at.0).collect(),
+    };
+    let note = |note: &MovedNote| wire::Note {
+        from: note.from.clone(),
+        to: note.to.clone(),
+        value: Some(value_to(&note.value)),
+    };
+    v1::event::Migrated {
+        from_version: event.from_version,
+        version: event.version,
+        from_stage: event.from_stage.clone(),
+        stage: event.stage.clone(),
+        by: Some(by_to(&event.by)),
+        timers: event.timers.iter().map(timer_to).collect(),
+        patterns: event.patterns.iter().map(pattern).collect(),
+        notes: event.notes.iter().map(note).collect(),
+        overdue: event.overdue,
+        stalled: event.stalled,
+    }
+}
+
+pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unreadable> {
+    let pattern = |pattern: wire::Pattern| {
+        let seen = pattern.steps.into_iter().zip(pattern.times);
+        let seen = seen.map(|(step, at)| RecentSignal { step, at: Time(at) });
+        (pattern.place, seen.collect::<Vec<_>>())
+    };
+    let note = |note: wire::Note| -> Result<MovedNote, Unreadable> {
+        Ok(MovedNote {
+            from: note.from,
+            to: note.to,
+            value: value_from(need(note.value, "the value of a note")?)?,
+        })
+    };
+    let (timers, notes) = (event.timers.into_iter(), event.notes.into_iter());
+    Ok(Migrated {
+        from_version: event.from_version,
+        version: event.version,
+        from_stage: event.from_stage,
+        stage: event.stage,
+        by: by_from(need(event.by, "the author of a migration")?),
+        timers: timers.map(timer_from).collect::<Result<_, _>>()?,
+        patterns: event.patterns.into_iter().map(pattern).collect(),
+        notes: notes.map(note).collect::<Result<_, _>>()?,
+        overdue: event.overdue,
+        stalled: event.stalled,
+    })
+}
+
+pub(super) fn carried_to(carried: &Carried) -> stored::Carried {
+    stored::Carried {
+        version: carried.version,
+        visit: carried.visit,
+        stage: carried.stage.clone(),
+        reminder: carried.reminder.clone(),
+    }
+}
+
+pub(super) fn carried_from(carried: stored::Carried) -> Box<Carried> {
+    Box::new(Carried {
+        version: carried.version,
+        visit: carried.visit,
+        stage: carried.stage,
+        reminder: carried.reminder,
+    })
+}

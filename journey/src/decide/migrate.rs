@@ -1,0 +1,196 @@
+//! Decides the migration of one execution. The decision is made with the new version; the old one only explains the state.
+
+mod notes;
+mod timers;
+
+use super::facts::{expected, fit};
+use super::{Command, Deciding, Moment, Refusal};
+use crate::compiled::Compiled;
+use crate::customer::Customer;
+use crate::event::{By, Event, EventKind};
+use crate::execution::Execution;
+use crate::feature::Feature;
+use crate::limits;
+use crate::migration::backfill::{needs_signals, new_variables};
+use crate::migration::{Filled, Migrated, TimerChange, TimerFate, Versions, stage_named};
+use crate::owed::next_timer;
+use crate::signal::Signal;
+use crate::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use timers::Transfer;
+
+/// Decides a command to migrate. `filled` comes from a [`crate::migration::Backfill`], if the new version needs one.
+///
+/// # Errors
+/// The execution cannot continue on the new version, and stays as it is.
+pub fn migrate(
+    versions: Versions<'_>,
+    state: &Execution,
+    customer: &Customer,
+    command: &Command,
+    filled: &Filled,
+    moment: Moment,
+) -> Result<Vec<Event>, Refusal> {
+    let mut deciding = Deciding::new(versions.new, customer, state.clone(), moment);
+    let by = deciding.accept(command)?;
+    deciding.change_version(versions, state, filled, by)?;
+    deciding.go_on();
+    Ok(deciding.finish())
+}
+
+/// Like [`migrate`], but also fires the timers that would be due immediately, and reports what happens to each timer.
+pub(crate) fn rehearse(
+    versions: Versions<'_>,
+    state: &Execution,
+    customer: &Customer,
+    filled: &Filled,
+    moment: Moment,
+) -> Result<(Vec<TimerChange>, Vec<Event>), Refusal> {
+    let mut deciding = Deciding::new(versions.new, customer, state.clone(), moment);
+    let by = By {
+        actor: String::new(),
+        reason: String::new(),
+    };
+    let timers = deciding.change_version(versions, state, filled, by)?;
+    deciding.go_on();
+    for _ in 0..limits::MOVES_IN_A_ROW {
+        let due = next_timer(&deciding.state).filter(|timer| timer.due <= moment.at);
+        match due.cloned() {
+            Some(timer) if !deciding.must_wait() => deciding.fire(&timer),
+            _ => break,
+        }
+    }
+    Ok((timers, deciding.finish()))
+}
+
+/// Gives `state` the facts and variables of a signal that arrived at `at`, and does nothing else.
+pub(crate) fn replay_facts(
+    compiled: &Compiled,
+    customer: &Customer,
+    state: Execution,
+    signal: &Signal,
+    at: Time,
+) -> Execution {
+    let mut deciding = Deciding::new(compiled, customer, state, Moment::of(signal, at));
+    deciding.take_facts(signal);
+    deciding.state
+}
+
+impl Deciding<'_> {
+    /// Puts the execution on the new version, without trying its transitions. `before` is the state before the decision.
+    fn change_version(
+        &mut self,
+        versions: Versions<'_>,
+        before: &Execution,
+        filled: &Filled,
+        by: By,
+    ) -> Result<Vec<TimerChange>, Refusal> {
+        self.require(Feature::Migration)?;
+        let migration = versions.migration;
+        let stage = stage_named(versions.old, &before.visit.stage);
+        let Some(old) = stage.filter(|_| before.version == migration.from) else {
+            return Err(Refusal::new(format_args!(
+                "the execution is on version {}, not on version {}",
+                before.version, migration.from
+            )));
+        };
+        versions.check()?;
+        let new = versions.target(&old.name)?;
+        self.fill(versions, filled)?;
+        let transfer = Transfer::of(versions, before, self.scope(None), (old, new));
+        self.emit(EventKind::Migrated(Box::new(Migrated {
+            from_version: migration.from,
+            version: migration.to,
+            from_stage: old.name.clone(),
+            stage: new.name.clone(),
+            by,
+            timers: transfer.timers,
+            patterns: transfer.patterns,
+            notes: notes::moved(versions, before),
+            overdue: transfer.overdue,
+            stalled: before.stalled && new.stalled_after.is_some(),
+        })));
+        self.clear_superseded();
+        for (place, message) in transfer.errors {
+            self.incident(&place, message);
+        }
+        // A reminder's timer must be at one of its rounds, so it always follows the new definition.
+        self.arm_reminders();
+        let mut changes = timer_changes(before, &self.state, &transfer.places);
+        changes.extend(transfer.unscheduled.into_iter().map(|place| TimerChange {
+            place,
+            fate: TimerFate::Unscheduled,
+        }));
+        Ok(changes)
+    }
+
+    /// Sets the values that only the new version uses, and converts variables to their new types.
+    fn fill(&mut self, versions: Versions<'_>, filled: &Filled) -> Result<(), Refusal> {
+        let to = versions.migration.to;
+        let no_room = |name: &str, why: String| {
+            Refusal::new(format_args!("version {to} needs `{name}`, which {why}"))
+        };
+        for (path, fact) in &filled.facts {
+            let known = self.state.facts.get(path).map(|fact| &fact.value);
+            self.room(path, &fact.value, known)
+                .map_err(|why| no_room(path, why))?;
+            self.set_fact_of(path.clone(), fact.value.clone(), Some(fact.occurred));
+        }
+        for variable in &versions.new.variables {
+            let name = &variable.name;
+            let known = self.state.vars.get(name);
+            let Some(value) = filled.vars.get(name).or(known) else {
+                continue;
+            };
+            let value = fit(variable.kind, value.clone(), &versions.new.base.zone);
+            // Batches store this message, so it must not quote the customer's value.
+            let value = value.map_err(|_| {
+                Refusal::new(format_args!(
+                    "the value of variable `{name}` does not fit its type in version {to}: expected {}",
+                    expected(variable.kind)
+                ))
+            })?;
+            if known != Some(&value) {
+                self.room(name, &value, known)
+                    .map_err(|why| no_room(name, why))?;
+                self.emit(EventKind::Variable {
+                    name: name.clone(),
+                    value,
+                    changed: true,
+                });
+            }
+        }
+        for variable in new_variables(versions.old, versions.new).filter(|v| !needs_signals(v)) {
+            self.take_variable(variable, None);
+        }
+        Ok(())
+    }
+}
+
+/// Compares the timers before and after a migration. `places` maps the old places of timers to their new ones.
+fn timer_changes(
+    before: &Execution,
+    after: &Execution,
+    places: &BTreeMap<String, String>,
+) -> Vec<TimerChange> {
+    let mut changes = Vec::new();
+    let mut continued = BTreeSet::new();
+    for old in &before.timers {
+        let place = places.get(&old.place);
+        let new = after.timers.iter().find(|new| Some(&new.place) == place);
+        continued.extend(new.map(|new| &new.place));
+        let (place, fate) = match new {
+            Some(new) if new.due == old.due => (new.place.clone(), TimerFate::Kept),
+            Some(new) => (new.place.clone(), TimerFate::Rescheduled),
+            None => (old.place.clone(), TimerFate::Dropped),
+        };
+        changes.push(TimerChange { place, fate });
+    }
+    let added = after.timers.iter();
+    let added = added.filter(|new| !continued.contains(&new.place));
+    changes.extend(added.map(|new| TimerChange {
+        place: new.place.clone(),
+        fate: TimerFate::Added,
+    }));
+    changes
+}

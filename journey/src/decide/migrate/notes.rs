@@ -1,0 +1,78 @@
+//! Moves the notes of reminders and `all` triggers to their counterparts.
+
+use crate::compiled::Trigger;
+use crate::execution::{Execution, VARIABLE_SINCE};
+use crate::migration::{MovedNote, Versions, counterparts};
+use crate::reminder::Reminder;
+use crate::value::Value;
+
+/// The notes to keep. A reminder's note outlives its visit, so every stage is considered.
+pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote> {
+    let note = |place: &str| {
+        let fact = before.facts.get(&format!("{VARIABLE_SINCE}{place}"));
+        fact.map(|fact| &fact.value)
+    };
+    let mut notes: Vec<MovedNote> = Vec::new();
+    let mut keep = |from: &str, to: &str, value: Value| {
+        // Two stages may map to one.
+        if notes.iter().all(|note| note.to != to) {
+            let (from, to) = (from.to_owned(), to.to_owned());
+            notes.push(MovedNote { from, to, value });
+        }
+    };
+    let stages = || versions.old.stages.iter();
+    let current = stages().filter(|stage| stage.name == before.visit.stage);
+    for old in current.chain(stages().filter(|stage| stage.name != before.visit.stage)) {
+        let Some(new) = versions.counterpart(&old.name) else {
+            continue;
+        };
+        if old.reminders.iter().any(|r| note(&r.place).is_some()) {
+            for (old, new) in counterparts::reminders(&old.reminders, &new.reminders) {
+                if let Some(old) = old
+                    && let Some(value) = note(&old.place)
+                {
+                    keep(&old.place, &new.place, renumbered(value, old, new));
+                }
+            }
+        }
+        let has_notes = || old.transitions.iter().any(|t| note(&t.place).is_some());
+        if old.name == before.visit.stage && has_notes() {
+            for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
+                if let Some(old) = old.filter(|old| same_types(&old.trigger, &new.trigger))
+                    && let Some(value) = note(&old.place)
+                {
+                    keep(&old.place, &new.place, value.clone());
+                }
+            }
+        }
+    }
+    notes
+}
+
+/// Whether two patterns name the same signal types in the same order.
+pub(super) fn same_types(old: &Trigger, new: &Trigger) -> bool {
+    match (old, new) {
+        (Trigger::Any(old), Trigger::Any(new))
+        | (Trigger::All { kinds: old, .. }, Trigger::All { kinds: new, .. })
+        | (Trigger::Sequence { kinds: old, .. }, Trigger::Sequence { kinds: new, .. }) => {
+            old == new
+        }
+        _ => false,
+    }
+}
+
+/// A reminder's note with the numbers that its sent rounds have in the new version.
+fn renumbered(note: &Value, old: &Reminder, new: &Reminder) -> Value {
+    let mut note = note.clone();
+    if let Value::Map(fields) = &mut note
+        && let Some(Value::List(rounds)) = fields.get_mut("rounds")
+    {
+        let renumber = |round: &Value| match round {
+            Value::Int(round) => counterparts::round(old, new, u32::try_from(*round).ok()?),
+            _ => None,
+        };
+        let renumbered = rounds.iter().filter_map(renumber);
+        *rounds = renumbered.map(|round| Value::Int(round.into())).collect();
+    }
+    note
+}

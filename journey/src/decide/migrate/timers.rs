@@ -1,0 +1,354 @@
+//! Transfers an execution's timers and the progress of its patterns to their counterparts in the new version.
+
+use super::notes::same_types;
+use crate::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
+use crate::decide::stalled_place;
+use crate::execution::{Execution, RecentSignal, Timer, TimerKind, acted_key};
+use crate::expr::{Base, Expression, Miss, Scope};
+use crate::migration::{Versions, counterparts, pins};
+use crate::reminder::Reminder;
+use crate::satisfied::{STAYED_AWAY, point};
+use crate::time::Time;
+use crate::wait::Wait;
+use std::collections::BTreeMap;
+
+/// The timers and patterns of an execution on the new version.
+#[derive(Default)]
+pub(super) struct Transfer {
+    pub timers: Vec<Timer>,
+    pub patterns: BTreeMap<String, Vec<RecentSignal>>,
+    /// Whether a stage deadline that has passed still exists.
+    pub overdue: bool,
+    /// The new place of each timer that continues, by its old place.
+    pub places: BTreeMap<String, String>,
+    /// The places of new timers that need a value which has not arrived.
+    pub unscheduled: Vec<String>,
+    /// The places of new timers whose time cannot be computed, with the messages of their incidents.
+    pub errors: Vec<(String, String)>,
+}
+
+/// A part of a journey that arms a single timer.
+#[derive(Clone, Copy)]
+struct Timed<'a> {
+    place: &'a str,
+    kind: TimerKind,
+    timing: Timing<'a>,
+}
+
+#[derive(Clone, Copy)]
+enum Timing<'a> {
+    Wait(&'a Wait),
+    At(&'a Expression),
+}
+
+/// How far the wait of the old version has got.
+#[derive(Clone, Copy)]
+enum Progress<'a> {
+    NotStarted,
+    Pending(&'a Timer),
+    Over,
+}
+
+impl<'a> Timed<'a> {
+    fn wait(place: &'a str, kind: TimerKind, wait: &'a Wait) -> Timed<'a> {
+        let timing = Timing::Wait(wait);
+        Timed {
+            place,
+            kind,
+            timing,
+        }
+    }
+
+    fn of(transition: &'a Transition) -> Option<Timed<'a>> {
+        let (kind, timing) = match &transition.trigger {
+            Trigger::After(wait) => (TimerKind::Delay, Timing::Wait(wait)),
+            Trigger::At(time) => (TimerKind::Delay, Timing::At(time)),
+            Trigger::Absent { within, .. } => (TimerKind::Absent, Timing::Wait(within)),
+            _ => return None,
+        };
+        Some(Timed {
+            place: &transition.place,
+            kind,
+            timing,
+        })
+    }
+
+    fn follows_data(&self) -> bool {
+        match self.timing {
+            Timing::Wait(wait) => wait.expression().is_some(),
+            Timing::At(_) => true,
+        }
+    }
+
+    fn source(&self) -> &str {
+        match self.timing {
+            Timing::Wait(wait) => &wait.source,
+            Timing::At(time) => &time.source,
+        }
+    }
+
+    fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
+        match self.timing {
+            Timing::Wait(wait) => wait.due(from, base, scope),
+            Timing::At(time) => point(time.eval(base, scope), base),
+        }
+    }
+}
+
+impl Transfer {
+    /// `scope` has the values that were filled in for the new version.
+    pub(super) fn of(
+        versions: Versions<'_>,
+        before: &Execution,
+        scope: Scope<'_>,
+        (old, new): (&Stage, &Stage),
+    ) -> Transfer {
+        let mut mover = Mover {
+            versions,
+            before,
+            scope,
+            result: Transfer::default(),
+        };
+        let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
+        mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
+        for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
+            mover.transition(old, new);
+        }
+        for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
+            mover.repeat(old, new);
+        }
+        for (old, new) in counterparts::reminders(&old.reminders, &new.reminders) {
+            mover.reminder(old, new);
+        }
+        if let Some(wait) = &new.stalled_after {
+            let places = (stalled_place(&old.name), stalled_place(&new.name));
+            let old = old.stalled_after.as_ref();
+            let old = old.map(|wait| Timed::wait(&places.0, TimerKind::Stalled, wait));
+            let new = Timed::wait(&places.1, TimerKind::Stalled, wait);
+            mover.wait(new, mover.progress(old), before.visit.began.at);
+        }
+        mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
+        mover.result
+    }
+}
+
+struct Mover<'a> {
+    versions: Versions<'a>,
+    before: &'a Execution,
+    scope: Scope<'a>,
+    result: Transfer,
+}
+
+impl<'a> Mover<'a> {
+    fn timer(&self, place: &str) -> Option<&'a Timer> {
+        self.before.timers.iter().find(|timer| timer.place == place)
+    }
+
+    fn progress(&self, old: Option<Timed<'_>>) -> Progress<'a> {
+        let Some(old) = old else {
+            return Progress::NotStarted;
+        };
+        if let Some(timer) = self.timer(old.place) {
+            return Progress::Pending(timer);
+        }
+        let before = self.before;
+        let is_over = match old.kind {
+            TimerKind::Stalled => before.stalled,
+            _ if !old.follows_data() => true,
+            TimerKind::JourneyDeadline => {
+                let scope = Scope {
+                    execution: Some(before),
+                    ..self.scope
+                };
+                let due = old.due(before.started.at, &self.versions.old.base, &scope);
+                due.is_ok_and(|due| due <= scope.now || pins::holds(before, old.place, due))
+            }
+            _ => before.patterns.contains_key(old.place),
+        };
+        if is_over {
+            Progress::Over
+        } else {
+            Progress::NotStarted
+        }
+    }
+
+    fn transition(&mut self, old: Option<&Transition>, new: &Transition) {
+        let before = self.before;
+        let acted = old.and_then(|old| before.patterns.get(&acted_key(&old.place)));
+        if let Some(mark) = acted {
+            let patterns = &mut self.result.patterns;
+            patterns.insert(acted_key(&new.place), mark.clone());
+            return;
+        }
+        let seen = old.and_then(|old| before.patterns.get(&old.place));
+        let progress = self.progress(old.and_then(Timed::of));
+        let keeps_pattern = match (&new.trigger, Timed::of(new)) {
+            // This absence starts with a signal, so the migration never starts it.
+            (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
+                let start = seen.and_then(|seen| seen.iter().rfind(|signal| signal.step == 0));
+                if let (Progress::Pending(_), Some(start)) = (progress, start) {
+                    self.wait(timed, progress, start.at);
+                }
+                true
+            }
+            // The signal arrived, which settled the absence.
+            (Trigger::Absent { .. }, _) if seen.is_some_and(|s| s.iter().any(|s| s.step == 0)) => {
+                true
+            }
+            (_, Some(timed)) => {
+                self.wait(timed, progress, before.visit.began.at);
+                false
+            }
+            (_, None) => old.is_some_and(|old| same_types(&old.trigger, &new.trigger)),
+        };
+        if let Some(seen) = seen.filter(|_| keeps_pattern) {
+            self.result.patterns.insert(new.place.clone(), seen.clone());
+        }
+    }
+
+    fn deadlines(&mut self, kind: TimerKind, old: &[Deadline], new: &[Deadline]) {
+        let of_stage = kind == TimerKind::StageDeadline;
+        let start = if of_stage {
+            self.before.visit.began.at
+        } else {
+            self.before.started.at
+        };
+        for (old, new) in self.versions.deadlines(old, new) {
+            let progress = self.progress(old.map(|old| Timed::wait(&old.place, kind, &old.after)));
+            self.result.overdue |= of_stage && matches!(progress, Progress::Over);
+            self.wait(Timed::wait(&new.place, kind, &new.after), progress, start);
+        }
+    }
+
+    /// Transfers one wait, which usually counts from `start`.
+    fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
+        let (base, now) = (&self.versions.new.base, self.scope.now);
+        let recompute = self.versions.migration.recompute;
+        let computed = new.due(start, base, &self.scope);
+        // Nothing computes the other times again.
+        let needs_pin =
+            new.follows_data() || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
+        match progress {
+            Progress::NotStarted if recompute => self.start(new, computed),
+            Progress::NotStarted => self.start(new, new.due(now, base, &self.scope)),
+            Progress::Pending(timer) => {
+                let computed = computed.ok();
+                let due = computed.filter(|_| recompute && timer.replay_at.is_none());
+                let due = due.unwrap_or(timer.due);
+                self.keep(timer, new.place, due, timer.round);
+                if let Some(computed) = computed.filter(|time| needs_pin && *time != due) {
+                    self.pin(new.place, computed, Some(due));
+                }
+            }
+            Progress::Over => {
+                if let Some(computed) = computed.ok().filter(|time| needs_pin && *time > now) {
+                    self.pin(new.place, computed, None);
+                }
+                let step = match new.kind {
+                    TimerKind::Absent => STAYED_AWAY,
+                    TimerKind::Delay | TimerKind::StageDeadline => 0,
+                    _ => return,
+                };
+                if new.follows_data() {
+                    let mark = vec![RecentSignal { step, at: now }];
+                    self.result.patterns.insert(new.place.to_owned(), mark);
+                }
+            }
+        }
+    }
+
+    fn repeat(&mut self, old: Option<&Repeat>, new: &Repeat) {
+        let (base, now) = (&self.versions.new.base, self.scope.now);
+        let (began, recompute) = (
+            self.before.visit.began.at,
+            self.versions.migration.recompute,
+        );
+        let timed = Timed::wait(&new.place, TimerKind::Repeat, &new.every);
+        let Some(old) = old else {
+            let start = if recompute { began } else { now };
+            self.start(timed, timed.due(start, base, &self.scope));
+            self.count_rounds_from(new, start);
+            return;
+        };
+        // Without a timer, the repeat is used up.
+        let timer = self.timer(&old.place);
+        let Some(timer) = timer.filter(|t| new.at_most.is_none_or(|most| t.round <= most)) else {
+            return;
+        };
+        let recomputed = match timer.round {
+            _ if !recompute || timer.replay_at.is_some() => None,
+            1 => timed.due(began, base, &self.scope).ok(),
+            _ if timer.due <= now => Some(timer.due),
+            _ => new.every.next_in_rhythm(began, began, now).ok(),
+        };
+        let due = recomputed.unwrap_or(timer.due);
+        self.keep(timer, &new.place, due, timer.round);
+        let start = match recomputed {
+            Some(_) => began,
+            None if old.every.source == new.every.source => {
+                pins::rhythm_start(self.before, &old.place)
+            }
+            None => due,
+        };
+        self.count_rounds_from(new, start);
+    }
+
+    fn count_rounds_from(&mut self, repeat: &Repeat, start: Time) {
+        if start != self.before.visit.began.at {
+            self.pin(&repeat.place, start, None);
+        }
+    }
+
+    fn reminder(&mut self, old: Option<&Reminder>, new: &Reminder) {
+        if let Some(old) = old
+            && let Some(timer) = self.timer(&old.place)
+        {
+            let round = counterparts::round(old, new, timer.round);
+            self.keep(timer, &new.place, timer.due, round.unwrap_or(timer.round));
+        }
+    }
+
+    fn keep(&mut self, timer: &Timer, place: &str, due: Time, round: u32) {
+        // A timer that came due during a hold keeps its position in the queue, unless it is postponed.
+        let waits = timer.waits && due <= self.scope.now;
+        self.result.timers.push(Timer {
+            place: place.to_owned(),
+            due,
+            round,
+            waits,
+            behind: if waits { timer.behind } else { 0 },
+            ..*timer
+        });
+        let places = &mut self.result.places;
+        places.insert(timer.place.clone(), place.to_owned());
+    }
+
+    fn start(&mut self, new: Timed<'_>, due: Result<Time, Miss>) {
+        let place = new.place.to_owned();
+        match due {
+            Ok(due) => self.result.timers.push(Timer {
+                visit: match new.kind {
+                    TimerKind::JourneyDeadline => 0,
+                    _ => self.before.visit.number,
+                },
+                kind: new.kind,
+                place,
+                due,
+                round: 1,
+                waits: false,
+                behind: 0,
+                replay_at: None,
+            }),
+            Err(Miss::Unknown(_)) => self.result.unscheduled.push(place),
+            Err(Miss::Error(error)) => {
+                let message = format!("`{}` cannot be computed: {error}", new.source());
+                self.result.errors.push((place, message));
+            }
+        }
+    }
+
+    fn pin(&mut self, place: &str, time: Time, kept: Option<Time>) {
+        let patterns = &mut self.result.patterns;
+        patterns.insert(pins::key(place), pins::pin(time, kept));
+    }
+}

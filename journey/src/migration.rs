@@ -1,0 +1,174 @@
+//! Moves a running execution to another version of its journey. [`crate::decide::migrate`] makes the decision, and
+//! docs/versions.md describes the rules.
+
+pub(crate) mod backfill;
+mod carried;
+pub(crate) mod counterparts;
+pub(crate) mod pins;
+mod preview;
+
+pub use backfill::{Backfill, Filled};
+pub use carried::Carried;
+pub(crate) use carried::apply;
+pub use preview::{Preview, TimerChange, TimerFate, describe_timer, preview};
+
+use crate::compiled::{Compiled, Stage};
+use crate::decide::Refusal;
+use crate::draw::is_in_share;
+use crate::event::By;
+use crate::execution::{Execution, RecentSignal, Timer};
+use crate::identifier::Origin;
+use crate::problem::{nearest, short};
+use crate::value::Value;
+use std::collections::BTreeMap;
+
+/// A request to move executions from one version to another.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Migration {
+    /// The version that they are on.
+    pub from: u32,
+    /// The version to move to.
+    pub to: u32,
+    /// The new names of stages. Any other stage maps to the stage of the same name.
+    pub stages: BTreeMap<String, String>,
+    /// Count pending and new timers from their usual start, with the new durations.
+    pub recompute: bool,
+    /// The percentage of customers to migrate; 0 for all.
+    pub share: u32,
+}
+
+/// A migration, with both of its versions.
+#[derive(Clone, Copy, Debug)]
+pub struct Versions<'a> {
+    /// The request.
+    pub migration: &'a Migration,
+    /// The version that the execution is on.
+    pub old: &'a Compiled,
+    /// The version to move to.
+    pub new: &'a Compiled,
+}
+
+/// The event of a migration. It has every part of the state that refers to a place in the journey.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Migrated {
+    /// The previous version.
+    pub from_version: u32,
+    /// The new version.
+    pub version: u32,
+    /// The stage in the previous version.
+    pub from_stage: String,
+    /// The stage in the new version. The visit continues.
+    pub stage: String,
+    /// Who asked for it, and why.
+    pub by: By,
+    /// Replaces [`Execution::timers`].
+    pub timers: Vec<Timer>,
+    /// Replaces [`Execution::patterns`].
+    pub patterns: BTreeMap<String, Vec<RecentSignal>>,
+    /// The notes of reminders and `all` triggers that are kept. The others are removed.
+    pub notes: Vec<MovedNote>,
+    /// Replaces [`Execution::overdue`].
+    pub overdue: bool,
+    /// Replaces [`Execution::stalled`].
+    pub stalled: bool,
+}
+
+/// A note that follows its reminder or trigger to a new place; see [`crate::execution::VARIABLE_SINCE`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct MovedNote {
+    /// The place in the previous version.
+    pub from: String,
+    /// The place in the new version.
+    pub to: String,
+    /// The note's new value.
+    pub value: Value,
+}
+
+impl Migration {
+    /// Whether the migration applies to an execution: it is running on the old version, and its customer is in the share.
+    pub fn selects(&self, workspace: &str, execution: &Execution) -> bool {
+        // The key that the execution started with, so that a merge does not change the draw.
+        let origin = execution.origin.as_deref();
+        let (key, _) = Origin::or(origin, &execution.customer, execution.run);
+        !execution.is_ended()
+            && execution.version == self.from
+            && (self.share == 0
+                || is_in_share(workspace, &execution.journey, self.to, key, self.share))
+    }
+
+    /// The name that a stage of the old version has in the new one, whether or not that stage exists.
+    pub fn rename<'a>(&'a self, stage: &'a str) -> &'a str {
+        self.stages.get(stage).map_or(stage, String::as_str)
+    }
+}
+
+impl<'a> Versions<'a> {
+    /// Checks the parts of a migration that do not depend on an execution.
+    ///
+    /// # Errors
+    /// The stage map names a stage that does not exist, or only one version has instances.
+    pub fn check(&self) -> Result<(), Refusal> {
+        let Migration { from, to, .. } = *self.migration;
+        if from == to {
+            return Err(Refusal::new(format_args!(
+                "cannot migrate from version {from} to itself: choose two different versions"
+            )));
+        }
+        if self.old.instance_key.is_some() != self.new.instance_key.is_some() {
+            return Err(Refusal::new(format_args!(
+                "only one of versions {from} and {to} has an `instance_key`, so signals would not reach the migrated \
+                 executions: let them finish on version {from}"
+            )));
+        }
+        for (before, after) in &self.migration.stages {
+            for (version, compiled, name) in [(from, self.old, before), (to, self.new, after)] {
+                if !compiled.by_name.contains_key(name) {
+                    let near = nearest(name, compiled.by_name.keys().map(String::as_str));
+                    let hint = near.map_or(String::new(), |n| format!("; did you mean `{n}`?"));
+                    return Err(Refusal::new(format_args!(
+                        "the stage map names `{}`, which is not a stage of version {version}{hint}",
+                        short(name)
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The stage of the new version that corresponds to a stage of the old one.
+    pub fn counterpart(&self, stage: &str) -> Option<&'a Stage> {
+        stage_named(self.new, self.migration.rename(stage))
+    }
+
+    /// The stage in which the executions of `stage` continue.
+    ///
+    /// # Errors
+    /// There is none, or an execution cannot wait in it.
+    pub fn target(&self, stage: &str) -> Result<&'a Stage, Refusal> {
+        let to = self.migration.to;
+        match self.counterpart(stage) {
+            Some(target) if can_wait_in(target) => Ok(target),
+            Some(target) => Err(Refusal::new(format_args!(
+                "stage `{stage}` maps to `{}`, which is {} in version {to}: map it to a stage in which customers wait",
+                target.name,
+                if target.end.is_some() {
+                    "an end"
+                } else {
+                    "a split"
+                }
+            ))),
+            None => Err(Refusal::new(format_args!(
+                "stage `{stage}` has no counterpart in version {to}: map it to one of that version's stages"
+            ))),
+        }
+    }
+}
+
+/// Whether executions can be migrated into a stage.
+pub fn can_wait_in(stage: &Stage) -> bool {
+    stage.end.is_none()
+}
+
+pub(crate) fn stage_named<'a>(compiled: &'a Compiled, name: &str) -> Option<&'a Stage> {
+    compiled.stages.get(*compiled.by_name.get(name)?)
+}

@@ -1,0 +1,102 @@
+//! Applies a migration to the state. Pending and failed actions keep their places, so they remember the version that those
+//! places refer to.
+
+use super::Migrated;
+use crate::event::Action;
+use crate::execution::{Execution, Fact, VARIABLE_SINCE};
+use std::borrow::Cow;
+
+/// Where an action was created, if its execution has been migrated since.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Carried {
+    /// The version that defines the action.
+    pub version: u32,
+    /// The visit during which the execution left that version.
+    pub visit: u32,
+    /// That version's name for the stage of the visit.
+    pub stage: String,
+    /// For the action of a reminder, the reminder's current place, if it still exists.
+    pub reminder: Option<String>,
+}
+
+impl Execution {
+    /// Where a pending or failed action was created, if that was before a migration.
+    pub fn carried(&self, action: &Action) -> Option<&Carried> {
+        let owed = self.owed.iter().map(|o| (&o.action, &o.carried));
+        let failed = self.failed.iter().map(|f| (&f.action, &f.carried));
+        let mut all = owed.chain(failed);
+        all.find_map(|(found, carried)| carried.as_deref().filter(|_| found == action))
+    }
+
+    /// The version that defines a pending or failed action.
+    pub fn version_of(&self, action: &Action) -> u32 {
+        self.carried(action).map_or(self.version, |c| c.version)
+    }
+
+    /// The execution in the terms of the version that defines a pending action, for deciding whether it is still wanted.
+    pub fn as_seen_by(&self, action: &Action) -> Cow<'_, Execution> {
+        let Some(carried) = self.carried(action) else {
+            return Cow::Borrowed(self);
+        };
+        let mut seen = self.clone();
+        seen.version = carried.version;
+        if carried.visit == self.visit.number {
+            seen.visit.stage.clone_from(&carried.stage);
+        }
+        if let Some(place) = reminder_of(action) {
+            let current = carried.reminder.as_deref();
+            match current.and_then(|current| self.facts.get(&note_path(current))) {
+                Some(note) => seen.facts.insert(note_path(place), note.clone()),
+                None => seen.facts.remove(&note_path(place)),
+            };
+        }
+        Cow::Owned(seen)
+    }
+}
+
+/// The effect of [`Migrated`] on the state.
+pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
+    let owed = state.owed.iter_mut().map(|o| (&o.action, &mut o.carried));
+    let failed = state.failed.iter_mut().map(|f| (&f.action, &mut f.carried));
+    for (action, carried) in owed.chain(failed) {
+        let carried = carried.get_or_insert_with(|| {
+            Box::new(Carried {
+                version: migrated.from_version,
+                visit: state.visit.number,
+                stage: migrated.from_stage.clone(),
+                reminder: reminder_of(action).map(str::to_owned),
+            })
+        });
+        let mut notes = migrated.notes.iter();
+        let moved = notes.find(|note| carried.reminder.as_ref() == Some(&note.from));
+        carried.reminder = moved.map(|note| note.to.clone());
+    }
+    let notes = migrated.notes.iter().filter_map(|note| {
+        let fact = Fact {
+            value: note.value.clone(),
+            ..*state.facts.get(&note_path(&note.from))?
+        };
+        Some((note_path(&note.to), fact))
+    });
+    let notes: Vec<(String, Fact)> = notes.collect();
+    let of_stages = note_path("stage/");
+    state.facts.retain(|path, _| !path.starts_with(&of_stages));
+    state.facts.extend(notes);
+    state.version = migrated.version;
+    state.visit.stage.clone_from(&migrated.stage);
+    state.timers.clone_from(&migrated.timers);
+    state.patterns.clone_from(&migrated.patterns);
+    state.overdue = migrated.overdue;
+    state.stalled = migrated.stalled;
+}
+
+fn note_path(place: &str) -> String {
+    format!("{VARIABLE_SINCE}{place}")
+}
+
+/// The place of the reminder that an action belongs to: the first four segments of `stage/NAME/remind/0/…`.
+fn reminder_of(action: &Action) -> Option<&str> {
+    let place = action.place.as_str();
+    let (end, _) = place.match_indices('/').nth(3)?;
+    (place.split('/').nth(2) == Some("remind")).then(|| &place[..end])
+}

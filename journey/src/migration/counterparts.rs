@@ -1,0 +1,167 @@
+//! Finds the part of the new version that corresponds to each transition, deadline, repeat and reminder of the old one.
+//!
+//! Places are indexes, which shift when a part is inserted, so parts are paired by their content.
+
+use super::Versions;
+use crate::changes::actions_text;
+use crate::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
+use crate::expr::Expression;
+use crate::reminder::{Lead, Reminder};
+use std::cmp::Reverse;
+
+/// Each part of the new version, in order, with its counterpart in the old one.
+pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
+
+/// The properties by which a part is compared.
+struct Profile {
+    /// The kind of trigger and the target, which counterparts must share. `None` for parts without either.
+    group: Option<String>,
+    fields: Vec<String>,
+}
+
+impl Versions<'_> {
+    pub(crate) fn transitions<'t>(
+        &self,
+        old: &'t [Transition],
+        new: &'t [Transition],
+    ) -> Pairs<'t, Transition> {
+        let profile = |transition: &Transition, target: Option<&str>| {
+            let kind = match &transition.trigger {
+                Trigger::Any(_) => "on".to_owned(),
+                Trigger::All { .. } => "all".to_owned(),
+                Trigger::Sequence { .. } => "sequence".to_owned(),
+                // The timer of an absence says nothing about other signal types.
+                Trigger::Absent { kind, after, .. } => format!("absent {kind} {after:?}"),
+                Trigger::After(_) => "after".to_owned(),
+                Trigger::At(_) => "at".to_owned(),
+                Trigger::Condition => "when".to_owned(),
+                Trigger::ByHand => "manual".to_owned(),
+            };
+            let trigger = match &transition.trigger {
+                Trigger::At(time) => time.source.clone(),
+                _ => crate::graph::trigger(transition),
+            };
+            let kept = transition.keep.iter();
+            let kept: Vec<_> = kept.map(|(name, value)| (name, &value.source)).collect();
+            Profile {
+                group: Some(format!("{kind} {target:?}")),
+                fields: vec![
+                    trigger,
+                    source(transition.where_.as_ref()),
+                    source(transition.when.as_ref()),
+                    format!("{kept:?}"),
+                    actions_text(&transition.actions),
+                ],
+            }
+        };
+        pair(
+            (old, |t: &Transition| profile(t, self.mapped(t.to))),
+            (new, |t: &Transition| profile(t, name(self.new, t.to))),
+        )
+    }
+
+    pub(crate) fn deadlines<'t>(
+        &self,
+        old: &'t [Deadline],
+        new: &'t [Deadline],
+    ) -> Pairs<'t, Deadline> {
+        let profile = |deadline: &Deadline, target: Option<&str>| Profile {
+            group: target.map(str::to_owned),
+            fields: vec![
+                deadline.after.source.clone(),
+                actions_text(&deadline.escalate),
+            ],
+        };
+        pair(
+            (old, |d: &Deadline| profile(d, self.mapped(d.to))),
+            (new, |d: &Deadline| profile(d, name(self.new, d.to))),
+        )
+    }
+
+    /// The new name of a stage of the old version.
+    fn mapped(&self, stage: Option<usize>) -> Option<&str> {
+        name(self.old, stage).map(|name| self.migration.rename(name))
+    }
+}
+
+pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {
+    let profile = |repeat: &Repeat| Profile {
+        group: None,
+        fields: vec![
+            repeat.every.source.clone(),
+            format!("{:?}", repeat.at_most),
+            source(repeat.when.as_ref()),
+            actions_text(&repeat.actions),
+        ],
+    };
+    pair((old, profile), (new, profile))
+}
+
+pub(crate) fn reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'t, Reminder> {
+    let profile = |reminder: &Reminder| Profile {
+        group: None,
+        fields: vec![
+            reminder.describe(),
+            source(reminder.when.as_ref()),
+            actions_text(&reminder.actions),
+        ],
+    };
+    pair((old, profile), (new, profile))
+}
+
+/// The number that a round of the `old` reminder has in the `new` one.
+pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
+    let wanted = old
+        .leads
+        .get(usize::try_from(round).ok()?.checked_sub(1)?)?;
+    let profile = |lead: &Lead| Profile {
+        group: None,
+        fields: vec![lead.source.clone()],
+    };
+    let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
+    let mut rounds = pairs.into_iter().zip(1..);
+    rounds.find_map(|((lead, _), round)| std::ptr::eq(lead?, wanted).then_some(round))
+}
+
+fn name(compiled: &Compiled, stage: Option<usize>) -> Option<&str> {
+    Some(compiled.stages.get(stage?)?.name.as_str())
+}
+
+fn source(expression: Option<&Expression>) -> String {
+    expression.map(|e| e.source.clone()).unwrap_or_default()
+}
+
+/// Pairs the most similar parts of each group first. Parts without a group are paired if they are equal, or if they are the
+/// only ones left.
+fn pair<'t, T>(
+    (old, old_profile): (&'t [T], impl Fn(&T) -> Profile),
+    (new, new_profile): (&'t [T], impl Fn(&T) -> Profile),
+) -> Pairs<'t, T> {
+    let before: Vec<Profile> = old.iter().map(old_profile).collect();
+    let after: Vec<Profile> = new.iter().map(new_profile).collect();
+    let mut candidates = Vec::new();
+    for (o, one) in before.iter().enumerate() {
+        for (n, other) in after.iter().enumerate() {
+            if one.group == other.group && (one.group.is_some() || one.fields == other.fields) {
+                let equal = one.fields.iter().zip(&other.fields).filter(|(a, b)| a == b);
+                candidates.push((Reverse(equal.count()), o, n));
+            }
+        }
+    }
+    candidates.sort_unstable();
+    let mut found: Vec<Option<usize>> = vec![None; new.len()];
+    let mut taken = vec![false; old.len()];
+    for (_, o, n) in candidates {
+        if !taken[o] && found[n].is_none() {
+            (taken[o], found[n]) = (true, Some(o));
+        }
+    }
+    let old_left = (0..old.len()).filter(|o| !taken[*o] && before[*o].group.is_none());
+    let new_left = (0..new.len()).filter(|n| found[*n].is_none() && after[*n].group.is_none());
+    let (old_left, new_left): (Vec<usize>, Vec<usize>) = (old_left.collect(), new_left.collect());
+    if let ([o], [n]) = (&old_left[..], &new_left[..]) {
+        found[*n] = Some(*o);
+    }
+    let found = found.into_iter().map(|o| o.map(|o| &old[o]));
+    found.zip(new).collect()
+}

@@ -1,0 +1,44 @@
+//! Marks that keep a migrated wait from being recomputed with the new version's duration.
+//!
+//! A pin is an entry of [`Execution::patterns`]. For a wait, it has the due time that the new version computed at the
+//! migration, followed by the due time that was kept, if the timer was pending. The pin holds until the computed time
+//! changes, so a wait on a date still follows that date. For a repeat, it has the time from which rounds are counted.
+
+use crate::execution::{Execution, RecentSignal};
+use crate::time::Time;
+
+pub(crate) fn key(place: &str) -> String {
+    format!("{place}/pinned")
+}
+
+pub(crate) fn pin(time: Time, kept: Option<Time>) -> Vec<RecentSignal> {
+    let times = std::iter::once(time).chain(kept).zip(0..);
+    times.map(|(at, step)| RecentSignal { step, at }).collect()
+}
+
+/// Whether a pattern belongs to a journey deadline, and therefore outlives the visit.
+pub(crate) fn outlives_visit(key: &str) -> bool {
+    key.starts_with("deadline/")
+}
+
+/// Whether the wait at `place` must stay as it is, although the definition says that it is `due` at this time.
+pub(crate) fn holds(state: &Execution, place: &str, due: Time) -> bool {
+    let Some([computed, kept @ ..]) = of(state, place) else {
+        return false;
+    };
+    let timer = state.timers.iter().find(|timer| timer.place == place);
+    computed.at == due && timer.is_none_or(|timer| kept.iter().any(|kept| kept.at == timer.due))
+}
+
+/// The time from which the rounds of the repeat at `place` are counted.
+pub(crate) fn rhythm_start(state: &Execution, place: &str) -> Time {
+    let pinned = of(state, place).and_then(<[RecentSignal]>::first);
+    pinned.map_or(state.visit.began.at, |start| start.at)
+}
+
+fn of<'a>(state: &'a Execution, place: &str) -> Option<&'a [RecentSignal]> {
+    if state.patterns.is_empty() {
+        return None;
+    }
+    state.patterns.get(&key(place)).map(Vec::as_slice)
+}

@@ -1,0 +1,99 @@
+//! Predicts the effect of a migration on one execution, for the plan.
+
+use super::{Filled, Versions};
+use crate::compiled::{Compiled, Deadline};
+use crate::customer::Customer;
+use crate::decide::{Moment, Refusal, rehearse, stalled_place};
+use crate::event::{Action, EventKind};
+use crate::execution::Execution;
+
+/// What a migration does to a timer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TimerFate {
+    /// It keeps its due time.
+    Kept,
+    /// It gets another due time.
+    Rescheduled,
+    /// It is new.
+    Added,
+    /// It is new, but cannot be armed until a missing value arrives.
+    Unscheduled,
+    /// It is removed.
+    Dropped,
+}
+
+/// One timer of a migrated execution.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TimerChange {
+    /// Its place in the new version or, if it is dropped, in the old one.
+    pub place: String,
+    /// What happens to it.
+    pub fate: TimerFate,
+}
+
+/// The effect of a migration, including that of the timers that would be due immediately.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Preview {
+    /// The pending and new timers.
+    pub timers: Vec<TimerChange>,
+    /// Whether the execution would change stage or end.
+    pub moves: bool,
+    /// The actions that would run.
+    pub actions: Vec<Action>,
+}
+
+/// Predicts a migration without changing anything.
+///
+/// # Errors
+/// The execution would be refused.
+pub fn preview(
+    versions: Versions<'_>,
+    state: &Execution,
+    customer: &Customer,
+    filled: &Filled,
+    moment: Moment,
+) -> Result<Preview, Refusal> {
+    let (timers, events) = rehearse(versions, state, customer, filled, moment)?;
+    let mut preview = Preview {
+        timers,
+        moves: false,
+        actions: Vec::new(),
+    };
+    for event in events {
+        match event.what {
+            EventKind::Moved { .. } | EventKind::Ended { .. } => preview.moves = true,
+            EventKind::Action(action) => preview.actions.push(action),
+            _ => {}
+        }
+    }
+    Ok(preview)
+}
+
+/// Describes the timer at a place, such as ``after 14d, to `lost` ``.
+pub fn describe_timer(compiled: &Compiled, place: &str) -> Option<String> {
+    let target = |to: Option<usize>| match to.and_then(|to| compiled.stages.get(to)) {
+        Some(stage) => format!(", to `{}`", stage.name),
+        None => String::new(),
+    };
+    let deadline = |name: &str, all: &[Deadline]| {
+        let found = all.iter().find(|deadline| deadline.place == place)?;
+        let (after, target) = (&found.after.source, target(found.to));
+        Some(format!("{name} after {after}{target}"))
+    };
+    let Some(rest) = place.strip_prefix("stage/") else {
+        return deadline("journey deadline", &compiled.deadlines);
+    };
+    let stage = super::stage_named(compiled, rest.split('/').next()?)?;
+    if let Some(found) = stage.transitions.iter().find(|t| t.place == place) {
+        Some(crate::graph::trigger(found) + &target(found.to))
+    } else if let Some(found) = stage.repeats.iter().find(|r| r.place == place) {
+        Some(format!("repeat every {}", found.every.source))
+    } else if let Some(found) = stage.reminders.iter().find(|r| r.place == place) {
+        Some(format!("reminder {}", found.describe()))
+    } else if place == stalled_place(&stage.name) {
+        let wait = stage.stalled_after.as_ref()?;
+        Some(format!("stalled after {}", wait.source))
+    } else {
+        deadline("deadline", &stage.deadlines)
+    }
+}

@@ -1,0 +1,112 @@
+//! `Executions.Migrate`, and the checks that it shares with batches and with the [`plan`].
+
+pub(crate) mod plan;
+mod summary;
+
+use super::executions::ExecutionsService;
+use super::executions::commands::Order;
+use super::journeys::published;
+use crate::context::ApiContext;
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use sojourn_engine::catalog::JourneyView;
+use sojourn_engine::convert::migration::migration_from;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::decide::ByHand;
+use sojourn_journey::migration::{Migration, Versions};
+use sojourn_proto::{rpc, v1};
+use std::sync::Arc;
+use tonic::{Code, Status};
+
+/// A valid migration, with both of its versions.
+pub(crate) struct CheckedMigration {
+    pub migration: Migration,
+    old: Arc<Compiled>,
+    new: Arc<Compiled>,
+}
+
+impl CheckedMigration {
+    fn of(
+        journey: &JourneyView,
+        migration: &v1::Migration,
+        new: Arc<Compiled>,
+    ) -> Result<CheckedMigration, Status> {
+        if migration.share > 100 {
+            let why = "expected a percentage from 1 to 100, or 0 for all executions";
+            return Err(errors::invalid_field("migration.share", why));
+        }
+        let checked = CheckedMigration {
+            migration: migration_from(migration),
+            old: version(journey, migration.from_version)?,
+            new,
+        };
+        let valid = checked.versions().check();
+        valid.map_err(|refusal| errors::invalid_field("migration", refusal.text))?;
+        Ok(checked)
+    }
+
+    fn versions(&self) -> Versions<'_> {
+        Versions {
+            migration: &self.migration,
+            old: &self.old,
+            new: &self.new,
+        }
+    }
+}
+
+/// Checks a migration between two published versions of a journey.
+///
+/// # Errors
+/// The journey or a version does not exist, or the stage map or share is invalid.
+pub(crate) fn validate(
+    api: &ApiContext,
+    workspace: &str,
+    journey: &str,
+    migration: &v1::Migration,
+) -> Result<CheckedMigration, Status> {
+    let journey = published(api, workspace, journey)?;
+    let new = version(&journey, migration.to_version)?;
+    CheckedMigration::of(&journey, migration, new)
+}
+
+fn version(journey: &JourneyView, number: u32) -> Result<Arc<Compiled>, Status> {
+    let name = &journey.name;
+    let Some(version) = journey.versions.get(&number).filter(|v| !v.deleted) else {
+        let text = format!("{name} has no version {number}");
+        return Err(with_reason(Code::NotFound, "not_found", text));
+    };
+    version.compiled.clone().map_err(|why| {
+        let text = format!("version {number} of {name} cannot be compiled by this server: {why}");
+        with_reason(Code::FailedPrecondition, "unreadable_journey", text)
+    })
+}
+
+fn required(migration: Option<&v1::Migration>) -> Result<&v1::Migration, Status> {
+    migration.ok_or_else(|| errors::invalid_field("migration", "it is missing"))
+}
+
+impl ExecutionsService {
+    pub(crate) async fn migrate(
+        &self,
+        call: CallContext,
+        request: v1::MigrateRequest,
+    ) -> Result<v1::CommandResponse, Status> {
+        let migration = required(request.migration.as_ref())?;
+        let what = ByHand::Migrate(Box::new(migration_from(migration)));
+        let order = Order::of(request.command.clone(), what)?;
+        if !call.forwarded {
+            let execution = request.command.as_ref().and_then(|c| c.execution.clone());
+            let workspace = execution.as_ref().map(|e| e.workspace.clone());
+            let get = v1::GetExecutionRequest {
+                execution,
+                options: None,
+            };
+            let found = self.get(call, get).await?.execution.unwrap_or_default();
+            let workspace = workspace.unwrap_or_default();
+            let workspace = super::common::fields::workspace(&workspace)?;
+            validate(&self.api, workspace, &found.journey, migration)?;
+        }
+        self.command(&call, &order, &request, rpc::executions::Migrate)
+            .await
+    }
+}

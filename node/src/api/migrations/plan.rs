@@ -1,0 +1,180 @@
+//! `Journeys.PlanMigration`, which tries a migration on copies of the executions. It changes nothing.
+
+use super::summary::{self, Summary};
+use super::{CheckedMigration, required, validate};
+use crate::api::common::every_shard::every_shard;
+use crate::api::common::fields::workspace;
+use crate::api::executions::filter::Filter;
+use crate::api::executions::list::walk;
+use crate::api::executions::{reading, unreadable};
+use crate::api::journeys::{JourneysService, published};
+use crate::errors;
+use crate::forward::context::CallContext;
+use sojourn_engine::shard::customer::{CustomerState, customer_of};
+use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_engine::shard::read_backfill;
+use sojourn_journey::activity::Occurrences;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::contact::message::{action_at, is_internal};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::{Gate, Moment};
+use sojourn_journey::event::Action;
+use sojourn_journey::execution::{Execution, Status as ExecutionStatus};
+use sojourn_journey::migration::{Backfill, Filled, preview};
+use sojourn_journey::plan::{Catalog, JourneyState};
+use sojourn_journey::time::Time;
+use sojourn_proto::{rpc, v1};
+use std::sync::Arc;
+use std::time::Instant;
+use tonic::Status;
+
+impl JourneysService {
+    pub(crate) async fn plan_migration(
+        &self,
+        call: CallContext,
+        request: v1::PlanMigrationRequest,
+    ) -> Result<v1::PlanMigrationResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let checked = &Arc::new(self.check_migration(space, &request).await?);
+        let mut wanted = request.filter.clone().unwrap_or_default();
+        if wanted.statuses.is_empty() {
+            wanted.statuses = vec![v1::Status::Active as i32, v1::Status::Held as i32];
+        }
+        let filter = Filter::of(space, Some(wanted)).await?;
+        let filter = &Arc::new(filter.with_linked(&self.api, &call).await?);
+        // Shards take turns, so each gets only part of the time for trying its executions. Counting them is cheap.
+        let shards = call.shards(0, self.api.shards.count()).count();
+        let slice = call.left() / u32::try_from(shards.max(4)).unwrap_or(u32::MAX) * 3 / 4;
+        let here = |shard: Arc<Shard>, until| {
+            let (checked, filter) = (checked.clone(), filter.clone());
+            reading(move || {
+                let summary = of_shard(&shard, &checked, &filter, Instant::now() + slice, until);
+                summary.map_err(|e| unreadable(&e))
+            })
+        };
+        let method = rpc::journeys::PlanMigration;
+        let (parts, missing) = every_shard(&self.api, &call, &request, here, method).await?;
+        Ok(summary::merge(checked.versions(), parts, missing))
+    }
+
+    async fn check_migration(
+        &self,
+        space: &str,
+        request: &v1::PlanMigrationRequest,
+    ) -> Result<CheckedMigration, Status> {
+        let migration = required(request.migration.as_ref())?;
+        if request.text.is_empty() {
+            return validate(&self.api, space, &request.journey, migration);
+        }
+        let journey = published(&self.api, space, &request.journey)?;
+        let invalid = |why: String| errors::invalid_field("text", why);
+        let new = match self.compile(space, request.text.clone()).await? {
+            Ok(checked) => checked.compiled,
+            Err(problems) => {
+                let first = problems.first().map(ToString::to_string);
+                return Err(invalid(first.unwrap_or_default()));
+            }
+        };
+        if new.name != journey.name {
+            let why = format!("it defines {}, not {}", new.name, journey.name);
+            return Err(invalid(why));
+        }
+        CheckedMigration::of(&journey, migration, Arc::new(new))
+    }
+}
+
+/// Counts a shard's executions until `until`, and tries those that it reaches before `try_until`.
+fn of_shard(
+    shard: &Arc<Shard>,
+    checked: &CheckedMigration,
+    filter: &Filter,
+    try_until: Instant,
+    until: Instant,
+) -> Result<v1::PlanMigrationResponse, ReadError> {
+    let (workspace, journey) = (filter.workspace.as_str(), &checked.old.name);
+    let view = shard.view();
+    let state = view.workspace(workspace).map(|w| w.state(journey));
+    let mut moment = Moment::now(sojourn_engine::clock::wall());
+    if matches!(state, Some(JourneyState::Held | JourneyState::Dropped)) {
+        moment.gate = Gate::Held;
+    }
+    let mut summary = Summary::default();
+    let mut result = Ok(());
+    let stopped = walk(shard, filter, None, until, |(hash, ..), execution| {
+        if execution.journey == *journey && checked.migration.selects(workspace, execution) {
+            summary.count(&execution.visit.stage);
+            if Instant::now() < try_until {
+                let trial = Trial {
+                    shard,
+                    checked,
+                    workspace,
+                    moment,
+                };
+                result = trial.run(hash, execution, &mut summary);
+            }
+        }
+        result.is_ok()
+    })?;
+    result?;
+    Ok(summary.finish(stopped.is_some()))
+}
+
+struct Trial<'a> {
+    shard: &'a Shard,
+    checked: &'a CheckedMigration,
+    workspace: &'a str,
+    moment: Moment,
+}
+
+impl Trial<'_> {
+    fn run(&self, hash: u64, execution: &Execution, into: &mut Summary) -> Result<(), ReadError> {
+        let (bucket, _) = read::bucket(self.shard, hash)?;
+        let Some(known) = customer_of(&bucket, self.workspace, &execution.customer) else {
+            return Ok(());
+        };
+        let CheckedMigration { old, new, .. } = self.checked;
+        let (customer, id) = (self.customer(known, new), execution.id(self.workspace));
+        let filled = match Backfill::new(old, new, execution, &customer) {
+            None => Ok(Filled::default()),
+            Some(mut backfill) => {
+                read_backfill::from_history(self.shard, (hash, known), id, &mut backfill)?;
+                // An adopted execution's earlier signals are on another shard, so it counts as not examined.
+                if execution.origin.is_some() && !backfill.has_start() {
+                    return Ok(());
+                }
+                backfill.finish()
+            }
+        };
+        let versions = self.checked.versions();
+        match filled.and_then(|f| preview(versions, execution, &customer, &f, self.moment)) {
+            Ok(preview) => {
+                let reaches_customer = |action: &Action| {
+                    let defined = action_at(new, &action.place);
+                    action.kind.can_be_message()
+                        && !defined.is_some_and(|defined| is_internal(defined, &customer))
+                };
+                let contacts = preview.actions.iter().any(reaches_customer);
+                let is_held =
+                    execution.status == ExecutionStatus::Held || self.moment.gate == Gate::Held;
+                into.add(preview, contacts, is_held);
+            }
+            Err(refusal) => into.refuse(refusal.text, id),
+        }
+        Ok(())
+    }
+
+    /// The customer, with the earlier signals that `happened` asks about in the new version.
+    fn customer(&self, known: &CustomerState, new: &Compiled) -> Arc<Customer> {
+        let mut customer = known.customer.clone();
+        for kind in &new.happened {
+            let number = self.shard.context.state.lock().traces.number_of(kind);
+            let steps = sojourn_paths::steps(known.trace.bytes());
+            for step in steps.filter(|step| Some(step.activity) == number) {
+                let activity = &mut Arc::make_mut(&mut customer).activity;
+                activity.record(kind, Occurrences::at(Time(step.time)));
+            }
+        }
+        customer
+    }
+}
