@@ -392,6 +392,10 @@ async fn list(
         r#where: f.condition.unwrap_or_default(),
         visited: f.visited,
         moved: f.moved,
+        started: f.started,
+        entered: f.entered,
+        ended: f.ended,
+        due: f.due,
         ..Default::default()
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);

@@ -31,6 +31,7 @@ mod email;
 mod endpoint;
 mod execution;
 mod exit;
+mod export;
 mod hook;
 mod identity;
 mod import;
@@ -43,6 +44,7 @@ mod login;
 mod mapping;
 mod output;
 mod path;
+mod period;
 mod prompt;
 mod provider;
 mod report;
@@ -183,6 +185,11 @@ pub enum Command {
     /// their configuration and path definitions.
     #[command(subcommand)]
     Path(path::PathCommand),
+    /// Export signals, stage visits or executions for a data warehouse or BI tool
+    ///
+    /// The rows describe the moment at which the export started, however long it takes. An interrupted export to a file
+    /// resumes when you repeat the command. For nightly loads, add `--state FILE`. See docs/export.md.
+    Export(export::ExportArgs),
     /// Manage incoming webhooks and Segment write keys
     ///
     /// See docs/hooks.md and docs/segment.md for examples.
@@ -312,6 +319,7 @@ async fn dispatch(
         Command::Execution(command) => execution::run(command, global, output).await,
         Command::Cluster(command) => cluster::run(command, global, output).await,
         Command::Path(command) => path::run(command, global, output).await,
+        Command::Export(args) => export::run(args, global, output).await,
         Command::Integration(command) => integration::run(command, global, output).await,
         Command::Hook(command) => hook::run(command, global, output).await,
         Command::Task(command) => task::run(command, global, output).await,

@@ -57,7 +57,7 @@ impl Output {
     }
 
     /// Where data goes that is written as a stream.
-    pub(super) fn stream(&mut self) -> &mut dyn Write {
+    pub(super) fn stream(&mut self) -> &mut (dyn Write + Send) {
         &mut *self.data
     }
 

@@ -15,6 +15,7 @@ pub mod clock;
 pub mod convert;
 pub mod disk;
 pub mod erasure;
+pub mod export;
 pub mod history;
 pub mod level;
 pub mod limits;

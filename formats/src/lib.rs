@@ -34,6 +34,7 @@ mod quotes;
 mod receipt;
 mod spool;
 mod values;
+pub mod write;
 
 pub use addresses::AddressList;
 pub use audience::{AudienceFile, ColumnHints};

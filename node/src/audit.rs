@@ -38,7 +38,8 @@ enum Recording {
 impl Recording {
     fn of(api: &ApiContext, rule: Rule, row: &AuditRow) -> Option<Recording> {
         match (row.operation.as_str(), rule) {
-            (_, Rule::Needs(Permission::AuditRead | Permission::CustomersExport)) => {
+            ("Exports.Start" | "Exports.Download", _)
+            | (_, Rule::Needs(Permission::AuditRead | Permission::CustomersExport)) => {
                 Some(Recording::Required)
             }
             (
@@ -49,7 +50,7 @@ impl Recording {
                 | "Templates.SendTest",
                 _,
             ) => Some(Recording::Immediate),
-            ("Backups.Mark" | "Paths.Traces", _) => Some(Recording::Batched),
+            ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(Recording::Batched),
             ("Executions.Count", _) => None,
             ("Paths.Report" | "SignalCatalogue.ListRecent" | "Signals.ListUnmatched", _)
             | (_, Rule::Needs(Permission::ExecutionsRead)) => {

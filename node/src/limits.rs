@@ -30,6 +30,14 @@ pub const PAGE_MAX: usize = 1_000;
 /// Bytes of a page, whatever its number of items: clients in other languages take messages of 4 MiB by default. One item may
 /// be larger alone.
 pub const PAGE_BYTES: usize = 3 << 20;
+/// Rows in a page of an export.
+pub const EXPORT_PAGE_ROWS: u32 = 10_000;
+/// The size at which a page of an export is full. Its last row may exceed it.
+pub const EXPORT_PAGE_BYTES: u32 = 2 << 20;
+/// Journeys or signal types in the filter of an export.
+pub const EXPORT_FILTER_NAMES: usize = 100;
+/// Exports that one node streams as files at the same time.
+pub const EXPORT_DOWNLOADS: usize = 4;
 /// People and service accounts in the cluster.
 pub const PRINCIPALS: usize = 10_000;
 /// Tokens and sessions in the cluster.

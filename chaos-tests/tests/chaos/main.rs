@@ -29,6 +29,8 @@ mod endpoints;
 mod entry_rules;
 mod erasure;
 mod event_logs;
+mod exports;
+mod exports_under_load;
 mod exposure;
 mod failed;
 mod guarded;

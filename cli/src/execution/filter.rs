@@ -1,5 +1,6 @@
 //! Filter flags for listing and counting executions.
 
+use crate::period;
 use sojourn_proto::v1;
 use sojourn_sdk::Identifier;
 
@@ -36,6 +37,20 @@ pub struct FilterArgs {
     /// Only executions that have moved directly from FROM to TO
     #[arg(long, value_name = "FROM:TO", value_parser = stage_move)]
     pub(super) moved: Vec<v1::StageMove>,
+    /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30
+    ///
+    /// Days are in UTC, and the last one is included. Either end of a range can be omitted or be an RFC 3339 time.
+    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    pub(super) started: Vec<v1::TimeRange>,
+    /// Only executions that entered their current stage in this period
+    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    pub(super) entered: Vec<v1::TimeRange>,
+    /// Only executions that ended in this period
+    #[arg(long, value_name = "PERIOD", value_parser = period::past)]
+    pub(super) ended: Vec<v1::TimeRange>,
+    /// Only executions whose next deadline falls in this period; 7d means within the next 7 days
+    #[arg(long, value_name = "PERIOD", value_parser = period::coming)]
+    pub(super) due: Vec<v1::TimeRange>,
     /// Only executions for which this expression is true, such as "vars.amount > 1000"
     #[arg(long = "where", value_name = "EXPRESSION")]
     pub(super) condition: Option<String>,
@@ -56,6 +71,10 @@ impl FilterArgs {
             r#where: self.condition.unwrap_or_default(),
             visited: self.visited,
             moved: self.moved,
+            started: self.started,
+            entered: self.entered,
+            ended: self.ended,
+            due: self.due,
             ..Default::default()
         }
     }

@@ -22,6 +22,7 @@ use super::cluster::ClusterService;
 use super::customers::CustomersService;
 use super::dispatch::{self, rpcs};
 use super::executions::ExecutionsService;
+use super::exports::{self, ExportsService};
 use super::hooks::HooksService;
 use super::integrations::IntegrationsService;
 use super::journeys::{self, JourneysService};
@@ -116,6 +117,14 @@ rpcs! {
         SkipAction => ExecutionsService::skip_action, Receiver, ExecutionsAct;
         ClearIncident => ExecutionsService::clear_incident, Receiver, ExecutionsAct;
         GetReceipt => ExecutionsService::get_receipt, Receiver, SignalsSend;
+    }
+    exports: ExportsService {
+        Start => ExportsService::start, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        Read => ExportsService::read, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        Download => ExportsService::download, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        GetShardIndex => exports::shard::index, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        ListShardRows => exports::shard::rows, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        ListAdoptions => exports::shard::adoptions, Receiver, NodesOnly;
     }
     hooks: HooksService {
         Put => HooksService::put, Receiver, SignalsDefine;

@@ -5,6 +5,7 @@
 use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor, ReflectMessage, Value};
 use sojourn_engine::audit::{Operation, pseudonym_text};
 use sojourn_journey::signal::Identifier;
+use sojourn_journey::time::Time;
 use sojourn_proto::v1::{self, AuditRow};
 use std::sync::LazyLock;
 
@@ -51,11 +52,41 @@ pub(super) fn describe(
             row.object_type = "shard".to_owned();
             row.object = field("shard")?.as_u32()?.to_string();
         }
+        "Exports.Start" => {
+            let request: v1::StartExportRequest = request.transcode_to().ok()?;
+            row.object_type = "export".to_owned();
+            (row.object, row.detail) = export(request);
+        }
         "Suppressions.SetConsent" if flag("subscribed")? => row.detail = "subscribed".to_owned(),
         "Suppressions.SetConsent" => row.detail = "unsubscribed".to_owned(),
         _ => {}
     }
     Some(row)
+}
+
+/// The table of an export, and a summary of its selection.
+fn export(request: v1::StartExportRequest) -> (String, String) {
+    let selection = request.selection.unwrap_or_default();
+    let name = selection.table().as_str_name();
+    let table = name.trim_start_matches("EXPORT_TABLE_").to_lowercase();
+    let extent = match request.after.is_empty() {
+        true => "full",
+        false => "incremental",
+    };
+    let list = |label: &str, names: &[String]| match names.len() {
+        0 => None,
+        1..=3 => Some(format!("{label} {}", names.join(", "))),
+        count => Some(format!("{count} {label}")),
+    };
+    let parts = [
+        Some(extent.to_owned()),
+        list("journeys", &selection.journeys),
+        list("types", &selection.types),
+        selection.since.map(|at| format!("since {}", Time(at))),
+        selection.until.map(|at| format!("until {}", Time(at))),
+    ];
+    let parts: Vec<String> = parts.into_iter().flatten().collect();
+    (table, parts.join("; "))
 }
 
 fn method(path: &str) -> Option<MethodDescriptor> {

@@ -1,0 +1,201 @@
+//! Exports to a file so that a crash at any point loses and repeats nothing.
+//!
+//! The pages are collected in a journal next to the file. Then the file appears, whole, the position is saved, and the
+//! journal is deleted. A run that finds a journal takes the remaining steps.
+
+use super::journal::Journal;
+use super::pages::Pages;
+use super::{Exported, Job, cannot_write};
+use crate::exit::CliError;
+use crate::output::Output;
+use crate::show;
+use sojourn_proto::v1;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// How often progress is logged when there is no terminal for a bar.
+const LOG_EVERY: Duration = Duration::from_secs(10);
+
+/// The first message of a journal.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Header {
+    /// The selection as it was typed, in which an age such as `30d` does not move.
+    #[prost(string, tag = "1")]
+    request: String,
+    #[prost(string, optional, tag = "2")]
+    after: Option<String>,
+    #[prost(message, required, tag = "3")]
+    started: v1::StartExportResponse,
+}
+
+fn request_of(job: &Job) -> String {
+    let args = &job.args;
+    let selection = (job.selection.table, &args.journey, &args.types);
+    let period = (&args.since, &args.until, &args.time_zone);
+    serde_json::json!([job.client.workspace(), selection, period]).to_string()
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+pub(super) async fn export(
+    job: &Job,
+    path: &Path,
+    output: &mut Output,
+) -> Result<Exported, CliError> {
+    let name = path.display();
+    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
+        return Err(CliError::usage(format!(
+            "{name} is not a regular file; name a file, or omit --output to write to standard output"
+        )));
+    }
+    let journal_path = with_suffix(path, ".partial");
+    let failed = |error: io::Error| cannot_write(&journal_path, &error);
+    let mut journal = Journal::open(&journal_path).map_err(failed)?;
+    let found: Option<Header> = match job.args.restart {
+        true => None,
+        false => journal.read().map_err(failed)?,
+    };
+    let is_resumed = found.is_some();
+    let header = match found {
+        Some(header) => check_resumable(job, header, path)?,
+        None => {
+            let header = begin(job, path).await;
+            let header = header.inspect_err(|_| drop(fs::remove_file(&journal_path)))?;
+            journal.append(&header).map_err(failed)?;
+            header
+        }
+    };
+
+    let (mut cursor, mut fetched) = (header.started.cursor.clone(), 0);
+    while let Some(page) = journal.read::<v1::ReadExportResponse>().map_err(failed)? {
+        fetched += page.rows.len() as u64;
+        cursor = page.cursor;
+    }
+    if is_resumed {
+        let rows = show::count(fetched);
+        output.talk(format_args!("resuming the export after {rows} rows"));
+    }
+    let mut pages = Pages::new(job, cursor, fetched, output.terminal());
+    let explain = |error: CliError| {
+        let hint = "repeat the command to resume, or add --restart to start over";
+        CliError::new(error.exit, format!("{}; {hint}", error.text))
+    };
+    let mut logged = Instant::now();
+    while let Some(page) = pages.next().await.map_err(explain)? {
+        journal.append(&page).map_err(failed)?;
+        if !output.terminal() && logged.elapsed() >= LOG_EVERY {
+            logged = Instant::now();
+            let (percent, rows) = (page.progress * 100.0, show::count(pages.rows));
+            output.talk(format_args!("{percent:.0}% done, {rows} rows"));
+        }
+    }
+    journal.sync().map_err(failed)?;
+
+    let notes = write_table(job, &mut journal, &header.started, pages.rows, path).await;
+    let notes = notes.map_err(|error| explain(cannot_write(path, &error)))?;
+    job.save_position(&header.started).map_err(explain)?;
+    fs::remove_file(&journal_path).map_err(failed)?;
+    Ok(Exported {
+        started: header.started,
+        rows: pages.rows,
+        resumed: is_resumed.then_some(fetched),
+        notes,
+    })
+}
+
+async fn begin(job: &Job, path: &Path) -> Result<Header, CliError> {
+    if job.args.state.is_some() && !job.args.overwrite && path.exists() {
+        return Err(CliError::no(format!(
+            "{} exists, and an export with --state would not repeat its rows; choose another name, or add --overwrite",
+            path.display()
+        )));
+    }
+    Ok(Header {
+        request: request_of(job),
+        after: job.after.clone(),
+        started: job.start().await?,
+    })
+}
+
+fn check_resumable(job: &Job, header: Header, path: &Path) -> Result<Header, CliError> {
+    // The interrupted run may have got as far as saving its position.
+    let is_saved = job.args.state.is_some() && job.after.as_ref() == Some(&header.started.position);
+    let difference = if header.request != request_of(job) {
+        "had another table, filter or workspace"
+    } else if header.after != job.after && !is_saved {
+        "started from another position"
+    } else {
+        return Ok(header);
+    };
+    Err(CliError::no(format!(
+        "an interrupted export to {} {difference}; add --restart to discard it",
+        path.display()
+    )))
+}
+
+async fn write_table(
+    job: &Job,
+    journal: &mut Journal,
+    started: &v1::StartExportResponse,
+    mut rows: u64,
+    path: &Path,
+) -> io::Result<Vec<String>> {
+    let new = Replacement::create(path)?;
+    let mut writer = job.writer(started, &new.file)?;
+    journal.rewind();
+    journal.read::<Header>()?;
+    while let Some(page) = journal.read::<v1::ReadExportResponse>()? {
+        writer.write_page(&page.rows)?;
+        rows = rows.saturating_sub(page.rows.len() as u64);
+        // Lets Ctrl-C through.
+        tokio::task::yield_now().await;
+    }
+    if rows > 0 {
+        return Err(io::Error::other("some of the fetched rows are unreadable"));
+    }
+    let notes = writer.finish()?;
+    new.commit()?;
+    Ok(notes)
+}
+
+/// A temporary file that takes the place of another in one step.
+pub(super) struct Replacement<'a> {
+    pub file: File,
+    temporary: PathBuf,
+    path: &'a Path,
+}
+
+impl Replacement<'_> {
+    pub fn create(path: &Path) -> io::Result<Replacement<'_>> {
+        let temporary = with_suffix(path, ".partial.tmp");
+        let file = File::create(&temporary)?;
+        if let Ok(old) = fs::metadata(path) {
+            file.set_permissions(old.permissions())?;
+        }
+        Ok(Replacement {
+            file,
+            temporary,
+            path,
+        })
+    }
+
+    pub fn commit(&self) -> io::Result<()> {
+        self.file.sync_all()?;
+        fs::rename(&self.temporary, self.path)?;
+        let parent = self.path.parent().filter(|p| !p.as_os_str().is_empty());
+        File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+    }
+}
+
+impl Drop for Replacement<'_> {
+    fn drop(&mut self) {
+        // After a commit, there is nothing to delete.
+        drop(fs::remove_file(&self.temporary));
+    }
+}

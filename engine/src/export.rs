@@ -1,0 +1,165 @@
+//! Derives the rows of exports from one shard's history.
+//!
+//! An export covers a window of the shard's log. Each customer's decisions are replayed up to the end of that window, so a
+//! row does not depend on when it is read, on which replica, or on whether the customer is in memory.
+
+mod replay;
+mod rows;
+
+pub use replay::adoption;
+pub use rows::columns;
+
+use crate::shard::customer::Slot;
+use crate::shard::decision::Decision;
+use crate::shard::read::{ReadError, Replica, records_while};
+use prost::Message;
+use sojourn_proto::v1::{self, ExportTable};
+use std::ops::Bound;
+
+/// Customers that are looked up under one lock.
+const CUSTOMERS_PER_LOCK: usize = 256;
+
+/// Returns the next rows of a shard. `is_time_up` is asked between customers.
+///
+/// # Errors
+/// The history cannot be read.
+pub fn shard_rows(
+    replica: &impl Replica,
+    request: &v1::ListShardRowsRequest,
+    is_time_up: impl Fn() -> bool,
+) -> Result<v1::ListShardRowsResponse, ReadError> {
+    let everything = v1::ExportSelection::default();
+    let mut page = Page {
+        request,
+        selection: request.selection.as_ref().unwrap_or(&everything),
+        window: request.window.unwrap_or_default(),
+        from: request.from.unwrap_or_default(),
+        place: v1::ExportPlace::default(),
+        bytes: 0,
+        response: v1::ListShardRowsResponse::default(),
+    };
+    if page.window.after >= page.window.up_to {
+        return Ok(page.response);
+    }
+    let mut start = Bound::Included(page.from.customer);
+    loop {
+        let slots: Vec<(u64, Slot)> = {
+            let state = replica.state().lock();
+            let slots = state.buckets.iter_from(start).take(CUSTOMERS_PER_LOCK);
+            slots.map(|(hash, slot)| (*hash, slot.clone())).collect()
+        };
+        if slots.is_empty() {
+            return Ok(page.response);
+        }
+        for (hash, slot) in slots {
+            page.place = v1::ExportPlace {
+                customer: hash,
+                ..Default::default()
+            };
+            if matches!(start, Bound::Excluded(_)) && is_time_up() {
+                page.response.next = Some(page.place);
+            } else {
+                page.add_customer(replica, hash, &slot)?;
+            }
+            if page.is_full() {
+                return Ok(page.response);
+            }
+            start = Bound::Excluded(hash);
+        }
+    }
+}
+
+/// Collects the rows of one response.
+struct Page<'a> {
+    request: &'a v1::ListShardRowsRequest,
+    selection: &'a v1::ExportSelection,
+    window: v1::ExportWindow,
+    /// Earlier pages had the rows before this place.
+    from: v1::ExportPlace,
+    /// The place of the next row.
+    place: v1::ExportPlace,
+    bytes: usize,
+    response: v1::ListShardRowsResponse,
+}
+
+impl Page<'_> {
+    fn is_full(&self) -> bool {
+        self.response.next.is_some()
+    }
+
+    /// Starts the rows of a decision.
+    fn begin(&mut self, index: u64, sub: u32) {
+        (self.place.index, self.place.sub, self.place.row) = (index, sub, 0);
+    }
+
+    fn push(&mut self, row: v1::ExportRow, unless: Option<v1::ExecutionHandover>) {
+        let order = |p: &v1::ExportPlace| (p.customer, p.index, p.sub, p.row);
+        let place = self.place;
+        self.place.row += 1;
+        if self.is_full() || order(&place) < order(&self.from) {
+            return;
+        }
+        let count = self.response.rows.len() as u32;
+        let has_room =
+            count < self.request.max_rows && self.bytes < self.request.max_bytes as usize;
+        if count > 0 && !has_room {
+            self.response.next = Some(place);
+            return;
+        }
+        self.bytes += row.encoded_len();
+        self.response.rows.push(row);
+        if let Some(handover) = unless {
+            self.response.unless.insert(count, handover);
+        }
+    }
+
+    fn add_customer(
+        &mut self,
+        replica: &impl Replica,
+        hash: u64,
+        slot: &Slot,
+    ) -> Result<(), ReadError> {
+        if !self.has_news(replica, hash, slot)? {
+            return Ok(());
+        }
+        if let ExportTable::Visits | ExportTable::Executions = self.selection.table() {
+            return replay::add_rows(self, replica, hash);
+        }
+        let resumed = (hash == self.from.customer).then_some(self.from.index);
+        let first = resumed.unwrap_or(0).max(self.window.after + 1);
+        records_while(replica, hash, first, |record| {
+            if record.index > self.window.up_to {
+                return Ok(false);
+            }
+            let decision = Decision::decode(&record.bytes)?;
+            if decision.workspace == self.request.workspace {
+                self.begin(record.index, record.sub);
+                let id = format!("{}:{}:{}", replica.shard(), record.index, record.sub);
+                for row in rows::of_decision(self.selection, &id, &decision)? {
+                    self.push(row, None);
+                }
+            }
+            Ok(!self.is_full())
+        })
+    }
+
+    /// Whether the hash may have decisions of the workspace within the window.
+    fn has_news(&self, replica: &impl Replica, hash: u64, slot: &Slot) -> Result<bool, ReadError> {
+        let workspace = &self.request.workspace;
+        // Opening a customer costs about as much as reading a record, and an increment skips most customers without either.
+        let bucket = match self.window.after {
+            0 => slot.open()?,
+            _ => None,
+        };
+        if let Some(bucket) = bucket {
+            return Ok(bucket.iter().any(|c| c.workspace == *workspace));
+        }
+        let mut found = false;
+        records_while(replica, hash, self.window.after + 1, |record| {
+            let is_within = record.index <= self.window.up_to;
+            found = is_within && Decision::decode(&record.bytes)?.workspace == *workspace;
+            Ok(is_within && !found)
+        })?;
+        Ok(found)
+    }
+}

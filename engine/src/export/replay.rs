@@ -1,0 +1,272 @@
+//! Replays a customer's decisions into visits and executions.
+//!
+//! A row is final once its visit or execution has ended, and is written at that decision. The rows of live executions
+//! follow at the end, unless they are the same as in the previous export.
+//!
+//! A merge moves live executions to another shard, whose window may end before or after it. The last customer who has an
+//! execution within their own window writes its rows. When that cannot be decided here, a row names the handover, and the
+//! node that serves the export asks the other shard for its [`adoption`].
+
+use super::Page;
+use super::rows::{self, VisitEnd};
+use crate::convert::Unreadable;
+use crate::convert::linking::packed_from;
+use crate::convert::value::{identifier_from, identifier_to};
+use crate::shard::decision::Decision;
+use crate::shard::read::{ReadError, Replica, records_while};
+use sojourn_journey::event::EventKind;
+use sojourn_journey::evolve::evolve;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::stored::{cause::Cause, link_step::Step};
+use sojourn_proto::v1::{self, ExportTable};
+use std::collections::BTreeMap;
+
+/// The customer key, journey, instance key and run of an execution.
+type Key = (Identifier, String, Option<String>, u32);
+
+/// An execution that has not ended.
+struct Live {
+    execution: Execution,
+    /// The key and revision of the customer from whom it was adopted.
+    adopted_from: Option<(Option<v1::Identifier>, u64)>,
+    /// Its row at the end of the previous export.
+    exported: Option<v1::ExportRow>,
+    /// Its row at the end of the window, and the visit that it was in.
+    current: Option<(v1::ExportRow, u32)>,
+    /// The merge that it is part of, unless that was declined.
+    handover: Option<v1::ExecutionHandover>,
+}
+
+impl Live {
+    fn new(execution: Execution) -> Live {
+        Live {
+            execution,
+            adopted_from: None,
+            exported: None,
+            current: None,
+            handover: None,
+        }
+    }
+}
+
+/// Something that a decision has brought to an end.
+enum Ending<'a> {
+    Visit(&'a Execution, VisitEnd<'a>),
+    Execution(&'a Execution),
+}
+
+/// The live executions of the customers of one hash.
+#[derive(Default)]
+struct Replay {
+    live: BTreeMap<Key, Live>,
+    /// Executions that a merge has taken away.
+    departed: Vec<Live>,
+}
+
+impl Replay {
+    fn apply(
+        &mut self,
+        decision: &Decision,
+        mut ended: impl FnMut(Ending<'_>),
+    ) -> Result<(), Unreadable> {
+        if let Cause::Link(link) = &decision.cause
+            && let Some(step) = &link.step
+        {
+            self.link(decision, step)?;
+        }
+        for part in &decision.parts {
+            let Some(first) = part.events.first() else {
+                continue;
+            };
+            let (journey, instance) = (part.journey.clone(), part.instance.clone());
+            let key = (decision.customer.clone(), journey, instance, part.run);
+            let started = || Execution::begin(first).map(Live::new);
+            // Events after the end, such as the results of actions, change no row.
+            let Some(mut live) = self.live.remove(&key).or_else(started) else {
+                continue;
+            };
+            for event in &part.events {
+                if let EventKind::Moved { .. } | EventKind::Ended { .. } = event.what {
+                    ended(Ending::Visit(&live.execution, VisitEnd::By(event)));
+                }
+                evolve(&mut live.execution, event);
+            }
+            if live.execution.is_ended() {
+                ended(Ending::Execution(&live.execution));
+                // The window ended earlier, so its row from then still counts.
+                live.handover = None;
+                self.departed.extend(live.current.is_some().then_some(live));
+            } else {
+                self.live.insert(key, live);
+            }
+        }
+        Ok(())
+    }
+
+    fn link(&mut self, decision: &Decision, step: &Step) -> Result<(), Unreadable> {
+        let is_own = |key: &Key| key.0 == decision.customer;
+        match step {
+            Step::Freeze(freeze) => {
+                for (_, live) in self.live.iter_mut().filter(|(key, _)| is_own(key)) {
+                    live.handover = Some(v1::ExecutionHandover {
+                        execution: live.execution.id(&decision.workspace).to_string(),
+                        from: Some(identifier_to(&decision.customer)),
+                        revision: freeze.revision + 1,
+                        to: freeze.into.as_ref().and_then(|into| into.key.clone()),
+                    });
+                }
+            }
+            Step::Finish(finish) if finish.adopted => {
+                let gone = self.live.extract_if(.., |key, _| is_own(key));
+                self.departed.extend(gone.map(|(_, live)| live));
+            }
+            Step::Finish(_) => {
+                for (_, live) in self.live.iter_mut().filter(|(key, _)| is_own(key)) {
+                    live.handover = None;
+                }
+            }
+            Step::Adopt(adopt) => {
+                let link = adopt.link.as_ref();
+                let adopted = packed_from(&adopt.packed)?.executions;
+                for e in adopted.iter().filter(|e| !e.is_ended()) {
+                    let (journey, instance) = (e.journey.clone(), e.instance.clone());
+                    let key = (decision.customer.clone(), journey, instance, e.run);
+                    let live = Live {
+                        adopted_from: link.map(|link| (link.identifier.clone(), link.revision)),
+                        ..Live::new((**e).clone())
+                    };
+                    self.live.insert(key, live);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn into_all(self) -> impl Iterator<Item = Live> {
+        self.departed.into_iter().chain(self.live.into_values())
+    }
+}
+
+/// Adds the visits or executions of one hash to a page.
+pub(super) fn add_rows(
+    page: &mut Page<'_>,
+    replica: &impl Replica,
+    hash: u64,
+) -> Result<(), ReadError> {
+    let (request, selection, window) = (page.request, page.selection, page.window);
+    let workspace = request.workspace.as_str();
+    let is_visits = selection.table() == ExportTable::Visits;
+    let live_row = |e: &Execution| match is_visits {
+        true => rows::visit(selection, workspace, e, VisitEnd::Open),
+        false => rows::execution(selection, workspace, e),
+    };
+    // Notes the rows at the end of the window, and returns how many there are.
+    let close = |replay: &mut Replay| {
+        let mut count = 0;
+        for live in replay.live.values_mut().chain(&mut replay.departed) {
+            let row = live_row(&live.execution).filter(|row| live.exported.as_ref() != Some(row));
+            live.current = row.map(|row| (row, live.execution.visit.number));
+            count += usize::from(live.current.is_some());
+        }
+        count
+    };
+    let mut replay = Replay::default();
+    let (mut is_opened, mut is_closed) = (false, false);
+    records_while(replica, hash, 0, |record| {
+        if record.index > window.after && !std::mem::replace(&mut is_opened, true) {
+            for live in replay.live.values_mut() {
+                live.exported = live_row(&live.execution);
+            }
+        }
+        // Past the window, the replay continues only to learn where live executions went.
+        if record.index > window.up_to
+            && !std::mem::replace(&mut is_closed, true)
+            && close(&mut replay) == 0
+        {
+            return Ok(false);
+        }
+        let decision = Decision::decode(&record.bytes)?;
+        if decision.workspace != workspace {
+            return Ok(true);
+        }
+        page.begin(record.index, record.sub);
+        let is_within = is_opened && !is_closed;
+        replay.apply(&decision, |ending| {
+            let row = match ending {
+                Ending::Visit(e, end) if is_within && is_visits => {
+                    rows::visit(selection, workspace, e, end)
+                }
+                Ending::Execution(e) if is_within && !is_visits => {
+                    rows::execution(selection, workspace, e)
+                }
+                Ending::Visit(..) | Ending::Execution(_) => None,
+            };
+            if let Some(row) = row {
+                page.push(row, None);
+            }
+        })?;
+        if record.index <= window.settled {
+            replay.departed.clear();
+        }
+        Ok(!page.is_full())
+    })?;
+    if !is_closed {
+        close(&mut replay);
+    }
+    // Sorted, because what happens after the window must not change the rows' places.
+    let mut all: Vec<Live> = replay.into_all().collect();
+    all.sort_by_cached_key(|live| {
+        let e = &live.execution;
+        (e.id(workspace).to_string(), e.run)
+    });
+    page.begin(u64::MAX, 0);
+    for live in all {
+        if let Some((row, visit)) = live.current {
+            // The adopting customer knows nothing of the visits that ended before the merge.
+            let is_shared = !is_visits || visit == live.execution.visit.number;
+            page.push(row, live.handover.filter(|_| is_shared));
+        }
+    }
+    Ok(())
+}
+
+/// Finds out whether a merge had moved an execution to its new customer by a log index.
+///
+/// # Errors
+/// The history cannot be read.
+pub fn adoption(
+    replica: &impl Replica,
+    workspace: &str,
+    handover: &v1::ExecutionHandover,
+    up_to: u64,
+) -> Result<v1::ExecutionAdoption, ReadError> {
+    let to = identifier_from(handover.to.clone().unwrap_or_default());
+    let merge = (handover.from.clone(), handover.revision);
+    let (mut replay, mut adopted) = (Replay::default(), false);
+    records_while(replica, customer_hash(workspace, &to), 0, |record| {
+        let decision = Decision::decode(&record.bytes)?;
+        if decision.workspace != workspace || decision.customer != to {
+            return Ok(true);
+        }
+        if let Cause::Link(step) = &decision.cause
+            && let Some(Step::Adopt(adopt)) = &step.step
+            && let Some(link) = &adopt.link
+        {
+            adopted = record.index <= up_to && (link.identifier.clone(), link.revision) == merge;
+        }
+        replay.apply(&decision, |_| {})?;
+        Ok(!adopted)
+    })?;
+    let mut all = replay.into_all();
+    let found = all.find(|live| {
+        live.adopted_from.as_ref() == Some(&merge)
+            && live.execution.id(workspace).to_string() == handover.execution
+    });
+    Ok(v1::ExecutionAdoption {
+        adopted,
+        onward: found.and_then(|live| live.handover).filter(|_| !adopted),
+    })
+}

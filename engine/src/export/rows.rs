@@ -1,0 +1,308 @@
+//! The columns of each exported table, and the rows that a selection keeps. docs/export.md explains the columns.
+
+use crate::convert::linking::link_from;
+use crate::convert::{Unreadable, need};
+use crate::shard::decision::Decision;
+use sojourn_journey::event::{Cause, Event, EventKind};
+use sojourn_journey::execution::{Execution, Status};
+use sojourn_journey::time::Time;
+use sojourn_journey::value::Value;
+use sojourn_proto::stored::{self, link_step::Step};
+use sojourn_proto::v1::export_column::Type;
+use sojourn_proto::v1::value::Kind;
+use sojourn_proto::v1::{self, ExportRow, ExportSelection, ExportTable};
+
+const SIGNALS: &[(&str, Type)] = &[
+    ("row_id", Type::Text),
+    ("signal_id", Type::Text),
+    ("source", Type::Text),
+    ("type", Type::Text),
+    ("occurred_at", Type::Time),
+    ("received_at", Type::Time),
+    ("identifier", Type::Text),
+    ("customer", Type::Text),
+    ("identifiers", Type::Json),
+    ("data", Type::Json),
+    ("attributes", Type::Json),
+    ("execution_ids", Type::Json),
+    ("imported", Type::Bool),
+];
+
+/// The first columns of both visits and executions.
+const EXECUTION_KEY: &[(&str, Type)] = &[
+    ("execution_id", Type::Text),
+    ("journey", Type::Text),
+    ("version", Type::Integer),
+    ("identifier", Type::Text),
+    ("customer", Type::Text),
+    ("instance", Type::Text),
+];
+
+const VISITS: &[(&str, Type)] = &[
+    ("visit", Type::Integer),
+    ("stage", Type::Text),
+    ("state", Type::Text),
+    ("entered_at", Type::Time),
+    ("left_at", Type::Time),
+    ("duration_s", Type::Float),
+    ("next_stage", Type::Text),
+    ("left_by", Type::Text),
+    ("transition", Type::Text),
+];
+
+const EXECUTIONS: &[(&str, Type)] = &[
+    ("run", Type::Integer),
+    ("status", Type::Text),
+    ("stage", Type::Text),
+    ("outcome", Type::Text),
+    ("visits", Type::Integer),
+    ("started_at", Type::Time),
+    ("entered_at", Type::Time),
+    ("ended_at", Type::Time),
+    ("duration_s", Type::Float),
+    ("goal_at", Type::Time),
+    ("overdue", Type::Bool),
+    ("stalled", Type::Bool),
+    ("incident", Type::Bool),
+    ("variables", Type::Json),
+];
+
+const MERGES: &[(&str, Type)] = &[
+    ("row_id", Type::Text),
+    ("change", Type::Text),
+    ("changed_at", Type::Time),
+    ("identifier", Type::Text),
+    ("customer", Type::Text),
+    ("into_identifier", Type::Text),
+    ("into_customer", Type::Text),
+];
+
+/// The columns of a table. The node that serves an export adds the value of the last one, `exported_at`.
+pub fn columns(table: ExportTable) -> Vec<v1::ExportColumn> {
+    let own = match table {
+        ExportTable::Unspecified => Vec::new(),
+        ExportTable::Signals => SIGNALS.to_vec(),
+        ExportTable::Visits => [EXECUTION_KEY, VISITS].concat(),
+        ExportTable::Executions => [EXECUTION_KEY, EXECUTIONS].concat(),
+        ExportTable::Merges => MERGES.to_vec(),
+    };
+    let all = own.into_iter().chain([("exported_at", Type::Time)]);
+    all.map(|(name, kind)| v1::ExportColumn {
+        name: name.to_owned(),
+        r#type: kind.into(),
+    })
+    .collect()
+}
+
+const NULL: Kind = Kind::Null(0);
+
+fn text(value: &str) -> Kind {
+    Kind::String(value.to_owned())
+}
+
+fn time(value: Time) -> Kind {
+    Kind::Timestamp(value.0)
+}
+
+/// As in reports, an end that was reported to precede the start makes a duration of zero.
+fn seconds(start: Time, end: Time) -> Kind {
+    Kind::Double(end.since(start).0.max(0) as f64 / 1e6)
+}
+
+fn object(json: &[u8]) -> Kind {
+    match json {
+        [] => text("{}"),
+        json => text(&String::from_utf8_lossy(json)),
+    }
+}
+
+fn row(cells: impl IntoIterator<Item = Kind>) -> ExportRow {
+    let values = cells.into_iter().map(|kind| v1::Value { kind: Some(kind) });
+    ExportRow {
+        values: values.collect(),
+    }
+}
+
+fn is_in_period(selection: &ExportSelection, time: Time) -> bool {
+    selection.since.is_none_or(|since| time.0 >= since)
+        && selection.until.is_none_or(|until| time.0 < until)
+}
+
+fn has_journey(selection: &ExportSelection, journey: &String) -> bool {
+    selection.journeys.is_empty() || selection.journeys.contains(journey)
+}
+
+fn has_type(selection: &ExportSelection, kind: &str) -> bool {
+    let matches = |pattern: &String| match pattern.strip_suffix('*') {
+        Some(prefix) => kind.starts_with(prefix),
+        None => kind == pattern,
+    };
+    selection.types.is_empty() || selection.types.iter().any(matches)
+}
+
+/// The selected signals or merges of one decision. `id` identifies the decision in the cluster.
+pub(super) fn of_decision(
+    selection: &ExportSelection,
+    id: &str,
+    decision: &Decision,
+) -> Result<Vec<ExportRow>, Unreadable> {
+    use stored::cause::Cause;
+    match (selection.table(), &decision.cause) {
+        (ExportTable::Signals, Cause::Signal(sent)) => {
+            Ok(signal(selection, id, decision, sent).into_iter().collect())
+        }
+        (ExportTable::Merges, Cause::Link(step)) if is_in_period(selection, decision.at) => {
+            merges(id, decision.at, step)
+        }
+        _ => Ok(Vec::new()),
+    }
+}
+
+fn signal(
+    selection: &ExportSelection,
+    id: &str,
+    decision: &Decision,
+    sent: &v1::Signal,
+) -> Option<ExportRow> {
+    let reached = || decision.parts.iter().filter(|p| !p.events.is_empty());
+    let is_selected = is_in_period(selection, decision.occurred)
+        && has_type(selection, &sent.r#type)
+        && (selection.journeys.is_empty() || reached().any(|p| has_journey(selection, &p.journey)));
+    if !is_selected {
+        return None;
+    }
+    let identifiers = sent.identifiers.iter();
+    let identifiers = identifiers.map(|i| serde_json::json!({ "name": i.name, "value": i.value }));
+    let executions = reached().map(|part| decision.execution_id(part).to_string());
+    Some(row([
+        text(id),
+        text(&sent.id),
+        text(&sent.source),
+        text(&sent.r#type),
+        time(decision.occurred),
+        time(decision.at),
+        text(&decision.customer.name),
+        text(&decision.customer.value),
+        Kind::String(serde_json::Value::from_iter(identifiers).to_string()),
+        object(&sent.data),
+        object(&sent.attributes),
+        Kind::String(serde_json::Value::from_iter(executions).to_string()),
+        Kind::Bool(sent.history() != v1::History::Unspecified),
+    ]))
+}
+
+fn merges(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>, Unreadable> {
+    let (change, link) = match &step.step {
+        Some(Step::Adopt(adopt)) => ("linked", adopt.link.as_ref()),
+        // The other links belong to the identifiers that leave together with the first.
+        Some(Step::Unlink(unlink)) => ("unlinked", unlink.links.first()),
+        _ => return Ok(Vec::new()),
+    };
+    let link = link_from(need(link.cloned(), "the link of a merge")?)?;
+    Ok(vec![row([
+        text(id),
+        text(change),
+        time(at),
+        text(&link.identifier.name),
+        text(&link.identifier.value),
+        text(&link.into.name),
+        text(&link.into.value),
+    ])])
+}
+
+fn execution_key(workspace: &str, e: &Execution) -> [Kind; 6] {
+    [
+        Kind::String(e.id(workspace).to_string()),
+        text(&e.journey),
+        Kind::Int64(e.version.into()),
+        text(&e.customer.name),
+        text(&e.customer.value),
+        e.instance.as_deref().map_or(NULL, text),
+    ]
+}
+
+/// How a visit ends.
+#[derive(Clone, Copy)]
+pub(super) enum VisitEnd<'a> {
+    /// It has not ended.
+    Open,
+    /// With a move, or with the end of its execution.
+    By(&'a Event),
+}
+
+/// The row of an execution's current visit, if it is selected.
+pub(super) fn visit(
+    selection: &ExportSelection,
+    workspace: &str,
+    e: &Execution,
+    end: VisitEnd<'_>,
+) -> Option<ExportRow> {
+    let entered = e.visit.began.occurred;
+    if !has_journey(selection, &e.journey) || !is_in_period(selection, entered) {
+        return None;
+    }
+    let (state, left, next, by, place) = match end {
+        VisitEnd::Open => ("current", None, "", "", ""),
+        VisitEnd::By(event) => match &event.what {
+            EventKind::Moved { to, cause, .. } => {
+                let left = Some(event.occurred);
+                ("left", left, to.as_str(), cause_word(cause), cause.place())
+            }
+            EventKind::Ended { status, .. } if *status != Status::Completed => {
+                ("left", Some(event.occurred), "", status.word(), "")
+            }
+            _ => ("final", None, "", "", ""),
+        },
+    };
+    let optional = |value: &str| if value.is_empty() { NULL } else { text(value) };
+    Some(row(execution_key(workspace, e).into_iter().chain([
+        Kind::Int64(e.visit.number.into()),
+        text(&e.visit.stage),
+        text(state),
+        time(entered),
+        left.map_or(NULL, time),
+        left.map_or(NULL, |left| seconds(entered, left)),
+        optional(next),
+        optional(by),
+        optional(place),
+    ])))
+}
+
+fn cause_word(cause: &Cause) -> &'static str {
+    match cause {
+        Cause::Signal { .. } => "signal",
+        Cause::Condition { .. } => "condition",
+        Cause::Timer { .. } => "timer",
+        Cause::Deadline { .. } => "deadline",
+        Cause::Override(_) => "override",
+    }
+}
+
+/// The row of an execution, if it is selected.
+pub(super) fn execution(
+    selection: &ExportSelection,
+    workspace: &str,
+    e: &Execution,
+) -> Option<ExportRow> {
+    let started = e.started.occurred;
+    if !has_journey(selection, &e.journey) || !is_in_period(selection, started) {
+        return None;
+    }
+    let ended = e.ended.map(|ended| ended.occurred);
+    Some(row(execution_key(workspace, e).into_iter().chain([
+        Kind::Int64(e.public_run().into()),
+        text(e.status.word()),
+        text(&e.visit.stage),
+        e.outcome.as_deref().map_or(NULL, text),
+        Kind::Int64(e.visit.number.into()),
+        time(started),
+        time(e.visit.began.occurred),
+        ended.map_or(NULL, time),
+        ended.map_or(NULL, |ended| seconds(started, ended)),
+        e.goal.map_or(NULL, time),
+        Kind::Bool(e.overdue),
+        Kind::Bool(e.stalled),
+        Kind::Bool(e.incident.is_some()),
+        Kind::String(Value::Map(e.vars.clone()).to_json()),
+    ])))
+}

@@ -1,0 +1,113 @@
+//! CSV and JSON Lines.
+
+use super::{Cell, Column, ColumnType, time_text};
+use std::io::{self, BufWriter, Write};
+
+/// RFC 4180, with line feeds. Null is an empty field, and an empty text is `""`.
+pub(super) struct Csv<W: Write> {
+    out: BufWriter<W>,
+    pub exact: bool,
+    escaped: u64,
+}
+
+impl<W: Write> Csv<W> {
+    pub fn new(columns: &[Column], out: W) -> io::Result<Csv<W>> {
+        let mut csv = Csv {
+            out: BufWriter::new(out),
+            exact: false,
+            escaped: 0,
+        };
+        let names: Vec<Cell<'_>> = columns.iter().map(|c| Cell::Text(&c.name)).collect();
+        csv.write(&names)?;
+        Ok(csv)
+    }
+
+    pub fn write(&mut self, row: &[Cell<'_>]) -> io::Result<()> {
+        for (at, cell) in row.iter().enumerate() {
+            if at > 0 {
+                self.out.write_all(b",")?;
+            }
+            match cell {
+                Cell::Null => {}
+                Cell::Text(text) if !self.exact && is_formula(text) => {
+                    self.escaped += 1;
+                    write!(self.out, "{}", quoted(&format!("={}", quoted(text))))?;
+                }
+                Cell::Text(text) if needs_quotes(text) => write!(self.out, "{}", quoted(text))?,
+                Cell::Text(text) => self.out.write_all(text.as_bytes())?,
+                Cell::Integer(number) => write!(self.out, "{number}")?,
+                Cell::Float(number) => write!(self.out, "{number:?}")?,
+                Cell::Bool(flag) => write!(self.out, "{flag}")?,
+                Cell::Time(micros) => write!(self.out, "{}", time_text(*micros)?)?,
+            }
+        }
+        self.out.write_all(b"\n")
+    }
+
+    pub fn finish(mut self) -> io::Result<Vec<String>> {
+        self.out.flush()?;
+        let note = format!(
+            "values that a spreadsheet would run as formulas were written as =\"…\" ({} in all); \
+             the other formats keep them unchanged",
+            self.escaped
+        );
+        Ok((self.escaped > 0).then_some(note).into_iter().collect())
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('"', "\"\""))
+}
+
+/// Semicolons and tabs are included because spreadsheets may split fields at them.
+fn needs_quotes(text: &str) -> bool {
+    text.is_empty() || text.trim() != text || text.contains(['"', ',', ';', '\t', '\r', '\n'])
+}
+
+/// Phone numbers, handles and random IDs such as `-Nx4_a` cannot call anything, and must stay intact for joins.
+fn is_formula(text: &str) -> bool {
+    let text = text.trim_start();
+    let is_inert = |c: char| c.is_alphanumeric() || "_-. ".contains(c);
+    let signed = text.strip_prefix(['+', '-', '@', '＋', '－', '＠']);
+    text.starts_with(['=', '＝']) || signed.is_some_and(|rest| !rest.chars().all(is_inert))
+}
+
+pub(super) struct JsonLines<W: Write> {
+    out: BufWriter<W>,
+}
+
+impl<W: Write> JsonLines<W> {
+    pub fn new(out: W) -> JsonLines<W> {
+        let out = BufWriter::new(out);
+        JsonLines { out }
+    }
+
+    pub fn write(&mut self, columns: &[Column], row: &[Cell<'_>]) -> io::Result<()> {
+        let out = &mut self.out;
+        out.write_all(b"{")?;
+        for (at, (column, cell)) in columns.iter().zip(row).enumerate() {
+            if at > 0 {
+                out.write_all(b",")?;
+            }
+            serde_json::to_writer(&mut *out, &column.name)?;
+            out.write_all(b":")?;
+            match cell {
+                Cell::Null => out.write_all(b"null")?,
+                // In valid JSON, a line break can only be white space.
+                Cell::Text(json) if column.kind == ColumnType::Json => json
+                    .split(['\r', '\n'])
+                    .try_for_each(|line| out.write_all(line.as_bytes()))?,
+                Cell::Text(text) => serde_json::to_writer(&mut *out, text)?,
+                Cell::Integer(number) => write!(out, "{number}")?,
+                Cell::Float(number) => serde_json::to_writer(&mut *out, number)?,
+                Cell::Bool(flag) => write!(out, "{flag}")?,
+                Cell::Time(micros) => write!(out, "\"{}\"", time_text(*micros)?)?,
+            }
+        }
+        out.write_all(b"}\n")
+    }
+
+    pub fn finish(mut self) -> io::Result<Vec<String>> {
+        self.out.flush().map(|()| Vec::new())
+    }
+}

@@ -1,0 +1,142 @@
+//! The `Exports` service. An export is a fixed window of every shard's log and a place in it. The client holds both as a
+//! cursor, so an export survives restarts and changes of owner.
+
+mod download;
+mod pages;
+pub(super) mod shard;
+mod tokens;
+
+use super::common::fields::workspace;
+use crate::context::ApiContext;
+use crate::errors;
+use crate::forward::context::CallContext;
+use crate::limits;
+use sojourn_engine::{clock, export};
+use sojourn_proto::v1::{self, ExportTable};
+use std::sync::Arc;
+use tokens::{Cursor, Position};
+use tokio::sync::Semaphore;
+use tonic::{Code, Status};
+
+/// The handlers of this service.
+#[derive(Clone)]
+pub struct ExportsService {
+    /// The node's shared state.
+    pub api: Arc<ApiContext>,
+    downloads: Arc<Semaphore>,
+}
+
+impl From<Arc<ApiContext>> for ExportsService {
+    fn from(api: Arc<ApiContext>) -> Self {
+        let downloads = Arc::new(Semaphore::new(limits::EXPORT_DOWNLOADS));
+        ExportsService { api, downloads }
+    }
+}
+
+impl ExportsService {
+    pub(super) async fn start(
+        &self,
+        call: CallContext,
+        request: v1::StartExportRequest,
+    ) -> Result<v1::StartExportResponse, Status> {
+        let api = &*self.api;
+        let workspace = workspace(&request.workspace)?;
+        let selection = validate(api, workspace, request.selection.unwrap_or_default())?;
+        let previous = match request.after.as_str() {
+            "" => Position::default(),
+            text => Position::decode(api, workspace, text)?.continued_by(&selection)?,
+        };
+        // A merge that had finished before the first round was adopted before the second.
+        let settled = shard::indexes(api, &call, workspace).await?;
+        let indexes = shard::indexes(api, &call, workspace).await?;
+        let position = Position {
+            cluster: api.membership.cluster.clone(),
+            workspace: workspace.to_owned(),
+            selection: Some(selection.clone()),
+            // Users pick the latest version of a row by this time, so it must rise even if the nodes' clocks differ.
+            exported_at: clock::wall().0.max(previous.exported_at.saturating_add(1)),
+            indexes,
+        };
+        Ok(v1::StartExportResponse {
+            columns: export::columns(selection.table()),
+            exported_at: position.exported_at,
+            position: position.encode(),
+            cursor: Cursor::first(previous.indexes, settled, position).encode(),
+        })
+    }
+
+    pub(super) async fn read(
+        &self,
+        call: CallContext,
+        request: v1::ReadExportRequest,
+    ) -> Result<v1::ReadExportResponse, Status> {
+        let cursor = Cursor::decode(&self.api, workspace(&request.workspace)?, &request.cursor)?;
+        let size = match request.page_size {
+            0 => limits::EXPORT_PAGE_ROWS,
+            size if size <= limits::EXPORT_PAGE_ROWS => size,
+            _ => {
+                let expected = format!("expected at most {}", limits::EXPORT_PAGE_ROWS);
+                return Err(errors::invalid_field("page_size", expected));
+            }
+        };
+        let page = pages::read(&self.api, &call, cursor, size).await?;
+        Ok(v1::ReadExportResponse {
+            progress: page.progress(),
+            cursor: page.next.map(|next| next.encode()).unwrap_or_default(),
+            rows: page.rows,
+        })
+    }
+}
+
+/// Checks a selection and puts its lists in order, so that equal selections compare equal.
+fn validate(
+    api: &ApiContext,
+    workspace: &str,
+    mut selection: v1::ExportSelection,
+) -> Result<v1::ExportSelection, Status> {
+    let invalid =
+        |field: &str, why: &str| Err(errors::invalid_field(&format!("selection.{field}"), why));
+    let table = selection.table();
+    if table == ExportTable::Unspecified {
+        return invalid("table", "expected signals, visits, executions or merges");
+    }
+    if table != ExportTable::Signals && !selection.types.is_empty() {
+        return invalid("types", "only signals can be filtered by type");
+    }
+    if table == ExportTable::Merges && !selection.journeys.is_empty() {
+        return invalid("journeys", "merges cannot be filtered by journey");
+    }
+    if let (Some(since), Some(until)) = (selection.since, selection.until)
+        && until <= since
+    {
+        return invalid("until", "the period must end after it starts");
+    }
+    let (journeys, types) = (&mut selection.journeys, &mut selection.types);
+    for (field, names) in [("journeys", journeys), ("types", types)] {
+        names.sort();
+        names.dedup();
+        if names.len() > limits::EXPORT_FILTER_NAMES {
+            let expected = format!("expected at most {}", limits::EXPORT_FILTER_NAMES);
+            return invalid(field, &expected);
+        }
+    }
+    let is_pattern = |pattern: &String| {
+        let name = pattern.strip_suffix('*').unwrap_or(pattern);
+        let is_allowed = |b: u8| b.is_ascii_alphanumeric() || b"_.-".contains(&b);
+        !pattern.is_empty() && name.len() <= 128 && name.bytes().all(is_allowed)
+    };
+    if !selection.types.iter().all(is_pattern) {
+        let expected = "expected a signal type such as order.paid, or a prefix such as order.*";
+        return invalid("types", expected);
+    }
+    let view = api.catalog.newest();
+    let known = view.workspace(workspace).map(|view| &view.journeys);
+    let is_known = |name: &&String| known.is_some_and(|known| known.contains_key(*name));
+    if let Some(name) = selection.journeys.iter().find(|name| !is_known(name)) {
+        let text = format!(
+            "there is no journey {name:.64} in workspace {workspace}; see `sojourn journey list`"
+        );
+        return Err(errors::with_reason(Code::NotFound, "not_found", text));
+    }
+    Ok(selection)
+}

@@ -1,0 +1,110 @@
+//! An export's requests to the owners of shards. Each function also handles the request when another node forwards it.
+
+use crate::api::executions::unreadable;
+use crate::context::ApiContext;
+use crate::errors;
+use crate::forward::context::{CallContext, SHARD};
+use futures::{StreamExt as _, TryStreamExt as _};
+use sojourn_engine::export;
+use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::shard::read::ReadError;
+use sojourn_proto::rpc::{self, Rpc, Unary};
+use sojourn_proto::v1;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tonic::Status;
+
+/// Shards whose index is requested at the same time.
+const CONCURRENT_SHARDS: usize = 64;
+/// How long rows are collected before a page is returned as it is.
+const PAGE_TIME: Duration = Duration::from_secs(1);
+
+/// When the collection of a page must stop.
+pub(super) fn page_deadline(call: &CallContext) -> Instant {
+    Instant::now() + PAGE_TIME.min(call.left() / 4)
+}
+
+/// Runs `read` on the owner of the call's shard, once that has applied everything committed so far.
+async fn at_owner<R: Rpc<Shape = Unary>>(
+    api: &ApiContext,
+    call: CallContext,
+    method: R,
+    request: R::Request,
+    read: impl FnOnce(&Shard, &R::Request) -> Result<R::Response, ReadError> + Copy + Send + 'static,
+) -> Result<R::Response, Status> {
+    let number = call.shard.filter(|number| *number < api.shards.count());
+    let number = number.ok_or_else(|| errors::invalid_field(SHARD, "expected a shard number"))?;
+    let shared = Arc::new(request);
+    let copy = shared.clone();
+    let here = move |shard: Arc<Shard>, _| {
+        let request = copy.clone();
+        async move {
+            let done = tokio::task::spawn_blocking(move || read(&shard, &request)).await;
+            let done = done.map_err(|error| Status::internal(error.to_string()))?;
+            done.map_err(|error| unreadable(&error))
+        }
+    };
+    let response = api.owners.read(&call, number, &*shared, None, here, method);
+    response.await
+}
+
+pub(in crate::api) async fn index(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::GetShardIndexRequest,
+) -> Result<v1::GetShardIndexResponse, Status> {
+    at_owner(
+        api,
+        call,
+        rpc::exports::GetShardIndex,
+        request,
+        |shard, _| {
+            let index = shard.context.state.lock().applied;
+            Ok(v1::GetShardIndexResponse { index })
+        },
+    )
+    .await
+}
+
+/// The last log index of every shard.
+pub(super) async fn indexes(
+    api: &ApiContext,
+    call: &CallContext,
+    workspace: &str,
+) -> Result<Vec<u64>, Status> {
+    let asked = futures::stream::iter(0..api.shards.count()).map(|number| async move {
+        let workspace = workspace.to_owned();
+        let request = v1::GetShardIndexRequest { workspace };
+        let response = index(api, call.of_shard(number), request).await;
+        response.map(|response| response.index)
+    });
+    asked.buffered(CONCURRENT_SHARDS).try_collect().await
+}
+
+pub(in crate::api) async fn rows(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::ListShardRowsRequest,
+) -> Result<v1::ListShardRowsResponse, Status> {
+    let (method, until) = (rpc::exports::ListShardRows, page_deadline(&call));
+    at_owner(api, call, method, request, move |shard, request| {
+        export::shard_rows(shard, request, || Instant::now() >= until)
+    })
+    .await
+}
+
+pub(in crate::api) async fn adoptions(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::ListAdoptionsRequest,
+) -> Result<v1::ListAdoptionsResponse, Status> {
+    let method = rpc::exports::ListAdoptions;
+    at_owner(api, call, method, request, |shard, request| {
+        let handovers = request.handovers.iter();
+        let found =
+            handovers.map(|h| export::adoption(shard, &request.workspace, h, request.up_to));
+        let adoptions = found.collect::<Result<_, _>>()?;
+        Ok(v1::ListAdoptionsResponse { adoptions })
+    })
+    .await
+}
