@@ -53,7 +53,7 @@ pub(super) fn to_json(email: Option<&Email>) -> Value {
 }
 
 /// A customer's value must not control the terminal.
-fn printable(text: &str) -> String {
+pub(super) fn printable(text: &str) -> String {
     let is_unsafe = |c: char| c.is_control() && c != '\n' && c != '\t';
     text.replace("\r\n", "\n").replace(is_unsafe, "\u{fffd}")
 }

@@ -1,11 +1,11 @@
-//! `inbox`: the mail that `dev` and `demo` collect when there is no relay.
+//! `inbox`: the actions that a sandbox captures, and the mail that `dev` and `demo` collect when there is no relay.
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{GlobalOpts, Output, email, json, show};
 use serde_json::Value;
 use sojourn_sdk::Client;
-use sojourn_sdk::wire::{InboxMessage, ListInboxResponse};
+use sojourn_sdk::wire::{CapturedRequest, InboxMessage, ListInboxResponse};
 
 /// `sojourn inbox …`.
 #[derive(Debug, clap::Subcommand)]
@@ -19,7 +19,7 @@ pub enum InboxCommand {
 /// `sojourn inbox list`.
 #[derive(Debug, clap::Args)]
 pub struct ListArgs {
-    /// Only messages whose recipient contains this text
+    /// Only messages whose recipient or endpoint contains this text
     #[arg(long, value_name = "TEXT")]
     to: Option<String>,
     /// Maximum number of messages
@@ -47,6 +47,12 @@ pub(super) async fn run(
     match command {
         InboxCommand::List(args) => {
             let inbox = list(&client, &args.to.unwrap_or_default(), args.limit).await?;
+            if inbox.sandbox {
+                output.talk(format_args!(
+                    "{} is a sandbox: these actions were captured, not sent",
+                    global.workspace
+                ));
+            }
             if output.json() {
                 output.value(&inbox.messages.iter().map(to_json).collect());
             } else if inbox.messages.is_empty() {
@@ -69,6 +75,10 @@ pub(super) async fn run(
             let message = client.inbox_message(&id).await.map_err(CliError::reading)?;
             if output.json() {
                 output.value(&to_json(&message));
+            } else if let Some(request) = &message.request {
+                let (to, summary) = (&request.to, summary(request));
+                let text = format!("To: {to}\nAction: {summary}\n\n{}", request.body);
+                output.data(email::printable(text.trim_end()));
             } else {
                 email::print(&message.email.unwrap_or_default(), args.html, output);
             }
@@ -81,7 +91,7 @@ async fn list(client: &Client, to: &str, limit: u32) -> Result<ListInboxResponse
     let inbox = client.inbox(to, limit).await.map_err(CliError::reading)?;
     if !inbox.enabled {
         return Err(CliError::no(
-            "this server has no inbox: only `sojourn dev` and `sojourn demo` without a relay collect mail",
+            "this server has no inbox for this workspace: only sandboxes have one, and `sojourn dev` and `sojourn demo` without a relay",
         ));
     }
     Ok(inbox)
@@ -97,18 +107,33 @@ fn table(messages: Vec<InboxMessage>) -> Table {
     ]);
     for message in messages {
         let email = message.email.unwrap_or_default();
+        let (to, subject) = match &message.request {
+            Some(request) => (request.to.clone(), summary(request)),
+            None => (email.to, email.subject),
+        };
         let journey = match message.test {
             true => "(test)".to_owned(),
             false => message.journey,
         };
         let received = show::time(Some(message.received_at));
-        table.row([message.id, received, email.to, journey, email.subject]);
+        table.row([message.id, received, to, journey, subject]);
     }
     table
 }
 
+/// A line such as `webhook POST /contacts`.
+fn summary(request: &CapturedRequest) -> String {
+    let line = format!("{} {} {}", request.kind, request.method, request.path);
+    line.trim_end().to_owned()
+}
+
 fn to_json(message: &InboxMessage) -> Value {
     let customer = message.customer.as_ref();
+    let request = message.request.as_ref().map(|request| {
+        serde_json::json!({
+            "kind": request.kind, "to": request.to, "method": request.method, "path": request.path, "body": request.body,
+        })
+    });
     serde_json::json!({
         "id": message.id,
         "received_at": json::time(Some(message.received_at)),
@@ -117,5 +142,6 @@ fn to_json(message: &InboxMessage) -> Value {
         "journey": (!message.test).then_some(&message.journey),
         "execution": (!message.test).then_some(&message.execution),
         "email": email::to_json(message.email.as_ref()),
+        "request": request,
     })
 }

@@ -14,7 +14,9 @@ use sojourn_sdk::Deactivation;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+mod copy;
 pub(super) mod draft;
+mod experiment;
 mod plan;
 mod publish;
 mod replay;
@@ -36,6 +38,8 @@ pub enum JourneyCommand {
     /// Manage shared drafts
     #[command(subcommand)]
     Draft(draft::DraftCommand),
+    /// Copy a journey to another workspace as a draft
+    Copy(copy::CopyArgs),
     /// List journeys
     List,
     /// Show a journey and its definition
@@ -46,6 +50,8 @@ pub enum JourneyCommand {
     ///
     /// With --json, the report also includes the count for each transition.
     Report(ReportArgs),
+    /// Compare the groups of a split, and name the winner if there is one
+    Experiment(experiment::ExperimentArgs),
     /// Reactivate a deactivated journey
     Activate(ActivateArgs),
     /// Pause a journey or close it to new customers
@@ -163,6 +169,8 @@ pub(super) async fn run(
         JourneyCommand::Plan(args) => plan::run(&args, global, output).await,
         JourneyCommand::Replay(args) => replay::run(&args, global, output).await,
         JourneyCommand::Draft(command) => draft::run(command, global, output).await,
+        JourneyCommand::Copy(args) => copy::run(&args, global, output).await,
+        JourneyCommand::Experiment(args) => experiment::run(&args, global, output).await,
         JourneyCommand::List => list(global, output).await,
         JourneyCommand::Show(args) => {
             let answer = global
@@ -190,7 +198,7 @@ pub(super) async fn run(
                     answer.version,
                     show::journey_state(info.state),
                     show::count(info.active),
-                    info.live_version
+                    publish::live(&info)
                 ));
                 let text = if args.tests {
                     &answer.tests
@@ -430,7 +438,7 @@ async fn list(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError
                 info.name.clone(),
                 info.title.clone(),
                 show::journey_state(info.state).to_owned(),
-                info.live_version.to_string(),
+                publish::live(info),
                 show::count(info.active),
             ]);
         }

@@ -338,6 +338,10 @@ fn event(e: &v1::Event) -> Value {
             )
         }
         Some(W::Unmatched(u)) => ("unmatched", json!({ "type": u.r#type })),
+        Some(W::Assigned(a)) => (
+            "assigned",
+            json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted }),
+        ),
         Some(W::GoalReached(g)) => ("goal_reached", json!({ "within": g.within })),
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),
@@ -435,10 +439,15 @@ pub(super) fn journey(info: &v1::JourneyInfo) -> Value {
             }))
         })
         .collect();
-    json!({
+    present(json!({
         "name": info.name, "title": info.title, "state": show::journey_state(info.state),
         "live_version": info.live_version, "active": info.active, "versions": versions,
-    })
+        "rollout": info.rollout.map(rollout),
+    }))
+}
+
+pub(super) fn rollout(rollout: v1::Rollout) -> Value {
+    json!({ "share": rollout.share, "previous_version": rollout.previous_version })
 }
 
 pub(super) fn problem(p: &v1::Problem) -> Value {

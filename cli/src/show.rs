@@ -180,6 +180,7 @@ pub(super) fn event(event: &v1::Event) -> String {
                 Some(Ok(v1::CauseKind::Condition)) => "condition",
                 Some(Ok(v1::CauseKind::Timer)) => "timer",
                 Some(Ok(v1::CauseKind::Deadline)) => "deadline",
+                Some(Ok(v1::CauseKind::Split)) => "split",
                 Some(Ok(v1::CauseKind::Override)) => "override",
                 _ => "other",
             };
@@ -238,6 +239,7 @@ pub(super) fn event(event: &v1::Event) -> String {
             format!("action {}: {how} (attempt {})", e.action, e.attempt)
         }
         Some(W::Unmatched(e)) => format!("unmatched {}", e.r#type),
+        Some(W::Assigned(e)) => format!("in group {} of split {}", e.group, e.split),
         Some(W::GoalReached(e)) => format!("goal reached{}", if e.within { "" } else { ", late" }),
         Some(W::Overdue(e)) => format!("overdue: {}", e.place),
         Some(W::Stalled(_)) => "stalled".to_owned(),

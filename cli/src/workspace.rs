@@ -54,6 +54,9 @@ pub struct CreateArgs {
     /// Permanent name: lower-case letters, digits, _ and -
     #[arg(value_name = "NAME")]
     name: String,
+    /// Capture outgoing actions in the inbox instead of sending them; this cannot be changed later
+    #[arg(long)]
+    sandbox: bool,
     #[command(flatten)]
     settings: SettingsArgs,
     #[command(flatten)]
@@ -134,6 +137,7 @@ impl SettingsArgs {
             company: company_changed.then_some(company),
             allowed_origins,
             audit_reads: self.audit_reads,
+            sandbox: None,
         }
     }
 }
@@ -204,9 +208,16 @@ pub(super) async fn run(
             print::details(found.map_err(CliError::reading)?, output);
         }
         WorkspaceCommand::Create(args) => {
-            let settings = args.settings.change(Workspace::default());
+            let settings = WorkspaceSettings {
+                sandbox: args.sandbox.then_some(true),
+                ..args.settings.change(Workspace::default())
+            };
             let created = client.create_workspace(&args.name, settings, args.actor.name());
-            print::changed(&created.await?, "created", output);
+            let result = match args.sandbox {
+                true => "created as a sandbox: `sojourn inbox list` shows what it would have sent",
+                false => "created",
+            };
+            print::changed(&created.await?, result, output);
         }
         WorkspaceCommand::Update(args) => {
             let updated = update(&client, args, global).await?;

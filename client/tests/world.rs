@@ -501,6 +501,13 @@ impl journeys_server::Journeys for World {
         absent()
     }
 
+    async fn copy_journey(
+        &self,
+        _: Request<v1::CopyJourneyRequest>,
+    ) -> Result<Response<v1::CopyJourneyResponse>, Status> {
+        absent()
+    }
+
     async fn delete_draft(
         &self,
         _: Request<v1::DeleteDraftRequest>,

@@ -19,6 +19,7 @@ pub mod gate;
 mod log;
 pub mod outgoing;
 mod record;
+mod sandbox;
 pub mod scheduler;
 pub mod signal;
 pub mod signature;

@@ -7,6 +7,7 @@ pub mod event;
 pub mod linking;
 pub mod migration;
 pub mod signal;
+pub mod split;
 pub mod state;
 pub mod tally;
 pub mod trial;

@@ -108,6 +108,14 @@ impl ActionKind {
         }
     }
 
+    /// Whether the action leaves the cluster, so that a sandbox must capture it.
+    pub fn is_outgoing(self) -> bool {
+        match self.destination() {
+            Destination::Endpoint | Destination::Relay | Destination::Worker => true,
+            Destination::Person | Destination::Journeys | Destination::Log => false,
+        }
+    }
+
     /// The feature that a cluster needs to publish a journey with this kind. A new kind needs a new feature.
     pub fn feature(self) -> Option<Feature> {
         match self {

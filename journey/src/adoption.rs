@@ -259,7 +259,9 @@ pub fn settle(
     moment: Moment,
 ) -> Vec<(Execution, Vec<Event>)> {
     let mut changed = Vec::new();
+    let mut assigned: Option<Customer> = None;
     for before in executions.iter().filter(|e| !e.is_ended()) {
+        let customer = assigned.as_ref().unwrap_or(customer);
         let held = matches!(
             catalog.state(&before.journey),
             JourneyState::Held | JourneyState::Dropped
@@ -290,6 +292,9 @@ pub fn settle(
                 let events = decide::decide(&compiled, &state, customer, Input::Customer, moment);
                 record(&mut state, events.unwrap_or_default());
             }
+        }
+        if let Some(after) = customer.with_assignments(&before.journey, &all) {
+            assigned = Some(after);
         }
         if !all.is_empty() {
             changed.push((state, all));

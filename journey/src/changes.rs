@@ -134,6 +134,10 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
         };
         add(parts::ways(old, before), parts::ways(new, after));
         add(
+            parts::group_ways(old, before),
+            parts::group_ways(new, after),
+        );
+        add(
             deadlines(old, &before.deadlines),
             deadlines(new, &after.deadlines),
         );

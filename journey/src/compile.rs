@@ -6,6 +6,7 @@ mod entry;
 mod message;
 mod remind;
 mod rules;
+mod split;
 mod stage;
 mod steps;
 mod task;
@@ -201,6 +202,7 @@ impl<'k> Builder<'k> {
         if definition.zone.is_some() || definition.lookback.is_some() {
             self.features.insert(Feature::ZoneAndLookback);
         }
+        self.check_split_names(definition);
         let entry = self.entry(definition);
         let exit = self.exit(definition);
         let goal = self.goal(definition);
@@ -239,6 +241,7 @@ impl<'k> Builder<'k> {
         let text = |prose: &Option<definition::Prose>| prose.as_ref().map(|p| p.text.clone());
         let mut compiled = Compiled {
             name: definition.journey.text.clone(),
+            workspace: "default".to_owned(),
             title: text(&definition.title).unwrap_or_else(|| definition.journey.text.clone()),
             description: text(&definition.description).unwrap_or_default(),
             stages: stages.into_iter().collect::<Option<_>>()?,

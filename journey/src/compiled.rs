@@ -5,6 +5,7 @@ use crate::action_kind::ActionKind;
 use crate::expr::Expression;
 use crate::feature::Feature;
 use crate::reminder::Reminder;
+use crate::split::{Group, Split};
 use crate::template::Template;
 use crate::time::{Span, Time};
 use crate::wait::Wait;
@@ -17,6 +18,8 @@ use std::str::FromStr;
 pub struct Compiled {
     /// The journey's name.
     pub name: String,
+    /// The workspace whose name goes into draws: `default`, unless set with [`Compiled::in_workspace`].
+    pub workspace: String,
     /// Its title, or its name.
     pub title: String,
     /// What it is for.
@@ -121,6 +124,11 @@ impl Compiled {
 }
 
 impl Stage {
+    /// The groups of its split; none if it is not a split stage.
+    pub fn groups(&self) -> &[Group] {
+        self.split.as_ref().map_or(&[], |split| &split.groups)
+    }
+
     fn asks_about_customer(&self) -> bool {
         let mut waits = self
             .stalled_after
@@ -168,6 +176,8 @@ pub struct Stage {
     pub deadlines: Vec<Deadline>,
     /// Ways out, in order of precedence.
     pub transitions: Vec<Transition>,
+    /// Its split, if it is a split stage.
+    pub split: Option<Split>,
 }
 
 /// A reaction to a trigger: a move, actions, or both.

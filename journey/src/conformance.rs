@@ -130,6 +130,10 @@ fn without_signal(journey: &Compiled, stage: &Stage) -> Vec<JourneyPosition> {
     if stage.end.is_some() {
         return vec![JourneyPosition::After];
     }
+    if stage.split.is_some() {
+        let groups = stage.groups().iter();
+        return groups.map(|g| JourneyPosition::Stage(g.to)).collect();
+    }
     let waits_for_none = |way: &&Transition| {
         !matches!(
             way.trigger,

@@ -10,6 +10,7 @@ use crate::identifier::Origin;
 use crate::limits;
 use crate::linking::{Conflict, Latest, Links};
 use crate::signal::{Identifier, Signal};
+use crate::split::Assignments;
 use crate::time::Time;
 use crate::value::Value;
 use std::collections::BTreeMap;
@@ -35,6 +36,8 @@ pub struct Customer {
     pub activity: Activity,
     /// Linked identifiers and conflicts.
     pub links: Links,
+    /// The customer's group in each split that they have passed.
+    pub assignments: Assignments,
 }
 
 /// One attribute of a customer.
@@ -136,6 +139,7 @@ impl Customer {
             early: Vec::new(),
             activity: Activity::default(),
             links: Links::default(),
+            assignments: Assignments::new(),
         }
     }
 
@@ -219,6 +223,7 @@ impl Customer {
                 | EventKind::Migrated(_)
                 | EventKind::Held { .. }
                 | EventKind::Resumed { .. }
+                | EventKind::Assigned(_)
                 | EventKind::Ended { .. }
         )
     }
@@ -230,6 +235,10 @@ impl Customer {
     /// number is not given again ([`Customer::forgotten`]). Its timeline stays in history, where no id leads to it any more.
     pub fn note(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
         if !Customer::heeds(event) {
+            return;
+        }
+        if let EventKind::Assigned(assigned) = &event.what {
+            self.assign(journey, assigned, event.at);
             return;
         }
         if let EventKind::Started { version, .. } = &event.what {

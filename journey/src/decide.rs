@@ -15,6 +15,7 @@ mod release;
 mod remind;
 mod render;
 mod signal;
+mod split;
 mod task;
 mod timer;
 

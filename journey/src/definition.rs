@@ -3,6 +3,7 @@
 
 mod read;
 mod scalar;
+mod split;
 
 pub(crate) use read::{Location, Problems, Read};
 pub(crate) use scalar::{
@@ -11,6 +12,7 @@ pub(crate) use scalar::{
 };
 
 use schemars::JsonSchema;
+use split::Percent;
 
 /// Makes a type of a map: its fields, its JSON Schema and its reader.
 macro_rules! document {
@@ -170,8 +172,34 @@ document! {
         "deadline" deadline: Option<Several<Deadline>>,
         /// The ways out, in order of precedence.
         "transitions" transitions: Option<Vec<Transition>>,
+        /// Divides customers between groups, and moves each to their group's stage at once.
+        "split" split: Option<Split>,
         /// The outcome with which executions end here.
         "end" end: Option<Slug>,
+    }
+}
+
+document! {
+    /// An experiment that divides customers between groups. A customer keeps their group.
+    Split, "a split" {
+        /// The name of the experiment. A new name starts a new experiment.
+        "name" name: Slug,
+        /// 2 to 10 groups whose shares add up to 100.
+        "groups" groups: Vec<Group>,
+    }
+}
+
+document! {
+    /// One group of a split.
+    Group, "a group" {
+        /// The name of the group.
+        "group" group: Slug,
+        /// The percentage of new customers who join it.
+        "share" share: Percent,
+        /// The stage that its customers move to.
+        "to" to: Slug,
+        /// Whether it is the baseline that the other groups are compared with.
+        "holdout" holdout: Option<bool>,
     }
 }
 

@@ -41,11 +41,11 @@ pub(crate) fn keep(
     let occurred = signal.time.map_or(at, |t| t.min(at));
     let mut kept = customer.early.clone();
     for journey in journeys {
-        let Some((_, compiled)) = catalog.live(&journey) else {
+        let Some((_, compiled)) = catalog.entering(&journey, &customer.key) else {
             continue;
         };
         let mut facts = facts_of(signal, compiled.facts.paths.iter()).peekable();
-        if facts.peek().is_none() {
+        if compiled.lookback == Span(0) || facts.peek().is_none() {
             continue;
         }
         let instance = match instance_of(&compiled, customer, signal, at) {

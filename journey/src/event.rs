@@ -5,6 +5,7 @@ use crate::action_kind::ActionKind;
 use crate::execution::{Status, Timer};
 use crate::migration::Migrated;
 use crate::signal::{Identifier, Signal};
+use crate::split::Assigned;
 use crate::time::Time;
 use crate::value::Value;
 
@@ -143,6 +144,8 @@ pub enum EventKind {
         /// The signal's type.
         kind: String,
     },
+    /// The customer passed a split. The move to their group's stage follows.
+    Assigned(Assigned),
     /// The goal was reached, for the first time.
     GoalReached {
         /// Whether within its window.
@@ -275,6 +278,11 @@ pub enum Cause {
         /// The deadline's place.
         place: String,
     },
+    /// A split sent the customer to their group's stage.
+    Split {
+        /// The group's place.
+        place: String,
+    },
     /// By hand.
     Override(By),
 }
@@ -286,6 +294,7 @@ impl Cause {
             Cause::Signal { place }
             | Cause::Condition { place }
             | Cause::Timer { place }
+            | Cause::Split { place }
             | Cause::Deadline { place } => place,
             Cause::Override(_) => "",
         }

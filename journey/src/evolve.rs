@@ -55,6 +55,7 @@ impl Execution {
             stalled: false,
             incident: None,
             goal: None,
+            experiments: Vec::new(),
             hold: None,
             waiting: Vec::new(),
         })
@@ -217,6 +218,11 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         EventKind::Skipped { action, .. } => {
             state.failed.retain(|f| f.number != *action);
             resolve(state);
+        }
+        EventKind::Assigned(assigned) => {
+            if assigned.counted {
+                state.experiments.push(assigned.clone());
+            }
         }
         EventKind::GoalReached { .. } => state.goal = Some(event.occurred),
         EventKind::Overdue { .. } => state.overdue = true,

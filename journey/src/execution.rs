@@ -4,6 +4,7 @@ use crate::event::{Action, By};
 use crate::identifier::Origin;
 use crate::migration::Carried;
 use crate::signal::{Identifier, Signal};
+use crate::split::Assigned;
 use crate::time::Time;
 use crate::value::Value;
 use std::collections::BTreeMap;
@@ -91,6 +92,8 @@ pub struct Execution {
     pub incident: Option<Incident>,
     /// When the goal was reached.
     pub goal: Option<Time>,
+    /// The experiments that this run counts in.
+    pub experiments: Vec<Assigned>,
     /// Who holds it and why, while held.
     pub hold: Option<By>,
     /// Signals that wait for the hold to end, in order.

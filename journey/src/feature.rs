@@ -69,6 +69,12 @@ pub enum Feature {
     Audit,
     /// Transitions without `to`, which act and stay.
     StayTransitions,
+    /// Split stages, and the groups that customer records keep.
+    Splits,
+    /// Versions that are live for a share of new executions.
+    Rollouts,
+    /// Workspaces whose outgoing actions are captured.
+    Sandboxes,
     /// The stage key `remind`.
     Reminders,
     /// Entries of `all` and `sequence` with their own `where`.
@@ -154,6 +160,9 @@ impl Feature {
             Feature::Workspaces => (8, "workspace settings and quotas"),
             Feature::Audit => (8, "the audit trail"),
             Feature::StayTransitions => (8, "a transition without `to`"),
+            Feature::Splits => (8, "`split`"),
+            Feature::Rollouts => (8, "gradual rollouts"),
+            Feature::Sandboxes => (8, "sandbox workspaces"),
             Feature::Reminders => (8, "`remind`"),
             Feature::StepConditions => (8, "`on` and `where` inside `all` or `sequence`"),
             Feature::Rounds => (8, "`round`, or `when` in a repeat"),

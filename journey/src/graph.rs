@@ -177,6 +177,14 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
                 dashed: way.to.is_none(),
             });
         }
+        for group in stage.groups() {
+            edges.push(Edge {
+                from: format!("s{number}"),
+                to: format!("s{}", group.to),
+                label: group.describe(),
+                dashed: false,
+            });
+        }
         for reminder in &stage.reminders {
             edges.push(Edge {
                 from: format!("s{number}"),

@@ -143,6 +143,8 @@ pub mod early;
 pub mod enter;
 #[cfg(feature = "rules")]
 pub mod evolve;
+#[cfg(feature = "rules")]
+pub mod experiment;
 pub mod identifier;
 pub mod limits;
 #[cfg(feature = "rules")]
@@ -173,6 +175,8 @@ mod satisfied;
 pub mod simulate;
 #[cfg(feature = "rules")]
 pub mod size;
+#[cfg(feature = "rules")]
+pub mod split;
 #[cfg(feature = "rules")]
 pub mod task;
 #[cfg(feature = "rules")]

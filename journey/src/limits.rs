@@ -67,6 +67,9 @@ pub const EARLY_BYTES: usize = 8 * 1024;
 /// forgotten.
 pub const ENGAGEMENTS: usize = 128;
 
+/// Splits in which a customer's record remembers their group. Beyond this, the oldest assignment is forgotten.
+pub const ASSIGNMENTS: usize = 200;
+
 /// The highest `at_most` of an entry rule. The catalog stores eight bytes for each place taken.
 pub const ENTRY_CAP: u32 = 100_000;
 

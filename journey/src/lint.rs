@@ -10,6 +10,7 @@ mod names;
 mod order;
 pub(crate) mod seen;
 mod signal;
+mod split;
 mod task;
 
 use crate::compiled::{Action, Body, Compiled};
@@ -26,6 +27,7 @@ pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         );
     }
     flow::lint(definition, compiled, problems);
+    split::lint(definition, compiled, problems);
     order::lint(definition, compiled, problems);
     names::lint(definition, compiled, problems);
     happened::lint(definition, compiled, problems);

@@ -166,7 +166,7 @@ impl<'a> Versions<'a> {
 
 /// Whether executions can be migrated into a stage.
 pub fn can_wait_in(stage: &Stage) -> bool {
-    stage.end.is_none()
+    stage.end.is_none() && stage.split.is_none()
 }
 
 pub(crate) fn stage_named<'a>(compiled: &'a Compiled, name: &str) -> Option<&'a Stage> {

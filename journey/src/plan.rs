@@ -26,6 +26,11 @@ pub trait Catalog {
     /// The live version of a journey and its number; `None` when there is no such journey or none is live.
     fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)>;
 
+    /// The version that a customer would enter. It differs from the live one only during a gradual rollout.
+    fn entering(&self, journey: &str, _customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
+        self.live(journey)
+    }
+
     /// One version of a journey.
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>>;
 
@@ -239,7 +244,7 @@ impl Planning<'_> {
             .iter()
             .filter(|r| r.journey == journey)
             .collect();
-        let live = self.catalog.live(journey);
+        let live = self.catalog.entering(journey, &customer.key);
         let state = self.catalog.state(journey);
         let mut concerned = false;
         for run in runs.iter().filter(|r| r.is_active()) {

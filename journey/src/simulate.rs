@@ -12,11 +12,13 @@ use crate::execution::{Execution, Timer};
 use crate::plan::{Catalog, PlanPart, Touched, plan_capped};
 use crate::receipt::{Fate, fate};
 use crate::signal::{Identifier, Signal};
+use crate::split::Assigned;
 use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
+mod groups;
 mod journeys;
 mod linking;
 mod outcome;
@@ -50,6 +52,8 @@ pub struct Simulation<'w> {
     troubles: Vec<String>,
     /// Entries through capped rules, by journey and counter.
     entries: BTreeMap<(String, String), u32>,
+    /// The groups that a test has chosen, with their journeys.
+    groups: Vec<(String, Assigned)>,
 }
 
 struct SimulatedCustomer {
@@ -101,6 +105,7 @@ impl<'w> Simulation<'w> {
             fired: BTreeMap::new(),
             troubles: Vec::new(),
             entries: BTreeMap::new(),
+            groups: Vec::new(),
         }
     }
 
@@ -186,6 +191,7 @@ impl<'w> Simulation<'w> {
             .or_insert_with(|| SimulatedCustomer::new(key));
         // Every part is decided on the customer as the signal leaves it.
         simulated.customer = planned.customer;
+        self.assign_chosen(key, at);
         let moment = Moment::of(signal, at);
         let mut parts: Vec<PartOutcome> = planned
             .parts

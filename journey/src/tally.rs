@@ -8,10 +8,12 @@ mod agreed;
 mod durations;
 mod messages;
 mod sketch;
+mod splits;
 
 pub use durations::Durations;
 pub use messages::{Engagement, MessageTally, NO_RELAY};
 pub use sketch::{ACCURACY, Sketch};
+pub use splits::{GroupTally, SplitTally};
 
 use crate::event::{Cause, Event, EventKind};
 use crate::execution::{Execution, Status};
@@ -51,6 +53,8 @@ pub struct JourneyTally<D = Sketch> {
     pub ways_settled: bool,
     /// The results of message actions, by place.
     pub messages: BTreeMap<String, MessageTally>,
+    /// The customers that this version assigned to groups, by split name.
+    pub splits: BTreeMap<String, SplitTally>,
     /// Moves by hand.
     pub overrides: u64,
     /// Incidents.
@@ -144,6 +148,9 @@ impl<D: Distribution> JourneyTally<D> {
                 .entry(place.clone())
                 .or_default()
                 .merge(counts);
+        }
+        for (split, counts) in &other.splits {
+            self.splits.entry(split.clone()).or_default().merge(counts);
         }
         for (key, ways) in &other.ways {
             let own = self.ways.entry(key.clone()).or_default();
@@ -239,6 +246,7 @@ impl<D: Distribution> Tally<D> {
 
     /// Counts the events of one part of a decision; `before` is the state that they happened to, unless they start it.
     pub fn count(&mut self, workspace: &str, before: Option<&Execution>, events: &[Event]) {
+        self.count_splits(workspace, before, events);
         let mut standing = before.map(Standing::of);
         for event in events {
             self.count_one(workspace, standing, event);

@@ -6,6 +6,7 @@
 //!   - test: a form starts a loan, silence ends it
 //!     start: 2026-01-05T09:00:00Z            # the clock at first; this is the default
 //!     customer: { application_id: a-1 }      # the first is the customer key
+//!     groups: { offer: control }             # the customer's group in each split; otherwise drawn
 //!     steps:
 //!       - signal: web.form.submitted         # beside it: id, source, time, data, attributes, customer
 //!         data: { form: loan }
@@ -208,6 +209,10 @@ impl<'c> TestRun<'c> {
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
             simulation.link_identifiers(settings.clone());
+        }
+        for (split, group) in &test.value.groups {
+            let chosen = simulation.choose_group(&compiled.name, split, group);
+            chosen.map_err(|why| here(format!("`groups`: {why}")))?;
         }
         let noted = Rc::new(RefCell::new(Noted::default()));
         let notes = Rc::clone(&noted);

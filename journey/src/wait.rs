@@ -302,6 +302,7 @@ mod tests {
             runs: vec![],
             forgotten: 0,
             links: Default::default(),
+            assignments: Default::default(),
             early: vec![],
             activity: Default::default(),
         };

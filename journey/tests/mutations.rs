@@ -72,6 +72,7 @@ fn customer() -> Customer {
         runs: vec![],
         forgotten: 0,
         links: Default::default(),
+        assignments: Default::default(),
         early: vec![],
         activity: Default::default(),
     }

@@ -10,6 +10,7 @@ pub mod common;
 pub mod customers;
 mod dispatch;
 pub mod executions;
+mod experiments;
 mod exports;
 pub mod hooks;
 mod integrations;

@@ -11,6 +11,7 @@ pub mod credentials;
 mod customers;
 mod error;
 mod executions;
+mod experiments;
 mod exports;
 mod history;
 mod hooks;

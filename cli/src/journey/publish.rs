@@ -15,6 +15,9 @@ pub struct PublishArgs {
     /// Fail unless this version is live; 0 means that none has been published
     #[arg(long, value_name = "N")]
     expected_live: Option<u32>,
+    /// Give this version to only this percentage of entering customers; publish again to change it [default: 100]
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(..=100))]
+    share: Option<u32>,
     /// Note to store with the version
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
@@ -23,6 +26,20 @@ pub struct PublishArgs {
     tests: Option<PathBuf>,
     #[command(flatten)]
     by: ActorArgs,
+}
+
+/// A journey's live version, with its share during a rollout.
+pub(super) fn live(info: &v1::JourneyInfo) -> String {
+    let live = info.live_version;
+    info.rollout.map_or_else(
+        || live.to_string(),
+        |rollout| {
+            format!(
+                "{live} ({}%, otherwise {})",
+                rollout.share, rollout.previous_version
+            )
+        },
+    )
 }
 
 pub(super) async fn run(
@@ -50,6 +67,7 @@ pub(super) async fn run(
         text,
         actor: args.by.name().to_owned(),
         expected_live: args.expected_live,
+        share: args.share,
         note: args.note.clone().unwrap_or_default(),
         tests: tests.unwrap_or_default(),
         ..Default::default()
@@ -61,19 +79,27 @@ pub(super) async fn run(
             .iter()
             .map(|l| json!({ "shard": l.shard, "why": l.why }))
             .collect();
-        output.value(&json!({
+        let mut value = json!({
             "published": true, "journey": answer.journey, "version": answer.version, "unchanged": answer.unchanged,
             "live": answer.live, "lagging": lagging,
             "problems": answer.problems.iter().map(json::problem).collect::<Vec<_>>(),
-        }));
+        });
+        if let Some(rollout) = answer.rollout {
+            value["rollout"] = json::rollout(rollout);
+        }
+        output.value(&value);
     } else {
         let how = match (answer.unchanged, answer.live) {
             (true, _) => "was already live",
             (false, true) => "is live",
             (false, false) => "is published, but not yet live everywhere",
         };
+        let share = answer.rollout.map_or_else(String::new, |rollout| {
+            let (share, others) = (rollout.share, rollout.previous_version);
+            format!(" for {share}% of entering customers; the others get version {others}")
+        });
         output.data(format_args!(
-            "{} version {} {how}",
+            "{} version {} {how}{share}",
             answer.journey, answer.version
         ));
         for lag in &answer.lagging {

@@ -13,6 +13,11 @@ fn state(workspace: &Workspace) -> &'static str {
     }
 }
 
+fn status(workspace: &Workspace) -> String {
+    let sandbox = if workspace.sandbox { " (sandbox)" } else { "" };
+    format!("{}{sandbox}", state(workspace))
+}
+
 pub(super) fn list(workspaces: &[Workspace], output: &mut Output) {
     if output.json() {
         return output.value(&workspaces.iter().map(to_json).collect());
@@ -23,7 +28,7 @@ pub(super) fn list(workspaces: &[Workspace], output: &mut Output) {
     let columns = ["name", "title", "time zone", "state"];
     let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
     for one in workspaces {
-        table.row([one.name.as_str(), &one.title, &one.time_zone, state(one)]);
+        table.row([one.name.as_str(), &one.title, &one.time_zone, &status(one)]);
     }
     output.data(table);
 }
@@ -48,7 +53,7 @@ pub(super) fn details(mut found: GetWorkspaceResponse, output: &mut Output) {
     let time = |at: Option<i64>| at.map(|at| show::time(Some(at))).unwrap_or_default();
     let audit_reads = if workspace.audit_reads { "yes" } else { "no" };
     let rows = [
-        ("state", state(&workspace).to_owned()),
+        ("state", status(&workspace)),
         ("title", workspace.title),
         ("time zone", workspace.time_zone),
         ("locale", workspace.locale),
@@ -121,6 +126,7 @@ fn to_json(workspace: &Workspace) -> Value {
     serde_json::json!({
         "name": workspace.name,
         "state": state(workspace),
+        "sandbox": workspace.sandbox,
         "title": workspace.title,
         "time_zone": workspace.time_zone,
         "locale": workspace.locale,

@@ -6,7 +6,7 @@ use super::endpoint_limiter::{EndpointLimiter, Ticket};
 use super::endpoints::Endpoints;
 use super::gate::{self, Authority};
 use super::signal::SignalSender;
-use super::{email, log, record, signal, webhook};
+use super::{email, log, record, sandbox, signal, webhook};
 use crate::actors::{CustomerKey, ExecutionKey};
 use crate::catalog::View;
 use crate::clock;
@@ -143,6 +143,8 @@ pub struct ActionContext {
     pub endpoints: Arc<Endpoints>,
     /// What takes e-mail, where the configuration names it.
     pub relay: Option<email::Relay>,
+    /// Stands in for the relay in sandbox workspaces. Its inbox also keeps their other outgoing actions.
+    pub sandbox: email::Relay,
     /// Answers for the cluster in the check before sending.
     pub authority: Arc<dyn Authority>,
     /// What takes signals.
@@ -157,6 +159,9 @@ pub struct ActionContext {
 
 impl ActionRunner for ActionContext {
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>> {
+        if self.is_sandbox(workspace) {
+            return None;
+        }
         self.endpoints.limiter(workspace, name)
     }
 
@@ -209,6 +214,11 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
 }
 
 async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
+    if sandbox::applies(context, attempt)
+        && let Some(captured) = Box::pin(sandbox::run(context, attempt)).await
+    {
+        return captured;
+    }
     match attempt.action.kind {
         ActionKind::Webhook => {
             let body = attempt.action.body.clone();
@@ -218,7 +228,12 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
             record::run(context, attempt, ticket).await
         }
         ActionKind::Log => log::run(attempt),
-        ActionKind::Email => email::run(context, attempt).await,
+        ActionKind::Email => match &context.relay {
+            Some(relay) => email::run(context, attempt, relay).await,
+            None => AttemptResult::Skipped {
+                reason: sojourn_journey::tally::NO_RELAY.into(),
+            },
+        },
         ActionKind::Signal => signal::run(context, attempt).await,
         // they are not attempted, see `ActionKind::is_work`
         ActionKind::Task | ActionKind::Call => AttemptResult::Skipped {

@@ -67,12 +67,11 @@ pub(super) fn recipient(action: &Action) -> Option<String> {
 }
 
 /// Sends the email, and tells the customer's journeys what became of it.
-pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptResult {
-    let Some(relay) = &context.relay else {
-        return AttemptResult::Skipped {
-            reason: sojourn_journey::tally::NO_RELAY.into(),
-        };
-    };
+pub(super) async fn run(
+    context: &ActionContext,
+    attempt: &Attempt,
+    relay: &Relay,
+) -> AttemptResult {
     // A malformed key or `reply_to` is the journey's mistake. Only a malformed recipient is a bounce.
     let action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,

@@ -4,7 +4,7 @@ use super::endpoint_limiter::{EndpointLimiter, Ticket, Turn, or};
 use super::outgoing::{self, AllowedOnly};
 use super::signature;
 use super::tokens::{TokenCache, Tokens};
-use crate::catalog::{Catalog, Hooks, TextKind, Texts};
+use crate::catalog::{Catalog, Hooks, TextKind, Texts, View};
 use crate::clock;
 use parking_lot::Mutex;
 use sojourn_cluster::transport::dial::chain;
@@ -109,6 +109,11 @@ impl Endpoints {
     fn endpoint(&self, workspace: &str, name: &str) -> Option<v1::Endpoint> {
         let view = self.catalog.newest();
         view.workspace(workspace)?.endpoints.get(name).cloned()
+    }
+
+    /// This node's newest view of the catalog.
+    pub(super) fn view(&self) -> Arc<View> {
+        self.catalog.newest()
     }
 
     /// Hooks of the catalog, with the cluster's key.

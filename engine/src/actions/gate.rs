@@ -88,6 +88,12 @@ pub fn screen(
         let paused = Standing::Paused("paused: the workspace has been deleted");
         return (Audience::System, paused);
     }
+    // A view that does not have the journey yet may not know that its workspace is a sandbox either.
+    let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
+    if action.kind.is_outgoing() && !is_known {
+        let paused = Standing::Paused("paused: this node does not have the journey yet");
+        return (Audience::System, paused);
+    }
     let is_channel = || {
         context.contacts.is_channel(context, workspace, &action.to)
             || recipient(view, workspace, action).is_some()

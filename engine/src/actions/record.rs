@@ -14,16 +14,25 @@ pub(super) async fn run(
     attempt: &Attempt,
     ticket: Option<Ticket>,
 ) -> AttemptResult {
-    if attempt.action.to.is_empty() {
-        return AttemptResult::Skipped {
-            reason: "not connected: `to` names no endpoint".into(),
-        };
+    if let Some(skipped) = unconnected(attempt) {
+        return skipped;
     }
     webhook::run(context, attempt, ticket, body(attempt)).await
 }
 
+/// The result of an action that names no endpoint.
+pub(super) fn unconnected(attempt: &Attempt) -> Option<AttemptResult> {
+    attempt
+        .action
+        .to
+        .is_empty()
+        .then(|| AttemptResult::Skipped {
+            reason: "not connected: `to` names no endpoint".into(),
+        })
+}
+
 /// What the action says, with which action it is and whose.
-fn body(attempt: &Attempt) -> Vec<u8> {
+pub(super) fn body(attempt: &Attempt) -> Vec<u8> {
     let mut body = match Value::from_json(&attempt.action.body) {
         Ok(Value::Map(body)) => body,
         Ok(_) | Err(_) => BTreeMap::new(),

@@ -395,7 +395,9 @@ impl Scheduler {
                 continue;
             }
             let item = || WorkItem::new(ours.0.clone(), execution, owed);
-            let is_work = owed.action.kind.is_work();
+            let is_captured =
+                owed.action.kind.is_outgoing() && view.is_sandbox(&customer.workspace);
+            let is_work = owed.action.kind.is_work() && !is_captured;
             let who = (&*customer.customer, execution);
             let standing = self
                 .runner

@@ -61,6 +61,15 @@ fn permanent(error: String, seen: EndpointHealth) -> Failed {
     }
 }
 
+/// The result of an attempt whose endpoint does not exist. Someone has to create it, so the action fails within minutes.
+pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
+    let name = &attempt.action.to;
+    let error =
+        format!("endpoint `{name}` does not exist: create it with `sojourn endpoint put {name}`");
+    let soon = Backoff::new(8, 1_000, 600_000);
+    retry(attempt, error, &soon, Duration::ZERO)
+}
+
 /// Sends it. `ticket`: its place in the queue of its endpoint; none where there is no such endpoint.
 pub(super) async fn run(
     context: &ActionContext,
@@ -76,12 +85,7 @@ pub(super) async fn run(
         None => None,
     };
     let Some(mut turn) = turn else {
-        let error = format!(
-            "endpoint `{name}` does not exist: create it with `sojourn endpoint put {name}`"
-        );
-        // nobody is away: a person has to do something, and hears of it soon
-        let soon = Backoff::new(8, 1_000, 600_000);
-        return retry(attempt, error, &soon, Duration::ZERO);
+        return no_endpoint(attempt);
     };
     if let Err(not_sent) = gate::admit(context, attempt).await {
         return not_sent;

@@ -115,7 +115,10 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
     match change {
         Change::Publish(version) => row
             .object(&version.workspace, "journey", &version.journey)
-            .detail(format!("version {}", version.version)),
+            .detail(match version.rollout {
+                Some(rollout) => format!("version {} for {}%", version.version, rollout.share),
+                None => format!("version {}", version.version),
+            }),
         Change::State(new) => {
             let state = v1::JourneyState::try_from(new.state as i32).unwrap_or_default();
             let detail = match (new.deleted, new.version) {

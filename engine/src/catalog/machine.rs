@@ -236,6 +236,7 @@ impl CatalogState {
                         state: sojourn_proto::v1::JourneyState::Active as i32 as u32,
                         versions: Vec::new(),
                         live: 0,
+                        rollout: None,
                         deleted: false,
                     });
                 if std::mem::take(&mut journey.deleted) {
@@ -264,6 +265,7 @@ impl CatalogState {
                     }),
                 }
                 journey.live = p.version;
+                journey.rollout = p.rollout;
             }
             Some(Change::State(s)) => {
                 let journey = self.journeys.get_mut(&(s.workspace, s.journey));

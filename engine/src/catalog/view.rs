@@ -6,9 +6,11 @@ use crate::quota::{Allowance, Meters};
 use prost::Message;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
+use sojourn_journey::draw::is_in_share;
 use sojourn_journey::endpoint;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::plan::{Catalog, JourneyState};
+use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Span;
 use sojourn_paths::Definition;
 use sojourn_proto::{stored, v1};
@@ -44,6 +46,8 @@ pub struct WorkspaceView {
     pub identity: Option<Settings>,
     /// The quotas; `None` if the workspace has no record.
     pub allowance: Option<Allowance>,
+    /// Whether outgoing actions are captured instead of sent.
+    pub sandbox: bool,
     entries: HashMap<String, Vec<String>>,
     /// Signal types that a rule of a live version names.
     types: HashSet<String>,
@@ -68,7 +72,7 @@ impl WorkspaceView {
     /// journey has `matched` the signal, any.
     pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
-            |journey: &JourneyView| journey.live().is_some_and(|v| v.text.contains(kind));
+            |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
         let mut journeys = self.unreadable.iter();
         journeys.find(|journey| !matched || mentions(journey))
     }
@@ -112,7 +116,7 @@ impl WorkspaceView {
             let ends = 1..path.0.len();
             self.objects.extend(ends.map(|end| path.0[..end].join(".")));
         }
-        if compiled.lookback > Span(0) {
+        if compiled.lookback > Span(0) && !self.looking_back.contains(name) {
             self.looking_back.push(name.clone());
         }
     }
@@ -129,6 +133,8 @@ pub struct JourneyView {
     pub deleted: bool,
     /// The live version.
     pub live: u32,
+    /// Set while only a share of entering customers get the live version.
+    pub rollout: Option<v1::Rollout>,
     /// All versions.
     pub versions: BTreeMap<u32, Arc<VersionView>>,
 }
@@ -162,15 +168,22 @@ impl JourneyView {
         self.versions.get(&self.live)
     }
 
+    /// The versions that customers can enter: the live one and, during a rollout, the previous one.
+    pub fn open_versions(&self) -> impl Iterator<Item = &Arc<VersionView>> {
+        let previous = self.rollout.map(|rollout| rollout.previous_version);
+        let previous = previous.and_then(|version| self.versions.get(&version));
+        self.live().into_iter().chain(previous)
+    }
+
     /// Explains that the live version cannot be compiled, and how to fix that.
     pub fn unreadable_message(&self) -> String {
-        let why = self.live().and_then(|live| live.compiled.as_ref().err());
+        let mut open = self.open_versions();
+        let found = open.find_map(|v| Some((v.version, v.compiled.as_ref().err()?.as_str())));
+        let (version, why) = found.unwrap_or((self.live, ""));
         format!(
             "this version of Sojourn cannot compile live version {} of journey {} ({}); upgrade the node, publish a \
              corrected version, or deactivate the journey with `--mode drop`",
-            self.live,
-            self.name,
-            why.map_or("", String::as_str)
+            version, self.name, why
         )
     }
 }
@@ -187,21 +200,24 @@ impl View {
         for record in state.workspaces.all() {
             let to = view.workspaces.entry(record.name.clone()).or_default();
             to.allowance = Some(Allowance::new(record, &view.meters));
+            to.sandbox = record.sandbox;
         }
         for ((workspace, name), journey) in &state.journeys {
             let before = old
                 .workspaces
                 .get(workspace)
                 .and_then(|w| w.journeys.get(name));
-            let built = Arc::new(journey_view(name, journey, before));
+            let built = Arc::new(journey_view(workspace, name, journey, before));
             let to = view.workspaces.entry(workspace.clone()).or_default();
-            let live = built.live().filter(|_| !built.deleted);
-            match live.map(|v| &v.compiled) {
-                Some(Ok(compiled)) => to.add(compiled),
-                Some(Err(_)) if built.state != JourneyState::Dropped => {
-                    to.unreadable.push(built.clone());
+            let mut is_unreadable = false;
+            for open in built.open_versions().filter(|_| !built.deleted) {
+                match &open.compiled {
+                    Ok(compiled) => to.add(compiled),
+                    Err(_) => is_unreadable = true,
                 }
-                Some(Err(_)) | None => {}
+            }
+            if is_unreadable && built.state != JourneyState::Dropped {
+                to.unreadable.push(built.clone());
             }
             let in_use = built
                 .versions
@@ -254,6 +270,11 @@ impl View {
         self.workspaces.get(name)
     }
 
+    /// Whether a workspace is a sandbox.
+    pub fn is_sandbox(&self, workspace: &str) -> bool {
+        self.workspace(workspace).is_some_and(|space| space.sandbox)
+    }
+
     /// A workspace's identity settings; `None` if linking is off.
     pub fn identity(&self, workspace: &str) -> Option<&Settings> {
         self.workspace(workspace)?.identity.as_ref()
@@ -275,10 +296,10 @@ fn definition(
     }
 }
 
-fn compile(text: &str) -> Result<Arc<Compiled>, String> {
+fn compile(workspace: &str, text: &str) -> Result<Arc<Compiled>, String> {
     // endpoints and templates were checked when it was published
     Journey::compile(text, &Known::default())
-        .map(|checked| Arc::new(checked.compiled))
+        .map(|checked| Arc::new(checked.compiled.in_workspace(workspace)))
         .map_err(|problems| {
             let first = problems.first().map(ToString::to_string);
             first.unwrap_or_else(|| "it cannot be compiled".into())
@@ -286,6 +307,7 @@ fn compile(text: &str) -> Result<Arc<Compiled>, String> {
 }
 
 fn journey_view(
+    workspace: &str,
     name: &str,
     journey: &stored::CatalogJourney,
     before: Option<&Arc<JourneyView>>,
@@ -296,7 +318,8 @@ fn journey_view(
         let same =
             known.filter(|k| k.note == v.note && k.tests == v.tests && k.deleted == v.deleted);
         let version = same.cloned().unwrap_or_else(|| {
-            let compiled = known.map_or_else(|| compile(&v.text), |k| k.compiled.clone());
+            let compiled =
+                known.map_or_else(|| compile(workspace, &v.text), |k| k.compiled.clone());
             Arc::new(VersionView {
                 version: v.version,
                 text: v.text.clone(),
@@ -316,6 +339,7 @@ fn journey_view(
         state: state_from(journey.state),
         deleted: journey.deleted,
         live: journey.live,
+        rollout: journey.rollout,
         versions,
     }
 }
@@ -347,6 +371,19 @@ impl Catalog for WorkspaceView {
         let live = self.journeys.get(journey)?.live()?;
         let compiled = live.compiled.as_ref().ok()?;
         Some((live.version, compiled.clone()))
+    }
+
+    fn entering(&self, journey: &str, customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
+        let (live, compiled) = self.live(journey)?;
+        match self.journeys.get(journey)?.rollout {
+            Some(v1::Rollout {
+                share,
+                previous_version,
+            }) if !is_in_share(&compiled.workspace, journey, live, customer, share) => {
+                Some((previous_version, self.version(journey, previous_version)?))
+            }
+            _ => Some((live, compiled)),
+        }
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {

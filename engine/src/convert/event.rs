@@ -2,6 +2,7 @@
 
 use super::migration::{migrated_from, migrated_to};
 use super::signal::{signal_from_stored, signal_to};
+use super::split::{assigned_from, assigned_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
 use sojourn_journey::action_kind::ActionKind;
@@ -147,6 +148,7 @@ fn what_to(what: &EventKind) -> wire::What {
         EventKind::Unmatched { kind } => wire::What::Unmatched(wire::Unmatched {
             r#type: kind.clone(),
         }),
+        EventKind::Assigned(assigned) => wire::What::Assigned(assigned_to(assigned)),
         EventKind::GoalReached { within } => {
             wire::What::GoalReached(wire::GoalReached { within: *within })
         }
@@ -282,6 +284,7 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             outcome: outcome_from(need(s.outcome, "the outcome of an action")?)?,
         },
         wire::What::Unmatched(u) => EventKind::Unmatched { kind: u.r#type },
+        wire::What::Assigned(assigned) => EventKind::Assigned(assigned_from(assigned)),
         wire::What::GoalReached(g) => EventKind::GoalReached { within: g.within },
         wire::What::Overdue(o) => EventKind::Overdue { place: o.place },
         wire::What::Stalled(_) => EventKind::Stalled,
@@ -366,6 +369,7 @@ fn cause_to(cause: &Cause) -> wire::Cause {
         Cause::Condition { place } => (v1::CauseKind::Condition, place.as_str(), None),
         Cause::Timer { place } => (v1::CauseKind::Timer, place.as_str(), None),
         Cause::Deadline { place } => (v1::CauseKind::Deadline, place.as_str(), None),
+        Cause::Split { place } => (v1::CauseKind::Split, place.as_str(), None),
         Cause::Override(by) => (v1::CauseKind::Override, "", Some(by_to(by))),
     };
     wire::Cause {
@@ -382,6 +386,7 @@ fn cause_from(cause: wire::Cause) -> Result<Cause, Unreadable> {
         Ok(v1::CauseKind::Condition) => Cause::Condition { place },
         Ok(v1::CauseKind::Timer) => Cause::Timer { place },
         Ok(v1::CauseKind::Deadline) => Cause::Deadline { place },
+        Ok(v1::CauseKind::Split) => Cause::Split { place },
         Ok(v1::CauseKind::Override) => {
             Cause::Override(by_from(need(cause.by, "the author of an override")?))
         }

@@ -10,6 +10,7 @@ use super::linking::{
 };
 use super::migration::{carried_from, carried_to};
 use super::signal::{signal_from_stored, signal_to};
+use super::split::{assigned_from, assigned_to, assignments_from, assignments_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
 use sojourn_journey::customer::{Attribute, Customer, CustomerChange, Run};
@@ -106,6 +107,7 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
             action: i.action,
         }),
         goal: e.goal.map(|t| t.0),
+        experiments: e.experiments.iter().map(assigned_to).collect(),
         hold: e.hold.as_ref().map(by_to),
         waiting: e.waiting.iter().map(signal_to).collect(),
     }
@@ -182,6 +184,7 @@ pub fn execution_from(
             action: i.action,
         }),
         goal: e.goal.map(Time),
+        experiments: e.experiments.into_iter().map(assigned_from).collect(),
         hold: e.hold.map(by_from),
         waiting: e
             .waiting
@@ -291,6 +294,7 @@ pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
     into.attributes = attributes_to(&customer.attributes);
     into.runs = customer.runs.iter().map(run_to).collect();
     into.links = links_to(&customer.links);
+    into.assignments = assignments_to(&customer.assignments);
     into.forgotten = customer.forgotten;
     into.activity = activity_to(&customer.activity);
     into.early = customer.early.iter().map(early_to).collect();
@@ -311,6 +315,7 @@ pub fn customer_from(from: &mut stored::CustomerState) -> Result<Customer, Unrea
             .map(run_from)
             .collect::<Result<_, _>>()?,
         forgotten: from.forgotten,
+        assignments: assignments_from(std::mem::take(&mut from.assignments)),
         activity: activity_from(from.activity.take()),
         links: links_from(from.links.take())?,
         early: std::mem::take(&mut from.early)

@@ -2,6 +2,7 @@
 
 use super::Unreadable;
 use super::event::{status_from, status_to};
+use super::split::{counter_from, counter_to};
 use sojourn_journey::tally::{Engagement, JourneyTally, MessageTally, Sketch, StageTally, Tally};
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
@@ -68,6 +69,7 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
                 overrides: c.overrides,
                 incidents: c.incidents,
                 messages: c.messages.iter().map(message_to).collect(),
+                splits: c.splits.iter().map(counter_to).collect(),
                 ways_settled: c.ways_settled,
             },
         )
@@ -86,6 +88,7 @@ pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadabl
             overrides: c.overrides,
             incidents: c.incidents,
             messages: c.messages.into_iter().map(message_from).collect(),
+            splits: c.splits.into_iter().map(counter_from).collect(),
             ways_settled: c.ways_settled,
             ..JourneyTally::default()
         };

@@ -274,6 +274,7 @@ fn cause_word(cause: &Cause) -> &'static str {
         Cause::Condition { .. } => "condition",
         Cause::Timer { .. } => "timer",
         Cause::Deadline { .. } => "deadline",
+        Cause::Split { .. } => "split",
         Cause::Override(_) => "override",
     }
 }

@@ -145,6 +145,7 @@ fn adopt(
 ) -> Result<(), Unreadable> {
     let link = crate::convert::linking::link_from(need(step.link.clone(), "an adopted link")?)?;
     let merged = packed_from(&step.packed)?;
+    counters.count_merge(&record.workspace, &record.customer, &merged.customer);
     record.customer = merged.customer;
     for execution in merged.executions {
         let id = execution.id(&record.workspace);

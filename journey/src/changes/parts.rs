@@ -147,6 +147,14 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
     vec![
         own("title", Some(stage.title.clone())),
         own("outcome", stage.end.as_ref().map(|end| format!("`{end}`"))),
+        own(
+            "split",
+            stage.split.as_ref().map(|s| format!("`{}`", s.name)),
+        ),
+        group_ways(journey, stage)
+            .into_iter()
+            .map(|(_, part)| part)
+            .collect(),
         actions("entering", &stage.enter),
         actions("leaving", &stage.leave),
         repeats.collect(),
@@ -174,6 +182,29 @@ pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Pa
         )
     };
     ways.map(of).collect()
+}
+
+/// The groups of a split, each with the stage that it leads to.
+pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Part)> {
+    let groups = stage.groups().iter().map(|group| {
+        let to = journey.stages.get(group.to).map_or("", |s| s.name.as_str());
+        let name = Field {
+            value: group.name.clone(),
+            text: String::new(),
+        };
+        let holdout = if group.holdout { "the holdout" } else { "" };
+        // Parts are paired by their first two fields, and only the name makes two groups the same.
+        let fields = vec![
+            name,
+            plain(String::new()),
+            plain(format!("{}%", group.percent())),
+            plain(format!("to `{to}`")),
+            plain(holdout.to_owned()),
+        ];
+        let title = format!("group `{}`", group.name);
+        (to, Part::new(&group.place, title, fields))
+    });
+    groups.collect()
 }
 
 /// Deadlines, each with the stage that it leads to.

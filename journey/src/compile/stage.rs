@@ -24,6 +24,7 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, way)| self.transition(format!("{prefix}transition/{i}"), way))
             .collect();
+        let split = self.split(stage);
         if stage.end.is_some() {
             self.an_end_has_no_ways(stage);
         }
@@ -46,6 +47,7 @@ impl Builder<'_> {
             stalled_after: stalled_after?,
             deadlines: deadlines?,
             transitions: transitions.into_iter().collect::<Option<_>>()?,
+            split: split?,
         })
     }
 

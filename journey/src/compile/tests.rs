@@ -200,6 +200,7 @@ fn due(wait: &str) -> String {
         runs: vec![],
         forgotten: 0,
         links: Default::default(),
+        assignments: Default::default(),
         early: vec![],
         activity: Default::default(),
     };

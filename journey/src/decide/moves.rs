@@ -69,7 +69,7 @@ impl Deciding<'_> {
         self.arrive(why.signal);
     }
 
-    /// What a new visit brings: timers, entering actions, the goal, the end.
+    /// What a new visit brings: timers, entering actions, the goal, then the end or a split.
     pub(crate) fn arrive(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
         if stage.end.is_none() {
@@ -79,6 +79,8 @@ impl Deciding<'_> {
         self.goal(signal);
         if let Some(outcome) = &stage.end {
             self.end(Status::Completed, Some(outcome.clone()), None);
+        } else if let Some(split) = &stage.split {
+            self.pass_split(split, signal);
         }
     }
 

@@ -49,6 +49,7 @@ fn customer() -> Customer {
         runs: vec![],
         forgotten: 0,
         links: Default::default(),
+        assignments: Default::default(),
         early: vec![],
         activity: Default::default(),
     }
@@ -110,6 +111,7 @@ fn execution() -> Execution {
         timers: vec![],
         owed: vec![],
         failed: vec![],
+        experiments: vec![],
         overdue: false,
         stalled: false,
         incident: None,

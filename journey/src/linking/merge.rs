@@ -16,6 +16,7 @@ impl Customer {
         let mut left_out = self.absorb_attributes(other);
         left_out.extend(self.absorb_early(other));
         self.activity.merge(&other.activity);
+        self.absorb_assignments(other);
         self.absorb_links(other, link);
         left_out
     }

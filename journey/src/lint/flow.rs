@@ -11,27 +11,38 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     loops(definition, compiled, problems);
 }
 
-/// The stages that a stage leads to, by transitions and deadlines.
-fn next(stage: &Stage) -> impl Iterator<Item = usize> {
+/// The stages that a stage leads to, by transitions, deadlines and groups.
+pub(super) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
     stage
         .transitions
         .iter()
         .filter_map(|t| t.to)
         .chain(stage.deadlines.iter().filter_map(|d| d.to))
+        .chain(stage.groups().iter().map(|group| group.to))
+}
+
+/// For each stage, whether it is in `open` or can be reached from there by following `step`.
+pub(super) fn reachable(
+    compiled: &Compiled,
+    mut open: Vec<usize>,
+    step: fn(&Stage) -> Vec<usize>,
+) -> Vec<bool> {
+    let mut reached = vec![false; compiled.stages.len()];
+    while let Some(number) = open.pop() {
+        if !std::mem::replace(&mut reached[number], true) {
+            open.extend(step(&compiled.stages[number]));
+        }
+    }
+    reached
 }
 
 fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    let mut reached = vec![false; compiled.stages.len()];
     let mut open: Vec<usize> = compiled.deadlines.iter().filter_map(|d| d.to).collect();
     open.extend(compiled.entry.iter().map(|rule| rule.stage));
     if compiled.entry.is_empty() {
         open.push(0);
     }
-    while let Some(number) = open.pop() {
-        if !std::mem::replace(&mut reached[number], true) {
-            open.extend(next(&compiled.stages[number]));
-        }
-    }
+    let reached = reachable(compiled, open, |stage| next(stage).collect());
     if let (Some(written), Some(goal)) = (&definition.goal, &compiled.goal)
         && !reached[goal.stage]
     {
@@ -110,7 +121,8 @@ fn deadlines_into_themselves(
 
 /// A way that opens without waiting.
 struct Quick {
-    transition: usize,
+    /// `None` for a group of a split.
+    transition: Option<usize>,
     to: usize,
     /// It opens whenever its stage is entered.
     certain: bool,
@@ -123,12 +135,17 @@ fn quick(stage: &Stage) -> Vec<Quick> {
         let holds = way.when.as_ref().and_then(|when| when.constant().cloned());
         if let (Trigger::Condition, false) = (&way.trigger, holds == Some(Value::Bool(false))) {
             ways.push(Quick {
-                transition,
+                transition: Some(transition),
                 to,
                 certain: holds == Some(Value::Bool(true)),
             });
         }
     }
+    ways.extend(stage.groups().iter().map(|group| Quick {
+        transition: None,
+        to: group.to,
+        certain: false,
+    }));
     ways
 }
 
@@ -136,13 +153,17 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
     let ways: Vec<Vec<Quick>> = compiled.stages.iter().map(quick).collect();
     for (number, from) in ways.iter().enumerate() {
         for way in from {
+            // A loop is reported at its transitions.
+            let Some(transition) = way.transition else {
+                continue;
+            };
             if !leads_to(&ways, way.to, number, false) {
                 continue;
             }
             let place = definition.stages[number]
                 .transitions
                 .as_ref()
-                .map(|list| &list[way.transition].place);
+                .map(|list| &list[transition].place);
             let place = place.unwrap_or(&definition.stages[number].place);
             let target = &compiled.stages[way.to].name;
             if way.certain && leads_to(&ways, way.to, number, true) {

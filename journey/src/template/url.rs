@@ -104,7 +104,7 @@ pub(super) fn trailing(text: &str) -> Option<String> {
 }
 
 /// Percent-encodes everything except unreserved characters and those in `keep`.
-pub(crate) fn escape(text: &str, keep: &str) -> String {
+pub fn escape(text: &str, keep: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for byte in text.bytes() {
         if byte.is_ascii_alphanumeric()

@@ -57,6 +57,8 @@ pub(super) struct Test {
     pub(super) test: String,
     pub(super) start: Option<String>,
     pub(super) customer: BTreeMap<String, String>,
+    #[serde(default)]
+    pub(super) groups: BTreeMap<String, String>,
     pub(super) steps: Vec<Spanned<Step>>,
 }
 

@@ -22,6 +22,9 @@ pub(super) fn test(out: &mut String, test: &Test) {
         let _ = writeln!(out, "    start: {}", scalar(start));
     }
     let _ = writeln!(out, "    customer: {}", flow(&texts(&test.customer)));
+    if !test.groups.is_empty() {
+        let _ = writeln!(out, "    groups: {}", flow(&texts(&test.groups)));
+    }
     out.push_str(if test.steps.is_empty() {
         "    steps: []\n"
     } else {

@@ -384,6 +384,7 @@ pub fn short(event: &Event) -> Option<String> {
                 Cause::Condition { place: p } => format!("condition {}", place(p)),
                 Cause::Timer { place: p } => format!("timer {}", place(p)),
                 Cause::Deadline { place: p } => format!("deadline {}", place(p)),
+                Cause::Split { place: p } => format!("split {}", place(p)),
                 Cause::Override(by) => format!("override {}", by.actor),
             };
             format!("{from}>{to} {visit} ({by})")
@@ -419,6 +420,10 @@ pub fn short(event: &Event) -> Option<String> {
             ActionOutcome::Skipped { reason } => format!("skipped {reason}"),
         },
         EventKind::Unmatched { kind } => format!("unmatched {kind}"),
+        EventKind::Assigned(a) => {
+            let again = if a.counted { "" } else { " (not counted)" };
+            format!("assigned {} {}{again}", a.split, a.group)
+        }
         EventKind::GoalReached { within } => {
             format!("goal {}", if *within { "in time" } else { "late" })
         }

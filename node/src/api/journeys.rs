@@ -2,6 +2,7 @@
 //!
 //! The catalog is read locally and changed on its owner. Endpoint state is collected from all nodes.
 
+mod copy;
 pub(crate) mod delete;
 pub(crate) mod drafts;
 pub mod endpoints;
@@ -13,6 +14,7 @@ pub(crate) mod publish;
 pub(crate) mod recorded;
 pub(crate) mod replay;
 pub(crate) mod report;
+mod rollout;
 pub(crate) mod trial;
 pub(crate) mod ways;
 
@@ -53,7 +55,7 @@ impl JourneysService {
         let templates = templates.of(space).filter(|saved| !is_layout(&saved.text));
         let templates = templates.map(|template| template.journey.clone());
         Known {
-            without_relay: self.api.actions.relay.is_none(),
+            without_relay: self.api.actions.relay_for(space).is_none(),
             endpoints: Some(endpoints.unwrap_or_default()),
             definitions: view
                 .workspace(space)
@@ -229,6 +231,7 @@ fn info(journey: &JourneyView, counters: &JourneyTally) -> v1::JourneyInfo {
         title: live.map_or_else(|| journey.name.clone(), |c| c.title.clone()),
         state: state_to(journey.state) as i32,
         live_version: journey.live,
+        rollout: journey.rollout,
         deleted: journey.deleted,
         versions: journey
             .versions

@@ -22,6 +22,7 @@ use super::cluster::ClusterService;
 use super::customers::CustomersService;
 use super::dispatch::{self, rpcs};
 use super::executions::ExecutionsService;
+use super::experiments::ExperimentsService;
 use super::exports::{self, ExportsService};
 use super::hooks::HooksService;
 use super::integrations::IntegrationsService;
@@ -126,6 +127,9 @@ rpcs! {
         ListShardRows => exports::shard::rows, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
         ListAdoptions => exports::shard::adoptions, Receiver, NodesOnly;
     }
+    experiments: ExperimentsService {
+        Get => ExperimentsService::get, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
+    }
     hooks: HooksService {
         Put => HooksService::put, Receiver, SignalsDefine;
         Preview => HooksService::preview, Receiver, SignalsDefine;
@@ -157,6 +161,7 @@ rpcs! {
         PlanMigration => JourneysService::plan_migration, Receiver, ExecutionsRead, needs Migration;
         Replay => JourneysService::replay, Receiver, ExecutionsRead;
         PutDraft => journeys::drafts::put, CatalogOwner, JourneysDraft, check journeys::drafts::check;
+        CopyJourney => JourneysService::copy, CatalogOwner, JourneysDraft, needs Workspaces, limit SMALL_MESSAGE_BYTES;
         GetDraft => JourneysService::get_draft, Receiver, JourneysRead;
         ListDrafts => JourneysService::list_drafts, Receiver, JourneysRead;
         DeleteDraft => journeys::drafts::delete, CatalogOwner, JourneysDraft, check journeys::drafts::check;

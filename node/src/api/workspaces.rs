@@ -14,6 +14,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::{DEFAULT, is_closed, with_defaults};
 use sojourn_engine::clock;
 use sojourn_engine::quota::Allowance;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::time::Span;
 use sojourn_proto::stored::WorkspaceChange;
 use sojourn_proto::stored::catalog_change::Change;
@@ -89,6 +90,10 @@ impl WorkspacesService {
         }
         let name = workspace(&request.workspace)?;
         let mut new = with_defaults(name);
+        new.sandbox = request.settings.as_ref().and_then(|s| s.sandbox) == Some(true);
+        if new.sandbox {
+            self.api.require(Feature::Sandboxes)?;
+        }
         settings::apply(&mut new, request.settings.as_ref())?;
         let create = |state: &CatalogState| {
             if let Some(deleted) = state.workspaces.get(name).filter(|w| is_closed(w)) {

@@ -340,13 +340,14 @@ impl Startup<'_> {
         let authority = Arc::new(ClusterAuthority::default());
         let link_url = has_links(config).then(|| me.public_url(config));
         let router = SignalRouter::new(&queue, catalog.clone());
+        let relay = config.email.relay(link_url.as_deref());
+        let relay = relay.map_err(NodeError::Other)?;
+        let sandbox = sojourn_engine::actions::email::Relay::for_sandboxes(relay.as_ref());
         let actions = Arc::new(ActionContext {
             authority: authority.clone(),
             endpoints,
-            relay: config
-                .email
-                .relay(link_url.as_deref())
-                .map_err(NodeError::Other)?,
+            relay,
+            sandbox: sandbox.map_err(NodeError::Other)?,
             signals: Arc::new(OwnSignals::new(&queue, &router, catalog.clone())),
             contacts: Default::default(),
             turns: sojourn_engine::actions::scheduler::turns::of_machine(),

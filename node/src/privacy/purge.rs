@@ -34,11 +34,15 @@ fn forget(api: &ApiContext, erasure: &Erasure) {
         shard.context.forget_sample(workspace);
     }
     api.deliveries.erase(workspace);
-    if let Some(inbox) = api.actions.relay.as_ref().and_then(|relay| relay.inbox()) {
+    if let Some(inbox) = api
+        .actions
+        .relay_for(workspace)
+        .and_then(|relay| relay.inbox())
+    {
         inbox.forget(workspace, |message: &v1::InboxMessage| {
             let record = RecordId::of_stored(workspace, message.customer.as_ref());
-            // A test message may have been rendered for any customer.
-            message.test
+            // A test message or a notification may mention any customer.
+            message.customer.is_none()
                 || erasure.pseudonym.is_empty()
                 || erasure.records.contains(&record.to_string())
         });

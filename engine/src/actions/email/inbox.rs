@@ -1,4 +1,5 @@
-//! The inbox that `dev` and `demo` deliver to when there is no relay. It holds one node's newest messages, in memory.
+//! The inbox that `dev` and `demo` deliver to when there is no relay, and that sandboxes capture their actions in. It
+//! holds one node's newest messages, in memory.
 
 use parking_lot::Mutex;
 use prost::Message as _;
@@ -35,7 +36,7 @@ pub(super) fn message(message_id: &str, email: Email) -> InboxMessage {
 
 impl Inbox {
     /// Adds a message, drops the oldest ones beyond the limits, and returns what a relay would reply.
-    pub(super) fn add(&self, workspace: &str, message: InboxMessage) -> String {
+    pub(in crate::actions) fn add(&self, workspace: &str, message: InboxMessage) -> String {
         let reply = format!("delivered to the inbox as {}", message.id);
         let mut contents = self.contents.lock();
         contents.bytes += message.encoded_len();
@@ -55,9 +56,15 @@ impl Inbox {
         let ours = contents.messages.iter().rev().filter(|m| m.0 == workspace);
         let summaries = ours.filter_map(|(_, message)| {
             let mut message = message.clone();
-            let email = message.email.as_mut()?;
-            (email.text, email.html) = (None, None);
-            email.to.to_lowercase().contains(&to).then_some(message)
+            let recipient = if let Some(request) = &mut message.request {
+                request.body = String::new();
+                request.to.to_lowercase()
+            } else {
+                let email = message.email.as_mut()?;
+                (email.text, email.html) = (None, None);
+                email.to.to_lowercase()
+            };
+            recipient.contains(&to).then_some(message)
         });
         summaries.collect()
     }

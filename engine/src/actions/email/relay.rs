@@ -175,6 +175,18 @@ impl Relay {
         Ok(Relay::assemble(config, "inbox".to_owned(), from, inbox))
     }
 
+    /// The relay of sandbox workspaces. It composes messages like the real one, if there is one, and keeps them in an inbox.
+    ///
+    /// # Errors
+    /// As for [`Relay::with_inbox`].
+    pub fn for_sandboxes(real: Option<&Relay>) -> Result<Relay, String> {
+        let config = real.map(|real| real.config.clone()).unwrap_or_default();
+        Relay::with_inbox(RelayConfig {
+            rate: 0.0,
+            ..config
+        })
+    }
+
     fn assemble(
         config: RelayConfig,
         url: String,

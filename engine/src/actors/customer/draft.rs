@@ -52,6 +52,12 @@ fn try_again_later(journey: &JourneyView) -> Reply {
     })
 }
 
+fn note_assignments(customer: &mut Arc<Customer>, part: &DecisionPart) {
+    if let Some(after) = customer.with_assignments(&part.journey, &part.events) {
+        *customer = Arc::new(after);
+    }
+}
+
 impl CustomerActorState {
     pub(super) async fn signal(
         &mut self,
@@ -110,6 +116,8 @@ impl CustomerActorState {
             .chain(linking_notes)
             .collect();
         let customer = plan.customer;
+        // The record as each part sees it, with the groups that earlier parts have assigned.
+        let mut assigned = customer.clone();
         let mut parts = Vec::with_capacity(plan.parts.len());
         let mut afters: Vec<Arc<Execution>> = Vec::new();
         for part in plan.parts {
@@ -172,12 +180,13 @@ impl CustomerActorState {
             };
             let context = PartContext {
                 input,
-                customer: &customer,
+                customer: &assigned,
                 workspace,
                 moment,
                 touched: false,
             };
             let (part, after) = self.part(myself, context, key, start).await?;
+            note_assignments(&mut assigned, &part);
             parts.push(part);
             afters.extend(after);
         }
@@ -189,12 +198,13 @@ impl CustomerActorState {
             };
             let context = PartContext {
                 input,
-                customer: &customer,
+                customer: &assigned,
                 workspace,
                 moment,
                 touched: true,
             };
             let (part, after) = self.part(myself, context, key, None).await?;
+            note_assignments(&mut assigned, &part);
             // it takes part only where something comes of it
             if !part.events.is_empty() {
                 parts.push(part);

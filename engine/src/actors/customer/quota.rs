@@ -68,10 +68,13 @@ impl CustomerActorState {
             let Some(execution) = backlog(journey, instance, *run) else {
                 continue;
             };
-            let may_enter_again = workspace.live(journey).is_some_and(|(_, live)| {
-                matches!(live.reentry, Reentry::AfterExit { .. })
-                    && live.entry.iter().any(|rule| rule.on.contains(&signal.kind))
-            });
+            let may_enter_again =
+                workspace
+                    .entering(journey, &plan.customer.key)
+                    .is_some_and(|(_, live)| {
+                        matches!(live.reentry, Reentry::AfterExit { .. })
+                            && live.entry.iter().any(|rule| rule.on.contains(&signal.kind))
+                    });
             // The queue ends with its execution, so it cannot keep a signal that should start the next run.
             let starts_next_run = may_enter_again
                 && workspace

@@ -27,10 +27,13 @@ impl JourneysService {
         }
         self.nobody_inside(call, space, request).await?;
         if request.version > 0 {
-            if journey.live == request.version {
+            if journey
+                .open_versions()
+                .any(|v| v.version == request.version)
+            {
                 let text = format!(
                     "version {} is live: publish another one first",
-                    journey.live
+                    request.version
                 );
                 return Err(with_reason(Code::FailedPrecondition, "live", text));
             }

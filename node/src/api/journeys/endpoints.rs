@@ -46,9 +46,9 @@ pub(crate) fn users(workspace: &WorkspaceView, endpoint: &str) -> Vec<String> {
         action.kind.has_endpoint() && to == Some(endpoint)
     };
     let users = workspace.journeys.values().filter(|journey| {
-        let live = journey.live().filter(|_| !journey.deleted);
-        let compiled = live.and_then(|live| live.compiled.as_ref().ok());
-        compiled.is_some_and(|compiled| compiled.actions().any(there))
+        let open = journey.open_versions().filter(|_| !journey.deleted);
+        let mut compiled = open.filter_map(|open| open.compiled.as_ref().ok());
+        compiled.any(|compiled| compiled.actions().any(there))
     });
     users.map(|journey| journey.name.clone()).collect()
 }

@@ -3,6 +3,7 @@
 use super::JourneysService;
 use super::drafts;
 use super::plan_publish::numbered;
+use super::rollout;
 use crate::api::common::fields::{actor, workspace};
 use crate::api::common::live::lagging;
 use crate::errors::{self, with_reason};
@@ -12,7 +13,7 @@ use sha2::Digest;
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::convert::signal::Violation;
 use sojourn_journey::compiled::Compiled;
-use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_journey::problem::Problem;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
@@ -39,6 +40,14 @@ impl JourneysService {
         }
         if !request.note.is_empty() || !request.tests.is_empty() {
             drafts::can_be_kept(&self.api)?;
+        }
+        match request.share {
+            Some(0..100) => self.api.require(Feature::Rollouts)?,
+            Some(100) | None => {}
+            Some(_) => {
+                let expected = "expected a percentage from 0 to 100";
+                return Err(errors::invalid_field("share", expected));
+            }
         }
         if request.expected_live.is_some() {
             drafts::owner_knows(&self.api)?;
@@ -73,6 +82,7 @@ impl JourneysService {
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());
         let (mut version, mut unchanged, mut other) = (0, false, None);
+        let mut rollout = None;
         let position = self
             .api
             .catalog
@@ -83,7 +93,10 @@ impl JourneysService {
                 let known = versions.iter().map(|v| (v.version, &*v.sha256));
                 let number = numbered(known, live, &sha);
                 let deleted = journey.is_some_and(|j| j.deleted);
-                (version, unchanged) = (number.version, number.unchanged && !deleted);
+                version = number.version;
+                rollout = rollout::after_publishing(journey, version, request.share)?;
+                let is_same_share = rollout == journey.and_then(|j| j.rollout);
+                unchanged = number.unchanged && !deleted && is_same_share;
                 let same = versions.iter().find(|v| v.version == version);
                 let says = |new: &String, kept: &String| new.is_empty() || new == kept;
                 let says_the_same = same.is_some_and(|v| {
@@ -116,6 +129,7 @@ impl JourneysService {
                     version,
                     note: request.note.clone(),
                     tests: request.tests.clone(),
+                    rollout,
                 })))
             })
             .await;
@@ -132,6 +146,7 @@ impl JourneysService {
             journey: name,
             version,
             unchanged,
+            rollout,
             live: lagging.is_empty(),
             lagging,
             problems: checked.warnings.iter().map(problem_to).collect(),

@@ -74,7 +74,11 @@ pub(crate) async fn replay(
         call: *call,
         filter: Filter::of(workspace(&request.workspace)?, Some(filter)).await?,
         live,
-        text: Arc::new(checked.compiled),
+        text: Arc::new(
+            checked
+                .compiled
+                .in_workspace(workspace(&request.workspace)?),
+        ),
         limit: match request.limit as usize {
             0 => limits::REPLAYED,
             limit => limit.min(limits::REPLAYED_MAX),

@@ -1,4 +1,4 @@
-//! Reads the inbox of `dev` and `demo`. Each node keeps the mail that it sent, so a request goes to all of them.
+//! Reads the inbox of a sandbox, `dev` or `demo`. Each node keeps what it collected, so a request goes to all of them.
 
 use crate::api::common::fields::workspace;
 use crate::context::ApiContext;
@@ -30,7 +30,7 @@ pub(super) async fn list(
             return Err(errors::invalid_field("limit", why));
         }
     };
-    let Some(inbox) = inbox(api) else {
+    let Some(inbox) = inbox(api, space) else {
         return Ok(v1::ListInboxResponse::default());
     };
     let mut messages = inbox.list(space, &request.to);
@@ -44,6 +44,7 @@ pub(super) async fn list(
     messages.truncate(limit);
     Ok(v1::ListInboxResponse {
         enabled: true,
+        sandbox: api.actions.is_sandbox(space),
         messages,
         more,
     })
@@ -55,7 +56,7 @@ pub(super) async fn get(
     request: &v1::GetInboxMessageRequest,
 ) -> Result<v1::GetInboxMessageResponse, Status> {
     let space = workspace(&request.workspace)?;
-    if let Some(message) = inbox(api).and_then(|inbox| inbox.get(space, &request.id)) {
+    if let Some(message) = inbox(api, space).and_then(|inbox| inbox.get(space, &request.id)) {
         return Ok(v1::GetInboxMessageResponse {
             message: Some(message),
         });
@@ -69,8 +70,8 @@ pub(super) async fn get(
     })
 }
 
-fn inbox(api: &ApiContext) -> Option<&Inbox> {
-    api.actions.relay.as_ref()?.inbox()
+fn inbox<'a>(api: &'a ApiContext, space: &str) -> Option<&'a Inbox> {
+    api.actions.relay_for(space)?.inbox()
 }
 
 /// The successful answers of the other nodes. A node that is down has lost its mail.

@@ -100,7 +100,8 @@ pub(super) async fn send_test(
     let Some(wanted) = &request.preview else {
         return Err(errors::invalid_field("preview", "name a template to send"));
     };
-    let Some(relay) = &api.actions.relay else {
+    let space = workspace(&wanted.workspace)?;
+    let Some(relay) = api.actions.relay_for(space) else {
         return Err(not_sent(
             "no_relay",
             "the server has no relay; set `email.relay`",
@@ -111,7 +112,7 @@ pub(super) async fn send_test(
         return Err(not_sent("not_rendered", &rendered.error));
     };
     let email = v1::Email { to, ..email };
-    let sending = preview::send_test(relay, workspace(&wanted.workspace)?, email);
+    let sending = preview::send_test(relay, space, email);
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
         Ok(Ok(sent)) => Ok(v1::SendTestEmailResponse {
             warnings: rendered.warnings,
@@ -159,7 +160,7 @@ impl Preview {
         let id = execution.map(|e| e.id(&self.workspace).to_string());
         let blank = preview::blank_execution(&customer, now);
         let execution = execution.unwrap_or(&blank);
-        let relay = self.api.actions.relay.as_ref();
+        let relay = self.api.actions.relay_for(&self.workspace);
         let texts = self.api.catalog.texts(TextKind::Template);
         let saved = |name: &str| Some(texts.get(&self.workspace, name)?.text.clone());
         let vars = self.vars.clone();

@@ -15,6 +15,14 @@ pub(super) fn apply(
     let Some(settings) = settings else {
         return Ok(());
     };
+    // Pending actions and test data must never cross between a sandbox and production.
+    if settings
+        .sandbox
+        .is_some_and(|sandbox| sandbox != record.sandbox)
+    {
+        let why = "this is fixed when a workspace is created; create another workspace and copy the journeys to it";
+        return Err(invalid_field("settings.sandbox", why));
+    }
     if let Some(title) = &settings.title {
         record.title = line("settings.title", title)?;
     }

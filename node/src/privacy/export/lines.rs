@@ -62,6 +62,9 @@ pub(super) fn customer(workspace: &str, customer: &Customer) -> String {
         .conflicts
         .iter()
         .map(|c| identifier(&c.identifier));
+    let groups = customer.assignments.iter().map(|((journey, split), one)| {
+        json!({ "journey": journey, "split": split, "group": one.group, "at": time(one.at) })
+    });
     let line = json!({
         "kind": "customer",
         "workspace": workspace,
@@ -70,6 +73,7 @@ pub(super) fn customer(workspace: &str, customer: &Customer) -> String {
         "linked": linked.collect::<Json>(),
         "not_linked": conflicts.collect::<Json>(),
         "attributes": values(attributes),
+        "groups": groups.collect::<Json>(),
         "lookback_facts": early.collect::<Json>(),
     });
     line.to_string()

@@ -1,0 +1,138 @@
+//! Captures the outgoing actions of sandbox workspaces in an inbox, instead of sending them.
+//!
+//! A workspace is a sandbox from its creation and for good. Any view of the catalog that has one of its journeys therefore
+//! also knows that it is a sandbox, and [`gate::screen`] pauses outgoing actions whose journey the view does not have.
+
+use super::attempt::{ActionContext, Attempt};
+use super::email::{self, Relay};
+use super::{gate, record};
+use crate::convert::value::identifier_to;
+use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::decide::AttemptResult;
+use sojourn_journey::endpoint::{Definition, Payload, Request};
+use sojourn_journey::template::url::escape;
+use sojourn_proto::v1::{CapturedRequest, InboxMessage};
+use xxhash_rust::xxh3::xxh3_64;
+
+impl ActionContext {
+    /// Whether a workspace is a sandbox, from which nothing may be sent.
+    pub fn is_sandbox(&self, workspace: &str) -> bool {
+        self.endpoints.view().is_sandbox(workspace)
+    }
+
+    /// The relay for a workspace's email. That of a sandbox only collects it.
+    pub fn relay_for(&self, workspace: &str) -> Option<&Relay> {
+        match self.is_sandbox(workspace) {
+            true => Some(&self.sandbox),
+            false => self.relay.as_ref(),
+        }
+    }
+
+    /// Captures a request that a sandbox would have made outside any execution. `key` identifies the request.
+    pub fn capture(&self, workspace: &str, key: &str, request: CapturedRequest) {
+        self.keep(workspace, message(key, request));
+    }
+
+    /// Adds a message to the inbox, and returns the timeline's text for it.
+    fn keep(&self, workspace: &str, message: InboxMessage) -> String {
+        let inbox = self.sandbox.inbox();
+        inbox.map_or_else(String::new, |inbox| inbox.add(workspace, message))
+    }
+}
+
+/// Whether an attempt belongs to a sandbox. The shard's view is the one that cleared it, and the node's may be newer.
+pub(super) fn applies(context: &ActionContext, attempt: &Attempt) -> bool {
+    let workspace = &attempt.customer.workspace;
+    let shard = attempt.shard.as_ref();
+    context.is_sandbox(workspace) || shard.is_some_and(|shard| shard.view().is_sandbox(workspace))
+}
+
+/// Captures an action. Returns `None` for the kinds that stay inside the cluster, which run as usual.
+pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> Option<AttemptResult> {
+    let action = &attempt.action;
+    let request = match action.kind {
+        ActionKind::Log | ActionKind::Signal | ActionKind::Task => return None,
+        ActionKind::Email => return Some(email::run(context, attempt, &context.sandbox).await),
+        ActionKind::Webhook => to_endpoint(context, attempt, action.body.clone()),
+        ActionKind::Update | ActionKind::Create | ActionKind::Convert | ActionKind::Tag => {
+            match record::unconnected(attempt) {
+                Some(skipped) => Err(skipped),
+                None => to_endpoint(context, attempt, record::body(attempt)),
+            }
+        }
+        ActionKind::Call => Ok(CapturedRequest {
+            body: String::from_utf8_lossy(&action.body).into_owned(),
+            ..CapturedRequest::default()
+        }),
+    };
+    let captured = async {
+        let request = CapturedRequest {
+            kind: action.kind.word().to_owned(),
+            to: action.to.clone(),
+            ..request?
+        };
+        gate::admit(context, attempt).await?;
+        let message = InboxMessage {
+            customer: Some(identifier_to(&attempt.customer.key)),
+            journey: attempt.key.journey.clone(),
+            execution: attempt.execution().to_string(),
+            ..message(&attempt.idempotency_key(), request)
+        };
+        let detail = context.keep(&attempt.customer.workspace, message);
+        Ok::<_, AttemptResult>(AttemptResult::Done { detail })
+    };
+    Some(captured.await.unwrap_or_else(|not_sent| not_sent))
+}
+
+fn message(key: &str, request: CapturedRequest) -> InboxMessage {
+    InboxMessage {
+        id: format!("{:012x}", xxh3_64(key.as_bytes()) >> 16),
+        received_at: crate::clock::wall().0,
+        request: Some(request),
+        ..InboxMessage::default()
+    }
+}
+
+/// Builds the request for an endpoint, and fails where a real attempt would. It reads no credentials.
+fn to_endpoint(
+    context: &ActionContext,
+    attempt: &Attempt,
+    body: Vec<u8>,
+) -> Result<CapturedRequest, AttemptResult> {
+    let (view, name) = (context.endpoints.view(), &attempt.action.to);
+    let space = view.workspace(&attempt.customer.workspace);
+    let Some(space) = space.filter(|space| space.endpoints.contains_key(name)) else {
+        return Err(super::webhook::no_endpoint(attempt));
+    };
+    let plain = Definition::default();
+    let definition = space.definitions.get(name).map_or(&plain, |known| &**known);
+    let call = definition.call(&attempt.action);
+    let request = call.and_then(|call| call.request(&attempt.idempotency_key(), body));
+    request
+        .map(describe)
+        .map_err(|error| AttemptResult::Failed { error })
+}
+
+/// The parts of a request that anyone who can read executions may see. The endpoint's URL and headers are left out.
+fn describe(request: Request) -> CapturedRequest {
+    let encode = |fields: &[(String, String)]| {
+        let fields = fields.iter();
+        let fields =
+            fields.map(|(name, value)| format!("{}={}", escape(name, "[]"), escape(value, "")));
+        fields.collect::<Vec<_>>().join("&")
+    };
+    let mut path = request.path;
+    if !request.query.is_empty() {
+        path = format!("{path}?{}", encode(&request.query));
+    }
+    CapturedRequest {
+        method: request.method,
+        path,
+        body: match &request.payload {
+            Payload::Empty => String::new(),
+            Payload::Json(json) => String::from_utf8_lossy(json).into_owned(),
+            Payload::Form(fields) => encode(fields),
+        },
+        ..CapturedRequest::default()
+    }
+}

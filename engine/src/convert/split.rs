@@ -1,0 +1,110 @@
+//! Converts assignments to groups, their counters, and experiment reports.
+
+use sojourn_journey::experiment::{GroupResult, Period};
+use sojourn_journey::split::{Assigned, Assignment, Assignments};
+use sojourn_journey::tally::{GroupTally, SplitTally};
+use sojourn_journey::time::Time;
+use sojourn_proto::{stored, v1};
+
+pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {
+    v1::event::Assigned {
+        split: assigned.split.clone(),
+        group: assigned.group.clone(),
+        version: assigned.version,
+        counted: assigned.counted,
+    }
+}
+
+pub(super) fn assigned_from(assigned: v1::event::Assigned) -> Assigned {
+    Assigned {
+        split: assigned.split,
+        group: assigned.group,
+        version: assigned.version,
+        counted: assigned.counted,
+    }
+}
+
+pub(super) fn assignments_to(assignments: &Assignments) -> Vec<stored::Assignment> {
+    let all = assignments.iter();
+    all.map(|((journey, split), one)| stored::Assignment {
+        journey: journey.clone(),
+        split: split.clone(),
+        group: one.group.clone(),
+        version: one.version,
+        at: one.at.0,
+        counted: one.counted,
+        merges_across: one.merges_across,
+    })
+    .collect()
+}
+
+pub(super) fn assignments_from(stored: Vec<stored::Assignment>) -> Assignments {
+    let convert = |one: stored::Assignment| {
+        let assignment = Assignment {
+            group: one.group,
+            version: one.version,
+            at: Time(one.at),
+            counted: one.counted,
+            merges_across: one.merges_across,
+        };
+        ((one.journey, one.split), assignment)
+    };
+    stored.into_iter().map(convert).collect()
+}
+
+pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::SplitCounter {
+    let groups = counts.groups.iter();
+    let groups = groups.map(|(group, counts)| stored::GroupCounter {
+        group: group.clone(),
+        customers: counts.customers,
+        goals: counts.goals,
+    });
+    stored::SplitCounter {
+        split: split.clone(),
+        groups: groups.collect(),
+        merges_across: counts.merges_across,
+    }
+}
+
+pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally) {
+    let groups = stored.groups.into_iter().map(|one| {
+        let (customers, goals) = (one.customers, one.goals);
+        (one.group, GroupTally { customers, goals })
+    });
+    let counts = SplitTally {
+        groups: groups.collect(),
+        merges_across: stored.merges_across,
+    };
+    (stored.split, counts)
+}
+
+/// Converts one period of an experiment. The caller fills in what the catalog knows about its versions.
+pub fn period_to(period: Period) -> v1::ExperimentPeriod {
+    v1::ExperimentPeriod {
+        versions: period.versions,
+        groups: period.groups.into_iter().map(group_to).collect(),
+        winner: period.winner.unwrap_or_default(),
+        sample_mismatch: period.sample_mismatch,
+        merges_across: period.merges_across,
+        ..Default::default()
+    }
+}
+
+fn group_to(group: GroupResult) -> v1::ExperimentGroup {
+    let GroupTally { customers, goals } = group.counts;
+    v1::ExperimentGroup {
+        group: group.name,
+        share: group.share,
+        holdout: group.holdout,
+        baseline: group.baseline,
+        customers,
+        goals,
+        rate: (customers > 0).then(|| goals as f64 / customers as f64),
+        difference: group.difference.map(|d| v1::ExperimentDifference {
+            estimate: d.estimate,
+            low: d.low,
+            high: d.high,
+            significant: d.significant,
+        }),
+    }
+}

@@ -1,0 +1,44 @@
+//! Assigns the customer to a group of a split, and moves them to that group's stage.
+
+use super::Deciding;
+use super::moves::Why;
+use crate::draw::draw;
+use crate::event::{Cause, EventKind};
+use crate::signal::Signal;
+use crate::split::{Assigned, Split};
+
+impl Deciding<'_> {
+    /// Leaves a split stage. Splits cannot form a loop, so the recursion through `go` ends.
+    pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
+        let (compiled, customer) = (self.compiled, self.customer);
+        let stored = customer.assignment(&compiled.name, &split.name);
+        let mut decided = self.events.iter().rev();
+        let just_now = decided.find_map(|event| match &event.what {
+            EventKind::Assigned(assigned) if assigned.split == split.name => Some(&assigned.group),
+            _ => None,
+        });
+        let known = just_now.or(stored.map(|stored| &stored.group));
+        let kept = split.open_groups().find(|group| Some(&group.name) == known);
+        let drawn = || {
+            let (workspace, journey) = (&compiled.workspace, &compiled.name);
+            split.group_for(draw(workspace, journey, &split.name, &customer.key))
+        };
+        let Some(group) = kept.or_else(drawn) else {
+            return;
+        };
+        let was_counted = stored.is_some_and(|stored| stored.counted)
+            || self.state.experiments.iter().any(|e| e.split == split.name);
+        self.emit(EventKind::Assigned(Assigned {
+            split: split.name.clone(),
+            group: group.name.clone(),
+            version: self.state.version,
+            // Imported history runs no actions, so it says nothing about their effect.
+            counted: !was_counted && self.replay.is_none(),
+        }));
+        let cause = Cause::Split {
+            place: group.place.clone(),
+        };
+        let transition = None;
+        self.go(group.to, cause, Why { transition, signal });
+    }
+}

@@ -1,0 +1,174 @@
+//! Compares the groups of a split with its baseline.
+//!
+//! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so people may check the
+//! report as often as they like and stop at the first winner.
+
+use crate::draw::DRAWS;
+use crate::split::{Group, Split};
+use crate::tally::{GroupTally, SplitTally};
+
+/// The customers that both groups need before a difference is called significant.
+pub const MIN_CUSTOMERS: u64 = 100;
+/// The chance of ever finding a difference between equal groups.
+const ALPHA: f64 = 0.05;
+/// The variance of the mixture. The intervals are tightest for differences of a few percentage points.
+const MIXTURE_VARIANCE: f64 = 0.0004;
+/// The chi-squared values with p = 0.001, for 1 to 9 degrees of freedom.
+const CHI_SQUARED: [f64; 9] = [
+    10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322, 26.124, 27.877,
+];
+/// The chi-squared test needs this many expected customers in every group.
+const MIN_EXPECTED: f64 = 5.0;
+
+/// The results of consecutive versions whose groups have the same shares.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Period {
+    /// The versions, in ascending order.
+    pub versions: Vec<u32>,
+    /// The groups whose share is above 0, in the author's order.
+    pub groups: Vec<GroupResult>,
+    /// The best group that beats the baseline, or the baseline if it beats all the others.
+    pub winner: Option<String>,
+    /// Whether the sizes of the groups are too far from their shares to be chance.
+    pub sample_mismatch: bool,
+    /// Merges of two customers who were in different groups.
+    pub merges_across: u64,
+}
+
+/// The results of one group.
+#[derive(Clone, Debug, PartialEq)]
+pub struct GroupResult {
+    /// The group's name.
+    pub name: String,
+    /// Its share, as a percentage.
+    pub share: f64,
+    /// Whether it is the holdout.
+    pub holdout: bool,
+    /// Whether the other groups are compared with it.
+    pub baseline: bool,
+    /// Its customers and goals.
+    pub counts: GroupTally,
+    /// `None` for the baseline, and while either group is empty.
+    pub difference: Option<Difference>,
+}
+
+/// A group's goal rate minus the baseline's, as a fraction.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Difference {
+    /// The observed difference.
+    pub estimate: f64,
+    /// The lower end of the interval.
+    pub low: f64,
+    /// The upper end of the interval.
+    pub high: f64,
+    /// Whether both groups are large enough and the interval excludes 0.
+    pub significant: bool,
+}
+
+/// Reports on a split, given each version that has it with that version's counts, in ascending order.
+pub fn periods<'a>(
+    versions: impl IntoIterator<Item = (u32, &'a Split, SplitTally)>,
+) -> Vec<Period> {
+    let mut joined: Vec<(Vec<u32>, &Split, SplitTally)> = Vec::new();
+    for (version, split, counts) in versions {
+        match joined.last_mut() {
+            Some((versions, last, total)) if allocation(last) == allocation(split) => {
+                versions.push(version);
+                total.merge(&counts);
+            }
+            _ => joined.push((vec![version], split, counts)),
+        }
+    }
+    let report = |(versions, split, counts): (Vec<u32>, &Split, SplitTally)| {
+        let groups = compare(split, &counts);
+        Period {
+            versions,
+            winner: winner(&groups).map(|group| group.name.clone()),
+            sample_mismatch: is_mismatched(split, &counts),
+            merges_across: counts.merges_across,
+            groups,
+        }
+    };
+    joined.into_iter().map(report).collect()
+}
+
+/// Each open group's name and share, and whether it is the baseline.
+fn allocation(split: &Split) -> Vec<(&str, u32, bool)> {
+    let groups = split.open_groups();
+    let groups = groups.map(|group| (group.name.as_str(), group.share, is_baseline(split, group)));
+    let mut groups: Vec<_> = groups.collect();
+    groups.sort_unstable();
+    groups
+}
+
+fn is_baseline(split: &Split, group: &Group) -> bool {
+    split.baseline().is_some_and(|b| b.name == group.name)
+}
+
+fn counts_of(counts: &SplitTally, group: &Group) -> GroupTally {
+    counts.groups.get(&group.name).copied().unwrap_or_default()
+}
+
+fn compare(split: &Split, counts: &SplitTally) -> Vec<GroupResult> {
+    let base = split.baseline().map(|group| counts_of(counts, group));
+    let comparisons = split.open_groups().count().saturating_sub(1);
+    let result = |group: &Group| {
+        let (own, baseline) = (counts_of(counts, group), is_baseline(split, group));
+        let base = base.filter(|base| !baseline && base.customers > 0 && own.customers > 0);
+        GroupResult {
+            name: group.name.clone(),
+            share: group.percent(),
+            holdout: group.holdout,
+            baseline,
+            counts: own,
+            difference: base.map(|base| difference(own, base, ALPHA / comparisons as f64)),
+        }
+    };
+    split.open_groups().map(result).collect()
+}
+
+fn difference(group: GroupTally, base: GroupTally, alpha: f64) -> Difference {
+    let rate = |one: GroupTally| one.goals as f64 / one.customers as f64;
+    let variance = |one: GroupTally| {
+        // Two extra successes and failures keep a rate of 0 or 1 from looking certain.
+        let p = (one.goals as f64 + 2.0) / (one.customers as f64 + 4.0);
+        p * (1.0 - p) / one.customers as f64
+    };
+    let (v, t) = (variance(group) + variance(base), MIXTURE_VARIANCE);
+    let radius = (v * (1.0 + v / t) * ((1.0 + t / v) / (alpha * alpha)).ln()).sqrt();
+    let estimate = rate(group) - rate(base);
+    Difference {
+        estimate,
+        low: (estimate - radius).max(-1.0),
+        high: (estimate + radius).min(1.0),
+        significant: group.customers.min(base.customers) >= MIN_CUSTOMERS
+            && estimate.abs() > radius,
+    }
+}
+
+fn winner(groups: &[GroupResult]) -> Option<&GroupResult> {
+    let significant = groups.iter().filter_map(|group| {
+        let difference = group.difference.filter(|d| d.significant)?;
+        Some((group, difference.estimate))
+    });
+    let (best, lead) = significant.clone().max_by(|a, b| a.1.total_cmp(&b.1))?;
+    if lead > 0.0 {
+        return Some(best);
+    }
+    let all_are_worse = significant.count() + 1 == groups.len();
+    groups.iter().find(|group| group.baseline && all_are_worse)
+}
+
+fn is_mismatched(split: &Split, counts: &SplitTally) -> bool {
+    let size = |group: &Group| counts_of(counts, group).customers as f64;
+    let total: f64 = split.open_groups().map(size).sum();
+    let expected = |group: &Group| total * f64::from(group.share) / f64::from(DRAWS);
+    if split.open_groups().any(|g| expected(g) < MIN_EXPECTED) {
+        return false;
+    }
+    let term = |group: &Group| (size(group) - expected(group)).powi(2) / expected(group);
+    let statistic: f64 = split.open_groups().map(term).sum();
+    let row = split.open_groups().count().checked_sub(2);
+    row.and_then(|row| CHI_SQUARED.get(row))
+        .is_some_and(|critical| statistic > *critical)
+}

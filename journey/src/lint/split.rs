@@ -1,0 +1,47 @@
+//! Finds splits that lead back to themselves, and groups that cannot reach the goal.
+
+use super::flow::{next, reachable};
+use crate::compiled::{Compiled, Stage};
+use crate::definition::{self, Problems};
+
+pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+    for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
+        let (Some(written), Some(split)) = (&written.split, &stage.split) else {
+            continue;
+        };
+        if reachable(compiled, targets(stage), targets)[number] {
+            problems.error_with_help(
+                &written.place,
+                format!(
+                    "a loop that never waits: the split `{}` leads back to itself",
+                    split.name
+                ),
+                "lead its groups to stages that wait for a signal or a timer",
+            );
+        }
+        let Some(goal) = &compiled.goal else { continue };
+        let mut groups = written.groups.iter().zip(&split.groups);
+        let is_baseline = |place: &str| split.baseline().is_some_and(|b| b.place == place);
+        let Some((written, baseline)) = groups.find(|(_, group)| is_baseline(&group.place)) else {
+            continue;
+        };
+        let mut from = vec![baseline.to];
+        if compiled.stages[baseline.to].end.is_none() {
+            from.extend(compiled.deadlines.iter().filter_map(|d| d.to));
+        }
+        if !reachable(compiled, from, |stage| next(stage).collect())[goal.stage] {
+            problems.warning(
+                &written.place,
+                format!(
+                    "the baseline group `{}` cannot reach the goal, so every other group will look better",
+                    baseline.name
+                ),
+                "lead it to a stage that sends nothing but still has a transition to the goal",
+            );
+        }
+    }
+}
+
+fn targets(stage: &Stage) -> Vec<usize> {
+    stage.groups().iter().map(|group| group.to).collect()
+}

@@ -1,0 +1,47 @@
+//! Lets a test choose the groups that its customers are in.
+
+use super::Simulation;
+use crate::problem::short;
+use crate::signal::Identifier;
+use crate::split::Assigned;
+use crate::time::Time;
+use std::sync::Arc;
+
+impl Simulation<'_> {
+    /// Puts every customer in this group of a split, instead of drawing one.
+    ///
+    /// # Errors
+    /// The journey has no such split or group, or the group's share is 0.
+    pub fn choose_group(&mut self, journey: &str, split: &str, group: &str) -> Result<(), String> {
+        let found = self
+            .journey(journey)
+            .and_then(|journey| journey.split(split));
+        let found = found.ok_or_else(|| format!("the journey has no split `{}`", short(split)))?;
+        let open: Vec<&str> = found.open_groups().map(|g| g.name.as_str()).collect();
+        if !open.contains(&group) {
+            return Err(format!(
+                "the split `{split}` has no group `{}` with a share above 0: expected one of {}",
+                short(group),
+                open.join(", ")
+            ));
+        }
+        let chosen = Assigned {
+            split: split.to_owned(),
+            group: group.to_owned(),
+            version: 1,
+            counted: false,
+        };
+        self.groups.push((journey.to_owned(), chosen));
+        Ok(())
+    }
+
+    /// Assigns a customer to the chosen groups.
+    pub(super) fn assign_chosen(&mut self, key: &Identifier, at: Time) {
+        let Some(simulated) = self.customers.get_mut(key) else {
+            return;
+        };
+        for (journey, chosen) in &self.groups {
+            Arc::make_mut(&mut simulated.customer).assign(journey, chosen, at);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Split stages, and the record of which group each customer belongs to.
+
+use crate::compiled::Compiled;
+use crate::customer::Customer;
+use crate::draw::DRAWS;
+use crate::event::{Event, EventKind};
+use crate::limits;
+use crate::time::Time;
+use std::collections::BTreeMap;
+
+/// Divides customers between groups. A customer leaves a split stage in the decision that enters it.
+#[derive(Debug)]
+pub struct Split {
+    /// The experiment's name, which is unique within the journey.
+    pub name: String,
+    /// The groups, in the author's order. Their shares add up to [`DRAWS`].
+    pub groups: Vec<Group>,
+}
+
+/// One group of a split.
+#[derive(Debug)]
+pub struct Group {
+    /// `stage/choose/split/0`.
+    pub place: String,
+    /// The group's name.
+    pub name: String,
+    /// Its share of new customers, in hundredths of a percent.
+    pub share: u32,
+    /// The number of the stage that it leads to.
+    pub to: usize,
+    /// Whether it is the holdout.
+    pub holdout: bool,
+}
+
+impl Group {
+    /// The share as a percentage.
+    pub fn percent(&self) -> f64 {
+        f64::from(self.share) * 100.0 / f64::from(DRAWS)
+    }
+
+    /// A label such as `control 20% (holdout)`.
+    pub fn describe(&self) -> String {
+        let holdout = if self.holdout { " (holdout)" } else { "" };
+        format!("{} {}%{holdout}", self.name, self.percent())
+    }
+}
+
+impl Split {
+    /// The groups whose share is above 0.
+    pub fn open_groups(&self) -> impl Iterator<Item = &Group> {
+        self.groups.iter().filter(|group| group.share > 0)
+    }
+
+    /// The group that the others are compared with: the holdout, or else the first group. Closed groups are skipped.
+    pub fn baseline(&self) -> Option<&Group> {
+        let holdout = self.open_groups().find(|group| group.holdout);
+        holdout.or_else(|| self.open_groups().next())
+    }
+
+    /// The group that a draw falls into.
+    pub fn group_for(&self, drawn: u32) -> Option<&Group> {
+        let mut end = 0;
+        self.groups.iter().find(|group| {
+            end += group.share;
+            drawn < end
+        })
+    }
+}
+
+impl Compiled {
+    /// Sets the workspace whose name goes into the journey's draws.
+    #[must_use]
+    pub fn in_workspace(mut self, workspace: &str) -> Compiled {
+        workspace.clone_into(&mut self.workspace);
+        self
+    }
+
+    /// The journey's splits, in the order of their stages.
+    pub fn splits(&self) -> impl Iterator<Item = &Split> {
+        self.stages.iter().filter_map(|stage| stage.split.as_ref())
+    }
+
+    /// The split with this name.
+    pub fn split(&self, name: &str) -> Option<&Split> {
+        self.splits().find(|split| split.name == name)
+    }
+}
+
+/// One pass through a split.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Assigned {
+    /// The split's name.
+    pub split: String,
+    /// The customer's group.
+    pub group: String,
+    /// The journey's version, which determines the period of the experiment.
+    pub version: u32,
+    /// Whether this run counts in the experiment. Only a customer's first pass does, not counting imported history.
+    pub counted: bool,
+}
+
+/// A customer's group in one split.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Assignment {
+    /// The group.
+    pub group: String,
+    /// The version that assigned it.
+    pub version: u32,
+    /// When it was assigned.
+    pub at: Time,
+    /// Whether the experiment has counted the customer.
+    pub counted: bool,
+    /// How many customers from other groups were merged into this record.
+    pub merges_across: u32,
+}
+
+/// A customer's groups, by journey and split name; at most [`limits::ASSIGNMENTS`].
+pub type Assignments = BTreeMap<(String, String), Assignment>;
+
+impl Customer {
+    /// The customer's group in a split.
+    pub fn assignment(&self, journey: &str, split: &str) -> Option<&Assignment> {
+        self.assignments
+            .get(&(journey.to_owned(), split.to_owned()))
+    }
+
+    /// A copy that has the assignments among these events, or `None` if there are none. When one decision covers several
+    /// executions, each must see the assignments of those before it, or the customer would be counted twice.
+    pub fn with_assignments(&self, journey: &str, events: &[Event]) -> Option<Customer> {
+        let mut after: Option<Customer> = None;
+        for event in events {
+            if let EventKind::Assigned(assigned) = &event.what {
+                let after = after.get_or_insert_with(|| self.clone());
+                after.assign(journey, assigned, event.at);
+            }
+        }
+        after
+    }
+
+    pub(crate) fn assign(&mut self, journey: &str, assigned: &Assigned, at: Time) {
+        let key = (journey.to_owned(), assigned.split.clone());
+        let Some(known) = self.assignments.get_mut(&key) else {
+            self.keep_newest_assignments(limits::ASSIGNMENTS - 1);
+            let first = Assignment {
+                group: assigned.group.clone(),
+                version: assigned.version,
+                at,
+                counted: assigned.counted,
+                merges_across: 0,
+            };
+            self.assignments.insert(key, first);
+            return;
+        };
+        if known.group != assigned.group {
+            known.group.clone_from(&assigned.group);
+            (known.version, known.at) = (assigned.version, at);
+        }
+        known.counted |= assigned.counted;
+    }
+
+    /// Takes the assignments of a customer who is merged into this one. Where both have one, the earlier one stays.
+    pub(crate) fn absorb_assignments(&mut self, other: &Customer) {
+        for (key, theirs) in &other.assignments {
+            // The other record's own merges were counted when they happened.
+            let merged = match self.assignments.get(key) {
+                None => Assignment {
+                    merges_across: 0,
+                    ..theirs.clone()
+                },
+                Some(ours) => {
+                    let earlier = if theirs.at < ours.at { theirs } else { ours };
+                    let across = u32::from(ours.group != theirs.group);
+                    Assignment {
+                        counted: ours.counted || theirs.counted,
+                        merges_across: ours.merges_across.saturating_add(across),
+                        ..earlier.clone()
+                    }
+                }
+            };
+            self.assignments.insert(key.clone(), merged);
+        }
+        self.keep_newest_assignments(limits::ASSIGNMENTS);
+    }
+
+    fn keep_newest_assignments(&mut self, most: usize) {
+        while self.assignments.len() > most {
+            let oldest = self.assignments.iter().min_by_key(|(_, one)| one.at);
+            let Some(key) = oldest.map(|(key, _)| key.clone()) else {
+                return;
+            };
+            self.assignments.remove(&key);
+        }
+    }
+}

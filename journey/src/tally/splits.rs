@@ -1,0 +1,83 @@
+//! Counts the customers and goals of each group of a split, under the version that assigned the group.
+
+use super::{Distribution, Tally};
+use crate::customer::Customer;
+use crate::event::{Event, EventKind};
+use crate::execution::Execution;
+use crate::split::Assigned;
+use std::collections::BTreeMap;
+
+/// The counts of one split.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SplitTally {
+    /// By group name.
+    pub groups: BTreeMap<String, GroupTally>,
+    /// Merges of two customers who were in different groups.
+    pub merges_across: u64,
+}
+
+/// The counts of one group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct GroupTally {
+    /// Customers who were first assigned to the group.
+    pub customers: u64,
+    /// Those who reached the goal in time, in the same run.
+    pub goals: u64,
+}
+
+impl SplitTally {
+    /// Adds the counts of another shard or version.
+    pub fn merge(&mut self, other: &SplitTally) {
+        self.merges_across += other.merges_across;
+        for (name, theirs) in &other.groups {
+            let ours = self.groups.entry(name.clone()).or_default();
+            ours.customers += theirs.customers;
+            ours.goals += theirs.goals;
+        }
+    }
+}
+
+impl<D: Distribution> Tally<D> {
+    pub(super) fn count_splits(
+        &mut self,
+        workspace: &str,
+        before: Option<&Execution>,
+        events: &[Event],
+    ) {
+        let mut journey = before.map_or("", |before| before.journey.as_str());
+        let earlier = before.map_or(&[][..], |before| before.experiments.as_slice());
+        let mut joined: Vec<&Assigned> = Vec::new();
+        for event in events {
+            match &event.what {
+                EventKind::Started { journey: name, .. } => journey = name,
+                EventKind::Assigned(assigned) if assigned.counted => {
+                    self.group(workspace, journey, assigned).customers += 1;
+                    joined.push(assigned);
+                }
+                EventKind::GoalReached { within: true } => {
+                    for assigned in earlier.iter().chain(joined.iter().copied()) {
+                        self.group(workspace, journey, assigned).goals += 1;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Counts the splits in which a merge joined two groups, given the surviving record before and after it.
+    pub fn count_merge(&mut self, workspace: &str, before: &Customer, after: &Customer) {
+        for ((journey, split), merged) in &after.assignments {
+            let known = before.assignment(journey, split);
+            if merged.merges_across > known.map_or(0, |known| known.merges_across) {
+                let splits = &mut self.of(workspace, journey, merged.version).splits;
+                splits.entry(split.clone()).or_default().merges_across += 1;
+            }
+        }
+    }
+
+    fn group(&mut self, workspace: &str, journey: &str, assigned: &Assigned) -> &mut GroupTally {
+        let splits = &mut self.of(workspace, journey, assigned.version).splits;
+        let split = splits.entry(assigned.split.clone()).or_default();
+        split.groups.entry(assigned.group.clone()).or_default()
+    }
+}

@@ -1,0 +1,89 @@
+//! The Experiments service, which reports on splits from the shards' counters.
+
+use crate::api::common::fields::workspace;
+use crate::api::dispatch::service;
+use crate::api::journeys::{figures, published};
+use crate::errors::with_reason;
+use crate::forward::context::CallContext;
+use sojourn_engine::catalog::JourneyView;
+use sojourn_engine::convert::split::period_to;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::experiment::{self, Period};
+use sojourn_journey::tally::Tally;
+use sojourn_proto::v1;
+use std::collections::BTreeSet;
+use tonic::{Code, Status};
+
+service!(ExperimentsService);
+
+impl ExperimentsService {
+    pub(super) async fn get(
+        &self,
+        call: CallContext,
+        request: v1::GetExperimentsRequest,
+    ) -> Result<v1::GetExperimentsResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let journey = published(&self.api, space, &request.journey)?;
+        let splits = versions(&journey).flat_map(|(_, compiled)| compiled.splits());
+        let mut names: BTreeSet<&str> = splits.map(|split| split.name.as_str()).collect();
+        if !request.split.is_empty() {
+            if !names.contains(request.split.as_str()) {
+                return Err(no_such_split(&journey.name, &names));
+            }
+            names.retain(|name| *name == request.split);
+        }
+        if names.is_empty() {
+            return Ok(v1::GetExperimentsResponse::default());
+        }
+        let (counters, _) = figures::exact(&self.api, &call, space, &journey.name).await?;
+        let names = names.into_iter();
+        let experiments = names.map(|name| report(space, &journey, name, &counters));
+        Ok(v1::GetExperimentsResponse {
+            experiments: experiments.collect(),
+        })
+    }
+}
+
+/// All readable versions. Deleted ones are included, because their customers still count.
+fn versions(journey: &JourneyView) -> impl Iterator<Item = (u32, &Compiled)> {
+    let all = journey.versions.values();
+    all.filter_map(|one| Some((one.version, one.compiled.as_deref().ok()?)))
+}
+
+fn no_such_split(journey: &str, names: &BTreeSet<&str>) -> Status {
+    let names: Vec<&str> = names.iter().copied().collect();
+    let text = match names.as_slice() {
+        [] => format!("journey {journey} has no splits"),
+        names => format!(
+            "journey {journey} has no split of that name: expected one of {}",
+            names.join(", ")
+        ),
+    };
+    with_reason(Code::NotFound, "not_found", text)
+}
+
+fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v1::Experiment {
+    let counted = versions(journey).filter_map(|(version, compiled)| {
+        let split = compiled.split(name)?;
+        let mut splits = counters.total(space, &journey.name, version).splits;
+        Some((version, split, splits.remove(name).unwrap_or_default()))
+    });
+    let periods = experiment::periods(counted).into_iter();
+    v1::Experiment {
+        split: name.to_owned(),
+        periods: periods.map(|period| describe(journey, period)).collect(),
+    }
+}
+
+fn describe(journey: &JourneyView, period: Period) -> v1::ExperimentPeriod {
+    let version = |number: Option<&u32>| journey.versions.get(number?);
+    let last = version(period.versions.last()).and_then(|last| last.compiled.as_deref().ok());
+    let goal = last.and_then(|last| last.stages.get(last.goal.as_ref()?.stage));
+    let mut open = journey.open_versions();
+    v1::ExperimentPeriod {
+        published_at: version(period.versions.first()).map_or(0, |first| first.at),
+        current: open.any(|open| period.versions.contains(&open.version)),
+        goal: goal.map(|stage| stage.name.clone()).unwrap_or_default(),
+        ..period_to(period)
+    }
+}

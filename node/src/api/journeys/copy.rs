@@ -1,0 +1,170 @@
+//! `Journeys.Copy`, which saves another workspace's journey as a draft. It runs on the catalog's owner.
+
+use super::drafts::{self, Saving};
+use super::{JourneysService, published};
+use crate::access::rule::refused;
+use crate::api::common::fields::{actor, workspace};
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use crate::workspaces;
+use sojourn_engine::access::Permission;
+use sojourn_engine::catalog::TextKind;
+use sojourn_engine::convert::api::problem_to;
+use sojourn_journey::action_kind::Destination;
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::{Action, Body, Compiled};
+use sojourn_journey::value::Value;
+use sojourn_proto::rpc::{self, Rpc};
+use sojourn_proto::{stored, v1};
+use std::collections::BTreeSet;
+use tonic::{Code, Status};
+
+impl JourneysService {
+    pub(crate) async fn copy(
+        &self,
+        call: &CallContext,
+        request: &v1::CopyJourneyRequest,
+    ) -> Result<v1::CopyJourneyResponse, Status> {
+        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let from = self.readable_source(call, space, &request.from_workspace)?;
+        let (text, tests) = self.source_texts(from, request)?;
+        let name = &request.journey;
+        let target = published(&self.api, space, name).ok();
+        let draft = stored::CatalogDraft {
+            workspace: space.to_owned(),
+            journey: name.clone(),
+            text: text.clone(),
+            tests,
+            base_version: target.map_or(0, |target| target.live),
+            actor: by.to_owned(),
+            ..Default::default()
+        };
+        drafts::validate(&draft, "journey")?;
+        let mut response = self.check_copy(space, text).await?;
+        let mut is_taken = false;
+        let changed =
+            self.api
+                .catalog
+                .change_texts(TextKind::JourneyDraft, by, call.left(), |all| {
+                    let replaced = all.get(space, name).filter(|_| request.replace);
+                    let save = drafts::saving(all, draft, replaced.map_or(0, |old| old.revision))?;
+                    is_taken = matches!(save, Saving::Conflict);
+                    Ok(save.change())
+                });
+        let saved = changed.await.map_err(errors::not_changed)?;
+        if is_taken {
+            let text = format!(
+                "workspace {space} already has a draft of {name}: publish or delete that draft, or copy with --replace"
+            );
+            return Err(with_reason(Code::AlreadyExists, "already_exists", text));
+        }
+        response.draft = saved.get(space, name).map(|draft| drafts::head_to(draft));
+        Ok(response)
+    }
+
+    /// Checks the source workspace. Dispatch has checked only the destination.
+    fn readable_source<'a>(
+        &self,
+        call: &CallContext,
+        destination: &str,
+        named: &'a str,
+    ) -> Result<&'a str, Status> {
+        let from = workspace(named)?;
+        if from == destination {
+            let why = "the source and the destination are the same workspace";
+            return Err(errors::invalid_field("from_workspace", why));
+        }
+        let access = self.api.catalog.access();
+        let allowed = call.caller.require(&access, Permission::JourneysRead, from);
+        let operation = rpc::journeys::CopyJourney::PATH;
+        allowed.map_err(|status| refused(&self.api, &call.caller, operation, from, status))?;
+        workspaces::require_open(&self.api, from)?;
+        Ok(from)
+    }
+
+    /// The definition and tests to copy.
+    fn source_texts(
+        &self,
+        from: &str,
+        request: &v1::CopyJourneyRequest,
+    ) -> Result<(String, String), Status> {
+        let name = &request.journey;
+        let missing = |what: String| {
+            let text = format!("journey {name} has no {what} in workspace {from}");
+            with_reason(Code::NotFound, "not_found", text)
+        };
+        if request.from_draft {
+            if request.version != 0 {
+                let why = "copy either a version or the draft, not both";
+                return Err(errors::invalid_field("version", why));
+            }
+            let all = self.api.catalog.texts(TextKind::JourneyDraft);
+            let draft = all.get(from, name).ok_or_else(|| missing("draft".into()))?;
+            return Ok((draft.text.clone(), draft.tests.clone()));
+        }
+        let journey = published(&self.api, from, name)?;
+        let number = match request.version {
+            0 => journey.live,
+            number => number,
+        };
+        let version = journey.versions.get(&number);
+        let version = version.ok_or_else(|| missing(format!("version {number}")))?;
+        Ok((version.text.clone(), version.tests.clone()))
+    }
+
+    /// Finds what the definition lacks in the destination.
+    async fn check_copy(
+        &self,
+        space: &str,
+        text: String,
+    ) -> Result<v1::CopyJourneyResponse, Status> {
+        let problems = match self.compile(space, text.clone()).await? {
+            Ok(checked) => checked.warnings,
+            Err(problems) => problems,
+        };
+        let mut response = v1::CopyJourneyResponse {
+            problems: problems.iter().map(problem_to).collect(),
+            ..Default::default()
+        };
+        // A missing endpoint or template can be an error, so the names come from a check that ignores the workspace.
+        let offline = move || Journey::compile(&text, &Known::default());
+        let offline = tokio::task::spawn_blocking(offline).await;
+        let offline =
+            offline.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?;
+        if let Ok(checked) = offline {
+            let (journey, known) = (&checked.compiled, self.known(space));
+            response.missing_endpoints = missing(journey, endpoint_of, known.endpoints);
+            response.missing_templates = missing(journey, template_of, known.templates);
+        }
+        Ok(response)
+    }
+}
+
+/// The fixed names that the journey's actions use and that do not exist.
+fn missing(
+    journey: &Compiled,
+    name_of: fn(&Action) -> Option<&str>,
+    existing: Option<BTreeSet<String>>,
+) -> Vec<String> {
+    let names = journey.actions().filter_map(name_of);
+    let used: BTreeSet<String> = names.map(str::to_owned).collect();
+    let existing = existing.unwrap_or_default();
+    used.difference(&existing).cloned().collect()
+}
+
+fn endpoint_of(action: &Action) -> Option<&str> {
+    let to = action.to.as_ref()?;
+    (action.kind.has_endpoint() && to.is_plain()).then_some(to.source.as_str())
+}
+
+fn template_of(action: &Action) -> Option<&str> {
+    let Body::Map(keys) = &action.body else {
+        return None;
+    };
+    match keys.get("template") {
+        Some(Body::Plain(Value::String(name))) if action.kind.goes_to(Destination::Relay) => {
+            Some(name)
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,64 @@
+//! Experiments, gradual rollouts, and copying journeys between workspaces. Methods return protobuf messages
+//! ([`crate::wire`]).
+
+use crate::client::Client;
+use crate::error::Error;
+use sojourn_proto::{rpc, v1};
+
+impl Client {
+    /// Compares the groups of one split of a journey, or of all its splits if `None`.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the split does not exist.
+    pub async fn experiments(
+        &self,
+        journey: &str,
+        split: Option<&str>,
+    ) -> Result<Vec<v1::Experiment>, Error> {
+        let request = v1::GetExperimentsRequest {
+            workspace: self.workspace.to_string(),
+            journey: journey.to_owned(),
+            split: split.unwrap_or_default().to_owned(),
+        };
+        let response = self.call(rpc::experiments::Get, request);
+        Ok(response.await?.experiments)
+    }
+
+    /// Publishes a version for `share` percent of the customers who enter. The others keep getting the version that was
+    /// live. Call it again to change the share; 100 completes the rollout.
+    ///
+    /// # Errors
+    /// The same as [`Client::publish`]. It also fails if no other version is live.
+    pub async fn publish_share(
+        &self,
+        text: &str,
+        share: u32,
+        actor: &str,
+    ) -> Result<v1::PublishResponse, Error> {
+        let request = v1::PublishRequest {
+            text: text.to_owned(),
+            actor: actor.to_owned(),
+            share: Some(share),
+            ..Default::default()
+        };
+        self.publish_version(request).await
+    }
+
+    /// Copies a journey from the client's workspace to the request's `workspace`, as a draft. The response lists the
+    /// templates and endpoints that the journey lacks there.
+    ///
+    /// # Errors
+    /// Fails if the caller may not read the source or edit drafts in the destination, or if the destination has a
+    /// different draft and `replace` is not set.
+    pub async fn copy_journey(
+        &self,
+        request: v1::CopyJourneyRequest,
+    ) -> Result<v1::CopyJourneyResponse, Error> {
+        let request = v1::CopyJourneyRequest {
+            from_workspace: self.workspace.to_string(),
+            ..request
+        };
+        self.call_patiently(rpc::journeys::CopyJourney, request)
+            .await
+    }
+}
