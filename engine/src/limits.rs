@@ -40,6 +40,14 @@ pub const LEAVING: usize = 64;
 pub const TRACE_EVENTS: usize = 4_096;
 /// Types of signals that the traces of a shard tell apart.
 pub const TRACE_TYPES: usize = 4_096;
+/// Changes of one customer's variables that a report tells apart.
+pub const TRACE_CHANGES: usize = 65_536;
+/// The size at which a page of traces is full.
+pub const TRACE_PAGE_BYTES: usize = 2 << 20;
+/// Decisions that a shard remembers per workspace for reports. A reader that falls further behind starts again.
+pub const JOURNAL_CHANGES: usize = 1 << 18;
+/// How long a workspace's journal and cached paths are kept after the last report. A daily report keeps them.
+pub const JOURNAL_IDLE: Duration = Duration::from_secs(26 * 3_600);
 /// How long a backup may pause a shard's merges.
 pub const MERGE_PAUSE: Duration = Duration::from_secs(10);
 /// How long a merge may wait before that is a health problem.

@@ -52,7 +52,13 @@ impl Recording {
             ) => Some(Recording::Immediate),
             ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(Recording::Batched),
             ("Executions.Count", _) => None,
-            ("Paths.Report" | "SignalCatalogue.ListRecent" | "Signals.ListUnmatched", _)
+            (
+                "Paths.Report"
+                | "Paths.Reports"
+                | "SignalCatalogue.ListRecent"
+                | "Signals.ListUnmatched",
+                _,
+            )
             | (_, Rule::Needs(Permission::ExecutionsRead)) => {
                 let wanted = api.catalog.state().workspaces.audits_reads(&row.workspace);
                 wanted.then_some(Recording::Batched)

@@ -64,6 +64,8 @@ pub struct ApiContext {
     pub secrets_dir: Option<std::path::PathBuf>,
     /// What hooks got.
     pub deliveries: crate::api::hooks::deliveries::Deliveries,
+    /// The paths that reports have read.
+    pub paths: crate::api::paths::PathCache,
     /// Audit rows that wait for their batch.
     pub audit: crate::audit::Collector,
     /// This node's part in erasures.

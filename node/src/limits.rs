@@ -19,6 +19,22 @@ pub const BATCH_BYTES: usize = 4 << 20;
 pub const STREAM_WINDOW: usize = 1_024;
 /// Bytes of the signals of one stream under way.
 pub const STREAM_BYTES: usize = 4 << 20;
+/// The size of a path report, or of all reports in one response.
+pub const REPORT_BYTES: usize = 15 << 20;
+/// Path reports in one request.
+pub const REPORTS_PER_REQUEST: usize = 50;
+/// Path reports that a node computes at once. Each may copy the paths that it selects.
+pub const REPORTS_AT_ONCE: usize = 2;
+/// The memory for cached paths. The dataset in use is kept even if it is larger.
+pub const CACHED_PATH_BYTES: usize = 1 << 30;
+/// Cached datasets per node.
+pub const CACHED_DATASETS: usize = 64;
+/// Cached reports per dataset.
+pub const CACHED_REPORTS: usize = 64;
+/// Cached results of path definitions per dataset.
+pub const CACHED_VIEWS: usize = 2;
+/// Variables that different reports may put in one dataset.
+pub const SHARED_VARIABLES: usize = 16;
 /// Watches at once in one node.
 pub const WATCHES: usize = 256;
 /// Watches of single shards that other nodes follow here for theirs.

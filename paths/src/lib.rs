@@ -27,6 +27,8 @@ pub mod write;
 pub use definition::Definition;
 pub use draft::Draft;
 pub use filter::Filter;
-pub use log::{Activity, Case, CaseId, END, Event, Log, LogBuilder, ReservedName, START};
+pub use log::{
+    Activity, Case, CaseId, END, Event, Log, LogBuilder, ReservedName, START, ValueChange,
+};
 pub use query::{By, Columns, Compare, Drift, Funnel, Model, Pivot, Query, Unit};
 pub use trace::{Step, Steps, Trace, packed, place, steps, steps_with};

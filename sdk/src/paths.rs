@@ -67,6 +67,21 @@ impl Client {
         Ok(answer)
     }
 
+    /// Returns up to 50 reports, in order. Reports on the same paths read them only once, and an invalid one gets an
+    /// error in its place.
+    ///
+    /// # Errors
+    /// The server cannot read the paths in time.
+    pub async fn path_reports(
+        &self,
+        reports: Vec<v1::PathReportRequest>,
+    ) -> Result<Vec<v1::PathReportResult>, Error> {
+        let workspace = self.workspace.to_string();
+        let request = v1::PathReportsRequest { workspace, reports };
+        let response = self.call_patiently(rpc::paths::Reports, request).await?;
+        Ok(response.results)
+    }
+
     /// Generates a journey from the `top` most frequent paths, and tests it on the customers who took them. `config` is
     /// the same as for [`Self::path_report`].
     ///

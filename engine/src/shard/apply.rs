@@ -39,8 +39,10 @@ pub fn apply(
     bytes: &Bytes,
 ) -> Result<Verdict, Unreadable> {
     if let Some(step) = decision.erasure() {
+        state.journals.record_everywhere(decision.hash);
         return tombstone::apply(state, (index, sub), decision, step, bytes);
     }
+    state.journals.record(&decision.workspace, decision.hash);
     if let Some(Slot::Evicted(_)) = state.buckets.get(&decision.hash) {
         // the owner has read it: what cannot be read here is of a newer version, and never skipped
         let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;

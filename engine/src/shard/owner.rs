@@ -9,7 +9,6 @@ use super::pace::Pace;
 use super::pending::Pending;
 use super::proposer;
 use super::read::Replica;
-use super::read_marked::MarkedPaths;
 use super::read_stages::StagePaths;
 use super::state::Shared;
 use crate::actions::attempt::ActionRunner;
@@ -66,8 +65,6 @@ pub struct ShardContext {
     pub env: ShardEnv,
     /// What was read of the stages that executions went through.
     pub stage_paths: StagePaths,
-    /// Traces that were read for a path definition with conditions.
-    pub marked_paths: MarkedPaths,
     /// The catalog that decisions are made with.
     view: RwLock<Arc<View>>,
     level: ClusterLevel,
@@ -242,7 +239,6 @@ impl Shard {
             level: parts.level,
             decides_with: watch::channel(0).0,
             stage_paths: StagePaths::default(),
-            marked_paths: MarkedPaths::default(),
             traces: AtomicBool::new(false),
             no_match: AtomicU64::new(0),
             sample: Mutex::default(),

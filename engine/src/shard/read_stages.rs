@@ -3,7 +3,6 @@
 
 use super::customer::{Slot, chain_of_slot};
 use super::read::{ReadError, Replica, records_while};
-use super::read_traces::{CustomerTrace, ShardTraces, hide_unused};
 use super::remembered::{Names, Remembered};
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from;
@@ -42,6 +41,7 @@ struct StagePath {
     trace: Trace,
     /// What happened in the stages.
     details: Trace,
+    ended_at: Option<i64>,
 }
 
 impl StagePath {
@@ -54,68 +54,48 @@ impl StagePath {
     }
 }
 
-/// Whose stages are wanted.
-#[derive(Clone, Debug)]
-pub struct Wanted {
-    /// The workspace.
-    pub workspace: String,
-    /// The journey.
-    pub journey: String,
-    /// Only executions that began in this version; 0: in any.
-    pub version: u32,
-    /// What happened in the stages is wanted as well: `(action failed)`, `(moved by hand)` and so on.
-    pub details: bool,
-}
-
-/// A path for each execution of a journey. Takes as long as the shard is large: not for a thread that others wait for.
-///
-/// # Errors
-/// They cannot be read.
-pub fn stages(
+/// Returns a trace for each execution of the requested journey among the customers of a hash. The traces use the
+/// numbers of [`StagePaths::names`].
+pub(super) fn stages(
     replica: &impl Replica,
     paths: &StagePaths,
-    wanted: &Wanted,
-) -> Result<ShardTraces, ReadError> {
-    let (applied, slots) = {
-        let state = replica.state().lock();
-        let slots = state
-            .buckets
-            .iter()
-            .map(|(hash, slot)| (*hash, slot.clone()));
-        (state.applied, slots.collect::<Vec<_>>())
-    };
-    let mut found = ShardTraces {
-        applied,
-        ..ShardTraces::default()
-    };
-    for (hash, slot) in slots {
-        let known = known(replica, paths, hash, &slot, applied)?;
-        let mut number = 0;
-        for path in known.iter() {
-            if path.workspace != wanted.workspace || path.journey != wanted.journey {
-                continue;
-            }
-            number += 1;
-            if wanted.version == 0 || [0, wanted.version].contains(&path.version) {
-                found.customers.push(CustomerTrace {
-                    values: Vec::new(),
-                    value_times: Vec::new(),
-                    execution: Some(path.id),
-                    key: path.customer.clone(),
-                    hash,
-                    path: number,
-                    version: path.version,
-                    trace: match wanted.details && path.details.events() > 0 {
-                        true => path.with_details().into(),
-                        false => Bytes::copy_from_slice(path.trace.bytes()),
-                    },
-                });
-            }
-        }
+    request: &v1::TracesRequest,
+    (hash, slot): (u64, &Slot),
+    applied: u64,
+) -> Result<Vec<v1::CustomerTrace>, ReadError> {
+    let known = known(replica, paths, hash, slot, applied)?;
+    let with_links = request.paging.as_ref().is_some_and(|paging| paging.links);
+    let of_journey = known
+        .iter()
+        .filter(|path| path.workspace == request.workspace && path.journey == request.journey);
+    let traces = (1..)
+        .zip(of_journey)
+        .filter(|(_, path)| request.version == 0 || [0, request.version].contains(&path.version))
+        .map(|(number, path)| v1::CustomerTrace {
+            customer: path.customer.value.clone(),
+            identifier: path.customer.name.clone(),
+            hash,
+            path: number,
+            version: path.version,
+            trace: match request.details && path.details.events() > 0 {
+                true => path.with_details().into(),
+                false => Bytes::copy_from_slice(path.trace.bytes()),
+            },
+            execution: match with_links {
+                true => path.id.to_string(),
+                false => String::new(),
+            },
+            ended_at: path.ended_at,
+            ..Default::default()
+        });
+    Ok(traces.collect())
+}
+
+impl StagePaths {
+    /// The names of stages and ends, in the order of their numbers.
+    pub(super) fn names(&self) -> Vec<String> {
+        self.0.lock().names.names.clone()
     }
-    found.types.clone_from(&paths.0.lock().names.names);
-    hide_unused(&mut found, false);
-    Ok(found)
 }
 
 /// The stages that one execution went through, in order, and how it ended unless in an end stage.
@@ -237,6 +217,7 @@ fn take(
         version,
         trace: Trace::default(),
         details: Trace::default(),
+        ended_at: None,
     };
     if place.is_none() && origin.is_some() {
         place = Some(found.len());
@@ -249,6 +230,9 @@ fn take(
         if let (Some(name), Some(at)) = (detail(&what), place) {
             let number = paths.0.lock().names.number(name);
             found[at].details.append(number, occurred);
+        }
+        if let (What::Ended(_), Some(at)) = (&what, place) {
+            found[at].ended_at = Some(occurred);
         }
         let (name, version) = match what {
             What::Started(started) => (started.stage, Some(started.version)),

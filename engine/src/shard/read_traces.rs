@@ -1,131 +1,124 @@
-//! Reads a shard's traces at one position while signals continue to arrive.
+//! Reads a shard's traces in pages while signals continue to arrive.
+//!
+//! A reader walks the customers in hash order, a batch at a time, and also rereads those that the journal lists as
+//! changed. Once both are exhausted in the same batch, its copy is exact at that log position. It can later continue
+//! from its cursor, and then reads only the changes.
 
-use super::customer::{Bucket, HEAD, Slot, chain_of, unpack};
+use super::customer::{HEAD, Slot, chain_of_packed};
 use super::read::{ReadError, Replica};
+use super::read_marked::{Asked, mark};
+use super::read_stages::{StagePaths, stages};
+use super::remembered::Names;
 use crate::convert::Unreadable;
-use crate::convert::value::identifier_from;
+use crate::convert::value::{identifier_from, identifier_to};
+use crate::limits::TRACE_PAGE_BYTES;
 use bytes::Bytes;
 use prost::Message;
-use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::signal::Identifier;
-use sojourn_proto::stored;
+use sojourn_journey::identifier::customer_hash;
+use sojourn_paths::{Step, packed, steps, steps_with};
+use sojourn_proto::{stored, v1};
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+use std::time::Instant;
 
-/// How often a shard is read again because a customer came back to memory and left once more meanwhile.
-const ATTEMPTS: usize = 5;
+/// The number of unread customers, and also of changes, to take under one lock.
+const BATCH: usize = 512;
 
-/// The traces of a workspace in one shard.
-#[derive(Clone, Debug, Default)]
-pub struct ShardTraces {
-    /// The position for which they are exact.
-    pub applied: u64,
-    /// The types by their numbers; the first is 1. Those that only other workspaces have are empty.
-    pub types: Vec<String>,
-    /// The log index of the first signal in a trace; 0: there is none.
-    pub since: u64,
-    /// How many events traces had no room for.
-    pub dropped: u64,
-    /// A trace for each customer that has one.
-    pub customers: Vec<CustomerTrace>,
-}
-
-/// The signals of one customer.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CustomerTrace {
-    /// Their first identifier.
-    pub key: Identifier,
-    /// Their hash, which is the same in every shard and cluster.
-    pub hash: u64,
-    /// Which of the customer's paths it is, from 1.
-    pub path: u32,
-    /// The version of the journey in which it began; 0: it is of none.
-    pub version: u32,
-    /// As [`sojourn_paths::Trace::bytes`] gives it.
-    pub trace: Bytes,
-    /// Of the variables that are asked for; empty: unknown.
-    pub values: Vec<String>,
-    /// The time of the signal that set each value.
-    pub value_times: Vec<i64>,
-    /// The execution whose stages these are. If `version` is 0, they continue a path that began at another record.
-    pub execution: Option<ExecutionId>,
-}
-
-/// Reads all traces. Takes as long as the shard is large: not for a thread that others wait for.
+/// Reads one page of traces, which ends when it is full or at `until`. Without `until`, reads all of them. This blocks
+/// while it reads from disk.
 ///
 /// # Errors
-/// They cannot be read.
-pub fn traces(replica: &impl Replica, workspace: &str) -> Result<ShardTraces, ReadError> {
-    traces_of(replica, workspace, |_, _| Ok(()))
-}
-
-/// The same; `look` sees where the customers of each hash are at that position.
-pub(super) fn traces_of(
+/// A customer cannot be read.
+pub fn traces(
     replica: &impl Replica,
-    workspace: &str,
-    mut look: impl FnMut(u64, &Slot) -> Result<(), Unreadable>,
-) -> Result<ShardTraces, ReadError> {
-    let mut attempts = 0;
-    loop {
-        attempts += 1;
-        match cut(replica, workspace, &mut look) {
-            Err(ReadError::Lost { .. }) if attempts < ATTEMPTS => {}
-            found => return found,
-        }
-    }
-}
-
-fn cut(
-    replica: &impl Replica,
-    workspace: &str,
-    look: &mut impl FnMut(u64, &Slot) -> Result<(), Unreadable>,
-) -> Result<ShardTraces, ReadError> {
-    // pointers only, as for a checkpoint: the shard waits for no more
-    let (mut found, slots) = {
-        let state = replica.state().lock();
-        let found = ShardTraces {
-            applied: state.applied,
-            types: state.traces.types().to_vec(),
-            since: state.traces.since(),
-            dropped: state.traces.dropped(workspace),
-            customers: Vec::new(),
-        };
-        if found.since == 0 {
-            return Ok(found);
-        }
-        let slots = state.buckets.iter().map(|(hash, slot)| {
-            let waiting = match slot {
-                Slot::Evicted(_) => state.waiting.evicted_of(*hash),
-                Slot::Awake(_) | Slot::Packed(_) => None,
-            };
-            (*hash, slot.clone(), waiting)
-        });
-        (found, slots.collect::<Vec<_>>())
+    stage_paths: &StagePaths,
+    request: &v1::TracesRequest,
+    until: Option<Instant>,
+) -> Result<v1::ShardTraces, ReadError> {
+    let shard = u32::from(replica.shard());
+    let paging = request.paging.as_ref();
+    let mut page = v1::TracePage {
+        cursor: paging.and_then(|paging| paging.cursors.get(&shard).copied()),
+        ..Default::default()
     };
-    for (hash, slot, waiting) in slots {
-        look(hash, &slot)?;
-        match slot {
-            Slot::Awake(bucket) => of_bucket(&mut found.customers, hash, workspace, &bucket),
-            Slot::Packed(packed) => of_packed(&mut found.customers, hash, workspace, &packed)?,
-            Slot::Evicted(chain) => {
-                let packed = match waiting {
-                    Some(packed) => Some(Bytes::copy_from_slice(&packed)),
-                    None => replica.history().evicted(replica.shard(), hash)?,
-                };
-                let bucket = packed.map(|packed| unpack(&packed)).transpose()?;
-                let bucket = bucket.filter(|bucket| chain_of(bucket) == chain);
-                let bucket = bucket.ok_or(ReadError::Lost { hash })?;
-                of_bucket(&mut found.customers, hash, workspace, &bucket);
+    let mut reader = Reader {
+        replica,
+        stage_paths,
+        request,
+        with_links: paging.is_some_and(|paging| paging.links),
+        asked: Asked::read(request)?,
+        types: Vec::new(),
+        names: Names::default(),
+    };
+    let mut records: BTreeMap<u64, Record> = BTreeMap::new();
+    let mut bytes = 0;
+    let last_batch = loop {
+        let mut batch = reader.take_batch(page.cursor);
+        if batch.restarted {
+            records.clear();
+            page.replaced.clear();
+            page.first = true;
+        }
+        for hash in &batch.changed {
+            records.remove(hash);
+        }
+        page.replaced.append(&mut batch.changed);
+        (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
+        for taken in std::mem::take(&mut batch.slots) {
+            match reader.read(&taken, batch.applied) {
+                Ok(record) if record.is_empty() => {}
+                Ok(record) => {
+                    bytes += record.encoded_len();
+                    records.insert(taken.hash, record);
+                }
+                // The customer has returned to memory since, so the journal lists them for a later batch.
+                Err(ReadError::Lost { .. }) if reader.has_returned(&taken) => page.last = false,
+                Err(error) => return Err(error),
             }
         }
+        let is_full = |until| bytes >= TRACE_PAGE_BYTES || Instant::now() >= until;
+        if page.last || until.is_some_and(is_full) {
+            break batch;
+        }
+    };
+    let mut found = v1::ShardTraces {
+        position: Some(v1::Position {
+            shard,
+            index: last_batch.applied,
+        }),
+        dropped: last_batch.dropped,
+        page: until.map(|_| page),
+        ..Default::default()
+    };
+    for record in records.into_values() {
+        found.customers.extend(record.customers);
+        found.signals.extend(record.signals);
+        found.linked.extend(record.linked);
     }
-    hide_unused(&mut found, false);
+    let with_start = match (request.journey.is_empty(), reader.asked) {
+        (true, Some(asked)) => {
+            found.types = reader.names.names;
+            asked.with_start()
+        }
+        (true, None) => {
+            found.types = reader.types;
+            false
+        }
+        (false, _) => {
+            (found.types, found.dropped) = (stage_paths.names(), 0);
+            false
+        }
+    };
+    hide_unused(&mut found, with_start);
     Ok(found)
 }
 
-/// The numbers are the shard's, and the names of one workspace are no business of another.
-pub(super) fn hide_unused(found: &mut ShardTraces, with_start: bool) {
+/// Blanks the names that these traces don't use, because they may belong to other workspaces.
+fn hide_unused(found: &mut v1::ShardTraces, with_start: bool) {
     let mut used = vec![false; found.types.len() + 1];
     for customer in &found.customers {
-        for step in sojourn_paths::steps_with(&customer.trace, with_start) {
+        for step in steps_with(&customer.trace, with_start) {
             if let Some(used) = used.get_mut(step.activity as usize) {
                 *used = true;
             }
@@ -138,49 +131,222 @@ pub(super) fn hide_unused(found: &mut ShardTraces, with_start: bool) {
     }
 }
 
-fn of_bucket(to: &mut Vec<CustomerTrace>, hash: u64, workspace: &str, bucket: &Bucket) {
-    let here = bucket.iter().filter(|c| c.workspace == workspace);
-    to.extend(
-        here.filter(|c| c.trace.events() > 0)
-            .map(|c| CustomerTrace {
-                key: c.customer.key.clone(),
-                hash,
-                path: 1,
-                version: 0,
-                trace: Bytes::copy_from_slice(c.trace.bytes()),
-                values: Vec::new(),
-                value_times: Vec::new(),
-                execution: None,
-            }),
-    );
+/// The slots that were taken under one lock.
+struct Batch {
+    applied: u64,
+    dropped: u64,
+    cursor: v1::TraceCursor,
+    /// The previous cursor was missing or invalid.
+    restarted: bool,
+    is_last: bool,
+    changed: Vec<u64>,
+    slots: Vec<Taken>,
 }
 
-/// Looks at no more of each customer than is needed.
-fn of_packed(
-    to: &mut Vec<CustomerTrace>,
+struct Taken {
     hash: u64,
-    workspace: &str,
-    packed: &[u8],
-) -> Result<(), Unreadable> {
-    let mut rest = packed.get(HEAD..).unwrap_or_default();
-    while !rest.is_empty() {
-        let customer = stored::CustomerTrace::decode_length_delimited(&mut rest);
-        let customer = customer.map_err(|e| Unreadable {
-            what: "the trace of a packed customer",
-            why: e.to_string(),
-        })?;
-        if customer.workspace == workspace && !customer.trace.is_empty() {
-            to.push(CustomerTrace {
-                key: identifier_from(customer.key.unwrap_or_default()),
-                hash,
-                path: 1,
-                version: 0,
-                trace: customer.trace,
-                values: Vec::new(),
-                value_times: Vec::new(),
-                execution: None,
-            });
+    slot: Slot,
+    /// Evicted customers that have not reached the history store yet.
+    waiting: Option<Arc<[u8]>>,
+}
+
+/// Everything that was read for one hash.
+#[derive(Default)]
+struct Record {
+    customers: Vec<v1::CustomerTrace>,
+    signals: Vec<v1::CustomerTrace>,
+    linked: Vec<v1::LinkedRecords>,
+}
+
+impl Record {
+    fn is_empty(&self) -> bool {
+        self.customers.is_empty() && self.signals.is_empty() && self.linked.is_empty()
+    }
+
+    fn encoded_len(&self) -> usize {
+        let traces = self.customers.iter().chain(&self.signals);
+        let linked = self.linked.iter().map(Message::encoded_len);
+        traces.map(Message::encoded_len).chain(linked).sum()
+    }
+}
+
+struct Reader<'a, R> {
+    replica: &'a R,
+    stage_paths: &'a StagePaths,
+    request: &'a v1::TracesRequest,
+    with_links: bool,
+    asked: Option<Asked>,
+    /// The shard's types, as of the last batch.
+    types: Vec<String>,
+    /// The types of traces that were rebuilt from history.
+    names: Names,
+}
+
+impl<R: Replica> Reader<'_, R> {
+    fn take_batch(&mut self, cursor: Option<v1::TraceCursor>) -> Batch {
+        let workspace = &self.request.workspace;
+        let mut state = self.replica.state().lock();
+        let journal = state.journals.open(workspace);
+        let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
+            let changed: Vec<u64> = journal.after(c.changes)?.take(BATCH).collect();
+            let changes = c.changes + changed.len() as u64;
+            Some((v1::TraceCursor { changes, ..c }, changed))
+        });
+        let restarted = resumed.is_none();
+        let start = v1::TraceCursor {
+            journal: journal.id,
+            changes: journal.end(),
+            next: Some(0),
+        };
+        let (mut cursor, mut changed) = resumed.unwrap_or((start, Vec::new()));
+        let has_all_changes = cursor.changes == journal.end();
+        changed.retain(|hash| cursor.next.is_none_or(|next| *hash < next));
+        changed.sort_unstable();
+        changed.dedup();
+        let take = |(&hash, slot): (&u64, &Slot)| Taken {
+            hash,
+            slot: slot.clone(),
+            waiting: match slot {
+                Slot::Evicted(_) => state.waiting.evicted_of(hash),
+                Slot::Awake(_) | Slot::Packed(_) => None,
+            },
+        };
+        let present = changed
+            .iter()
+            .filter_map(|hash| Some((hash, state.buckets.get(hash)?)));
+        let mut slots: Vec<Taken> = present.map(take).collect();
+        if let Some(next) = cursor.next {
+            let mut unread = state.buckets.iter_from(Bound::Included(next));
+            slots.extend(unread.by_ref().take(BATCH).map(take));
+            cursor.next = unread.next().map(|(hash, _)| *hash);
+        }
+        // Types are only ever appended, but a restart may mean a different state.
+        if restarted {
+            self.types.clear();
+        }
+        let added = state.traces.types().iter().skip(self.types.len());
+        self.types.extend(added.cloned());
+        Batch {
+            applied: state.applied,
+            dropped: state.traces.dropped(workspace),
+            cursor,
+            restarted,
+            is_last: has_all_changes && cursor.next.is_none(),
+            changed,
+            slots,
         }
     }
-    Ok(())
+
+    fn has_returned(&self, taken: &Taken) -> bool {
+        let state = self.replica.state().lock();
+        match (&taken.slot, state.buckets.get(&taken.hash)) {
+            (Slot::Evicted(then), Some(Slot::Evicted(now))) => then != now,
+            (then, _) => matches!(then, Slot::Evicted(_)),
+        }
+    }
+
+    fn read(&mut self, taken: &Taken, applied: u64) -> Result<Record, ReadError> {
+        let mut record = Record::default();
+        if !self.read_stored(taken, &mut record)? {
+            return Ok(record);
+        }
+        record.customers.retain(|c| !c.trace.is_empty());
+        let is_stages = !self.request.journey.is_empty();
+        let signals = match is_stages {
+            true => {
+                let (paths, slot) = (self.stage_paths, (taken.hash, &taken.slot));
+                let executions = stages(self.replica, paths, self.request, slot, applied)?;
+                let signals = std::mem::replace(&mut record.customers, executions);
+                // Variables matter only for customers with an execution, which may be at another of their records.
+                if self.asked.is_some() && (self.with_links || !record.customers.is_empty()) {
+                    record.signals = signals;
+                }
+                &mut record.signals
+            }
+            false => &mut record.customers,
+        };
+        let Some(asked) = &self.asked else {
+            return Ok(record);
+        };
+        for customer in signals {
+            let name = |step: &Step| self.types.get((step.activity as usize).wrapping_sub(1));
+            let is_asked = |step: Step| name(&step).is_some_and(|kind| asked.about(kind));
+            if asked.with_start() || steps(&customer.trace).any(is_asked) {
+                let of = (self.request.workspace.as_str(), asked);
+                mark(self.replica, of, applied, &mut self.names, customer)?;
+            } else {
+                let renumbered = steps(&customer.trace).map(|step| Step {
+                    activity: name(&step).map_or(0, |kind| self.names.number(kind)),
+                    ..step
+                });
+                customer.trace = packed(renumbered, false).into();
+            }
+            if is_stages {
+                customer.trace = Bytes::new();
+            }
+        }
+        record.signals.retain(|c| !c.changes.is_empty());
+        Ok(record)
+    }
+
+    /// Adds the traces and links in the records of a hash. Returns whether the hash has a customer in the workspace.
+    fn read_stored(&self, taken: &Taken, to: &mut Record) -> Result<bool, ReadError> {
+        let (hash, workspace) = (taken.hash, &self.request.workspace);
+        let mut add = |key: v1::Identifier, trace: Bytes, linked: Vec<u64>| {
+            if !linked.is_empty() {
+                let key = Some(key.clone());
+                to.linked.push(v1::LinkedRecords { key, hash, linked });
+            }
+            to.customers.reserve_exact(1);
+            to.customers.push(v1::CustomerTrace {
+                customer: key.value,
+                identifier: key.name,
+                hash,
+                path: 1,
+                trace,
+                ..Default::default()
+            });
+        };
+        let evicted;
+        let packed: &[u8] = match &taken.slot {
+            Slot::Awake(bucket) => {
+                for one in bucket.iter().filter(|c| c.workspace == *workspace) {
+                    let linked = one.customer.owned().skip(1).filter(|_| self.with_links);
+                    add(
+                        identifier_to(&one.customer.key),
+                        Bytes::copy_from_slice(one.trace.bytes()),
+                        linked.map(|i| customer_hash(workspace, i)).collect(),
+                    );
+                }
+                return Ok(!to.customers.is_empty());
+            }
+            Slot::Packed(packed) => packed,
+            Slot::Evicted(chain) => {
+                let stored = match &taken.waiting {
+                    Some(packed) => Some(Bytes::copy_from_slice(packed)),
+                    None => self.replica.history().evicted(self.replica.shard(), hash)?,
+                };
+                evicted = stored.ok_or(ReadError::Lost { hash })?;
+                if chain_of_packed(&evicted)? != *chain {
+                    return Err(ReadError::Lost { hash });
+                }
+                &evicted
+            }
+        };
+        let mut rest = packed.get(HEAD..).unwrap_or_default();
+        while !rest.is_empty() {
+            let one = stored::CustomerTrace::decode_length_delimited(&mut rest);
+            let one = one.map_err(|e| Unreadable {
+                what: "the trace of a packed customer",
+                why: e.to_string(),
+            })?;
+            if one.workspace == *workspace {
+                let links = one.links.filter(|_| self.with_links).unwrap_or_default();
+                let linked = links.linked.into_iter().filter_map(|link| link.identifier);
+                let linked = linked.map(|i| customer_hash(workspace, &identifier_from(i)));
+                add(one.key.unwrap_or_default(), one.trace, linked.collect());
+            }
+        }
+        Ok(!to.customers.is_empty())
+    }
 }

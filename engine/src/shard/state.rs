@@ -3,6 +3,7 @@
 
 use super::buckets::Buckets;
 use super::customer::{Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack};
+use super::journal::Journals;
 use super::traces::Traces;
 use crate::convert::Unreadable;
 use crate::history::Waiting;
@@ -36,6 +37,8 @@ pub struct ShardState {
     pub counters: Tally,
     /// What the traces of its customers share.
     pub traces: Traces,
+    /// Recent changes, for reports. Local to this replica.
+    pub journals: Journals,
     /// Decisions ignored because they were decided on another state.
     pub ignored: u64,
     /// Customers.
@@ -181,6 +184,7 @@ impl ShardState {
         self.pack_idle(Instant::now(), usize::MAX);
         self.awake.shrink_to_fit();
         self.buckets.compact();
+        self.journals.expire(Instant::now());
     }
 
     /// xxh3-128 over the canonical states in key order, and what the shard counts.

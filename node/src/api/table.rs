@@ -178,6 +178,7 @@ rpcs! {
     }
     paths: PathsService {
         Report => PathsService::report, Receiver, PathsRead;
+        Reports => PathsService::reports, Receiver, PathsRead;
         Traces => PathsService::traces, Receiver, ExecutionsRead;
         Draft => PathsService::draft, Receiver, PathsDraft;
         PublishDefinition => paths::definitions::publish, CatalogOwner, PathsPublish, needs PathDefinitions;

@@ -454,6 +454,7 @@ impl Startup<'_> {
             observed: Default::default(),
             logins: Default::default(),
             deliveries: Default::default(),
+            paths: Default::default(),
             audit: Default::default(),
             privacy: crate::privacy::Privacy::new(
                 self.config,

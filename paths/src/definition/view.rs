@@ -1,7 +1,7 @@
 //! Applies a definition to a log, producing one case per path, with stages instead of signals.
 
 use super::{Definition, MARK, Repeats, Stage, fits};
-use crate::log::{Activity, Log, LogBuilder};
+use crate::log::{Activity, Case, CaseId, Log, LogBuilder};
 use crate::trace::Step;
 use std::collections::HashMap;
 
@@ -42,14 +42,33 @@ impl Definition {
             })
             .collect();
         let mut path: Vec<Step> = Vec::new();
-        log.each(|case| {
+        let mut values: Vec<u32> = Vec::new();
+        let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
+        log.each_with_changes(|case, mut changes| {
             let mut number = 0;
-            let mut give = |path: &mut Vec<Step>| {
+            values.clear();
+            values.extend_from_slice(case.whose.values);
+            if !changes.is_empty() {
+                values.fill(0);
+            }
+            // A path has the newest values up to its end. `at` is the index of its last event.
+            let mut give = |path: &mut Vec<Step>, last: Step, at: usize| {
+                let end = self.end(case, at, ends.contains(&last.activity));
+                let (due, later) =
+                    changes.split_at(changes.partition_point(|c| (c.time, c.rank) <= end));
+                changes = later;
+                for change in due {
+                    values[change.variable as usize] = change.value;
+                }
                 number += 1;
-                paths.add_steps(case.whose, number, path.drain(..));
+                let whose = CaseId {
+                    values: &values,
+                    ..case.whose
+                };
+                paths.add_path(whose, number, path.drain(..), last.time);
             };
-            let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
-            let mut last: Option<Step> = None;
+            patterns.iter_mut().for_each(|p| p.times.fill(None));
+            let mut last: Option<(Step, usize)> = None;
             for (at, activity) in case.activities.iter().enumerate() {
                 let (meaning, time) = (&meanings[*activity as usize], case.times[at]);
                 // The first matching stage counts, but all patterns still advance.
@@ -71,25 +90,42 @@ impl Definition {
                     time,
                     start: case.starts[at],
                 };
-                let ended = last.is_some_and(|last| {
+                let ended = last.filter(|(last, _)| {
                     let silence = self.ends.after;
                     ends.contains(&last.activity)
                         || silence.is_some_and(|silence| step.time - last.time > silence)
                 });
-                let again = last.is_some_and(|last| last.activity == activity);
-                last = Some(step);
-                if ended {
-                    give(&mut path);
+                let again = last.is_some_and(|(last, _)| last.activity == activity);
+                last = Some((step, at));
+                if let Some((last, at)) = ended {
+                    give(&mut path, last, at);
                 } else if again && self.repeats == Repeats::Merge {
                     continue;
                 }
                 path.push(step);
             }
-            if !path.is_empty() {
-                give(&mut path);
+            if let Some((last, at)) = last {
+                give(&mut path, last, at);
             }
         });
         paths.build()
+    }
+
+    /// Returns when the path whose last event has the index `at` ends, as the time and rank of a [`crate::ValueChange`].
+    fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> (i64, u32) {
+        let time = case.times[at];
+        if !is_final {
+            let silence = self.ends.after;
+            return (
+                silence.map_or(i64::MAX, |s| time.saturating_add(s)),
+                u32::MAX,
+            );
+        }
+        if case.times.get(at + 1) != Some(&time) {
+            return (time, u32::MAX);
+        }
+        let earlier = case.times.partition_point(|other| *other < time);
+        (time, (at + 1 - earlier) as u32)
     }
 
     fn meaning(&self, name: &str, mut number: impl FnMut(&str) -> Option<Activity>) -> Meaning {

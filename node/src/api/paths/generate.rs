@@ -1,16 +1,18 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
-use super::{Found, PathsService, has_start, keys, log_of, not_made, query, sources};
+use super::reports::current;
+use super::snapshot::View;
+use super::{keys, not_made, query, sources};
 use crate::api::common::fields::workspace;
-use crate::api::executions::reading;
 use crate::api::signals::titles;
+use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::{conformance, replay};
 use sojourn_paths::draft::{Along, Draft};
-use sojourn_paths::{Model, Query, report};
+use sojourn_paths::{Log, Model, Query, report};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -23,7 +25,7 @@ const TOP: usize = 4;
 /// # Errors
 /// Nobody took them, or no journey can be made of them.
 pub(crate) async fn draft(
-    service: &PathsService,
+    api: &Arc<ApiContext>,
     call: &CallContext,
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
@@ -35,29 +37,27 @@ pub(crate) async fn draft(
         keys: keys(&query),
         ..Default::default()
     };
-    let _turn = service.wait_for_turn(call).await?;
-    let (shards, missing_shards) = service.gather(call, &asked).await?;
-    let dropped = shards.iter().map(|shard| shard.dropped).sum();
-    let found = Found {
-        shards,
-        with_start: has_start(&asked),
-        titles: titles::list(&service.api, space).titles,
-        titled: false,
+    let current = current(api, call, asked).await?;
+    let view = View {
+        titles: titles::list(api, space).titles.into(),
+        show_titles: false,
+        prefixes: query.act_prefix.clone(),
+        definition: None,
     };
-    let mut drafted = reading(move || written(&request, &query, found)).await?;
-    drafted.missing_shards = missing_shards;
-    drafted.dropped = dropped;
+    let write = move || written(&request, &query, &current.snapshot.view(&view, &query));
+    let mut drafted = api.paths.compute(call, write).await?;
+    drafted.missing_shards = current.missing_shards;
+    drafted.dropped = current.dropped;
     Ok(drafted)
 }
 
 fn written(
     request: &v1::PathDraftRequest,
     query: &Query,
-    found: Found,
+    all: &Log,
 ) -> Result<v1::PathDraftResponse, Status> {
-    let all = log_of(query, found);
-    let narrowed = report::narrowed(&all, query).map_err(|wrong| not_made(&wrong))?;
-    let log = narrowed.as_ref().unwrap_or(&all);
+    let narrowed = report::narrowed(all, query).map_err(|wrong| not_made(&wrong))?;
+    let log = narrowed.as_ref().unwrap_or(all);
     let along = match (&request.paths[..], request.top) {
         ([], 0) => Along::Top(TOP),
         ([], top) => Along::Top(top as usize),

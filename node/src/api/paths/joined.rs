@@ -1,40 +1,8 @@
 //! Joins the traces of merged customers. Each piece stays on the shard where it was written.
 
-use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::shard::owner::Shard;
-use sojourn_engine::shard::read::ReadError;
-use sojourn_engine::shard::read_links::each_customer;
-use sojourn_journey::identifier::customer_hash;
 use sojourn_paths::{Step, packed, steps_with};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashMap};
-use std::ops::ControlFlow;
-
-/// The customers on a shard who have linked identifiers.
-pub(super) fn linked(shard: &Shard, workspace: &str) -> Result<Vec<v1::LinkedRecords>, ReadError> {
-    let mut found = Vec::new();
-    if shard.view().identity(workspace).is_none() {
-        return Ok(found);
-    }
-    each_customer(
-        shard,
-        workspace,
-        None,
-        || false,
-        |hash, customer| {
-            if !customer.links.linked.is_empty() {
-                let linked = customer.owned().skip(1);
-                found.push(v1::LinkedRecords {
-                    key: Some(identifier_to(&customer.key)),
-                    hash,
-                    linked: linked.map(|i| customer_hash(workspace, i)).collect(),
-                });
-            }
-            ControlFlow::Continue(())
-        },
-    )?;
-    Ok(found)
-}
 
 /// A trace, and the index of the shard whose type numbers it uses.
 type Piece = (usize, v1::CustomerTrace);
@@ -57,6 +25,11 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
             homes.entry(hash).or_insert_with(|| home.clone());
             homes.extend(linked.into_iter().map(|record| (record, home.clone())));
         }
+    }
+    for signals in shards.iter_mut().flat_map(|shard| &mut shard.signals) {
+        signals.hash = homes
+            .get(&signals.hash)
+            .map_or(signals.hash, |home| home.hash);
     }
     let mut groups: BTreeMap<(u64, String), Vec<Piece>> = BTreeMap::new();
     let continued = continued(shards);
@@ -99,7 +72,6 @@ pub(super) fn join(shards: &mut [v1::ShardTraces], with_start: bool) {
         }
     }
     for trace in shards.iter_mut().flat_map(|shard| &mut shard.customers) {
-        trace.value_times = Vec::new();
         trace.execution = String::new();
     }
 }
@@ -185,7 +157,7 @@ fn concatenate(
         .filter(|(_, trace)| !is_continuation(trace))?;
     let (version, is_execution) = (first.version, !first.execution.is_empty());
     let mut steps: Vec<Step> = Vec::new();
-    let mut values: Vec<(i64, String)> = Vec::new();
+    let (mut changes, mut ended_at) = (Vec::new(), None);
     for (shard, piece) in pieces {
         for mut step in steps_with(&piece.trace, with_start) {
             step.activity = names.translate(shards, shard, step.activity, home.shard);
@@ -197,17 +169,10 @@ fn concatenate(
             }
             steps.push(step);
         }
-        values.resize(
-            values.len().max(piece.values.len()),
-            (i64::MIN, String::new()),
-        );
-        let offered = piece.value_times.into_iter().zip(piece.values);
-        for (known, (time, value)) in values.iter_mut().zip(offered) {
-            if !value.is_empty() && known.0 <= time {
-                *known = (time, value);
-            }
-        }
+        changes.extend(piece.changes);
+        ended_at = ended_at.max(piece.ended_at);
     }
+    changes.sort_by_key(|change| change.time);
     steps.sort_by_key(|step| step.time);
     let started = steps.first().map_or(0, |step| step.time);
     let trace = v1::CustomerTrace {
@@ -216,17 +181,9 @@ fn concatenate(
         hash: home.hash,
         version,
         trace: packed(steps, with_start).into(),
-        values: values.into_iter().map(|(_, value)| value).collect(),
+        changes,
+        ended_at,
         ..Default::default()
     };
     Some((started, (home.shard, trace)))
-}
-
-/// Gives each execution the values of its customer's joined signals.
-pub(super) fn copy_values(stages: &mut [v1::ShardTraces], signals: Vec<v1::ShardTraces>) {
-    let customers = signals.into_iter().flat_map(|shard| shard.customers);
-    let values: HashMap<u64, Vec<String>> = customers.map(|c| (c.hash, c.values)).collect();
-    for trace in stages.iter_mut().flat_map(|shard| &mut shard.customers) {
-        trace.values = values.get(&trace.hash).cloned().unwrap_or_default();
-    }
 }

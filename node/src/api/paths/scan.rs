@@ -1,0 +1,115 @@
+//! Collects traces from the shards' owners.
+
+use super::{background, joined, values};
+use crate::api::common::every_shard::every_shard;
+use crate::api::executions::{reading, unreadable};
+use crate::api::linking::is_on;
+use crate::context::ApiContext;
+use crate::errors;
+use crate::forward::context::CallContext;
+use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::shard::read_traces::traces;
+use sojourn_proto::{rpc, v1};
+use std::sync::Arc;
+use std::time::Instant;
+use tonic::{Code, Status};
+
+/// Whether the traces for a request include the start times of events.
+pub(super) fn has_start(request: &v1::TracesRequest) -> bool {
+    let keys = request.keys.as_ref();
+    request.journey.is_empty() && keys.is_some_and(|keys| !keys.start.is_empty())
+}
+
+/// The expressions of a request's variables.
+pub(super) fn variables(request: &v1::TracesRequest) -> &[String] {
+    request.keys.as_ref().map_or(&[], |keys| &keys.variables)
+}
+
+/// Returns all traces as clients see them: joined, and with the values of their variables. Also returns the shards
+/// without an owner.
+pub(super) async fn whole(
+    api: &ApiContext,
+    call: &CallContext,
+    mut request: v1::TracesRequest,
+) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
+    let links = is_on(api, &request.workspace);
+    request.paging = Some(v1::TracePaging {
+        links,
+        whole: true,
+        ..Default::default()
+    });
+    let (mut shards, missing) = pages(api, call, &request).await?;
+    reading(move || {
+        if links {
+            joined::join(&mut shards, has_start(&request));
+        }
+        values::resolve(&mut shards, variables(&request).len());
+        Ok((shards, missing))
+    })
+    .await
+}
+
+/// Returns a page from each shard, and the shards without an owner.
+pub(super) async fn pages(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::TracesRequest,
+) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
+    let here = |shard: Arc<Shard>, until: Instant| {
+        let request = request.clone();
+        let cursor = request
+            .paging
+            .as_ref()
+            .and_then(|paging| paging.cursors.get(&shard.number.into()));
+        let only_changes = cursor.is_some_and(|cursor| cursor.next.is_none());
+        let read = move || page(&shard, request, until);
+        async move {
+            match only_changes {
+                true => reading(read).await,
+                false => background::run(read).await?,
+            }
+        }
+    };
+    let (parts, missing) = every_shard(api, call, request, here, rpc::paths::Traces).await?;
+    let is_marked = !request.definition_text.is_empty();
+    let understood = |part: &v1::TracesResponse| {
+        part.journey == request.journey
+            && part.marked == is_marked
+            && part.keys == request.keys
+            && part.details == request.details
+    };
+    if !parts.iter().all(understood) {
+        let text = "a node runs an earlier version, which cannot report on journey stages or signal data; try again \
+                    after the upgrade";
+        return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
+    }
+    let mut shards: Vec<_> = parts.into_iter().flat_map(|part| part.shards).collect();
+    shards.sort_by_key(|shard| shard.position.map(|position| position.shard));
+    Ok((shards, missing))
+}
+
+fn page(
+    shard: &Shard,
+    request: v1::TracesRequest,
+    until: Instant,
+) -> Result<v1::TracesResponse, Status> {
+    let until = request
+        .paging
+        .as_ref()
+        .is_some_and(|p| !p.whole)
+        .then_some(until);
+    let found = traces(shard, &shard.context.stage_paths, &request, until);
+    let mut shards = vec![found.map_err(|error| unreadable(&error))?];
+    // Nodes of earlier releases don't page, and expect values rather than their changes.
+    if request.paging.is_none() {
+        values::resolve(&mut shards, variables(&request).len());
+    }
+    Ok(v1::TracesResponse {
+        shards,
+        missing_shards: Vec::new(),
+        marked: !request.definition_text.is_empty(),
+        journey: request.journey,
+        keys: request.keys,
+        details: request.details,
+    })
+}

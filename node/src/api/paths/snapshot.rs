@@ -1,0 +1,150 @@
+//! An unchanging log, with the views and reports that have been computed from it.
+
+use super::not_made;
+use crate::errors;
+use crate::limits;
+use parking_lot::Mutex;
+use sojourn_paths::{Definition, Log, Query, report};
+use sojourn_proto::v1;
+use std::collections::{HashMap, VecDeque};
+use std::sync::{Arc, OnceLock};
+use tonic::{Code, Status};
+
+/// A dataset's log between two changes. Activities are named by type, and variables by expression.
+pub(super) struct Snapshot {
+    pub log: Log,
+    views: Recent<View, Log>,
+    reports: Recent<Question, Result<String, Status>>,
+}
+
+/// Determines the paths and activity names that a report sees.
+#[derive(Clone)]
+pub(super) struct View {
+    pub titles: Arc<[v1::TypeTitle]>,
+    /// Whether activities are named by title rather than by type.
+    pub show_titles: bool,
+    /// If there are any, only types or titles that start with one of these count.
+    pub prefixes: Vec<String>,
+    /// A path definition and its text.
+    pub definition: Option<Arc<(String, Definition)>>,
+}
+
+impl PartialEq for View {
+    fn eq(&self, other: &View) -> bool {
+        self.show_titles == other.show_titles
+            && self.prefixes == other.prefixes
+            && self.definition.as_ref().map(|d| &d.0) == other.definition.as_ref().map(|d| &d.0)
+            && self.titles == other.titles
+    }
+}
+
+/// Everything that determines a report, apart from the log.
+#[derive(Clone, PartialEq)]
+pub(super) struct Question {
+    pub report: String,
+    pub query: Query,
+    pub view: View,
+}
+
+/// The most recently requested results. Concurrent requests for one key compute it once.
+struct Recent<K, V>(Mutex<VecDeque<(K, Arc<OnceLock<V>>)>>);
+
+impl<K: PartialEq + Clone, V> Recent<K, V> {
+    fn slot(&self, key: &K, capacity: usize) -> Arc<OnceLock<V>> {
+        let mut all = self.0.lock();
+        let known = all.iter().position(|(other, _)| other == key);
+        let entry = known.and_then(|at| all.remove(at));
+        let entry = entry.unwrap_or_else(|| (key.clone(), Arc::default()));
+        let slot = entry.1.clone();
+        all.push_front(entry);
+        all.truncate(capacity);
+        slot
+    }
+
+    fn bytes(&self, size: impl Fn(&V) -> usize) -> usize {
+        let all = self.0.lock();
+        all.iter()
+            .filter_map(|(_, slot)| slot.get())
+            .map(size)
+            .sum()
+    }
+}
+
+impl Snapshot {
+    pub fn new(log: Log) -> Snapshot {
+        Snapshot {
+            log,
+            views: Recent(Mutex::default()),
+            reports: Recent(Mutex::default()),
+        }
+    }
+
+    /// Estimates the memory that the log, its views and its reports occupy.
+    pub fn bytes(&self) -> usize {
+        let reports = self
+            .reports
+            .bytes(|report| report.as_ref().map_or(0, String::len));
+        self.log.bytes() + self.views.bytes(Log::bytes) + reports
+    }
+
+    /// Returns a report if it has been computed already.
+    pub fn known(&self, question: &Question) -> Option<Result<String, Status>> {
+        self.reports
+            .slot(question, limits::CACHED_REPORTS)
+            .get()
+            .cloned()
+    }
+
+    /// Computes a report, unless it is known. This blocks.
+    pub fn report(&self, question: &Question) -> Result<String, Status> {
+        let slot = self.reports.slot(question, limits::CACHED_REPORTS);
+        let report = slot.get_or_init(|| {
+            let log = self.view(&question.view, &question.query);
+            let found = report::make(&question.report, &log, &question.query);
+            let text = found.map_err(|wrong| not_made(&wrong))?.to_string();
+            if text.len() > limits::REPORT_BYTES {
+                let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";
+                return Err(errors::with_reason(Code::OutOfRange, "too_large", text));
+            }
+            Ok(text)
+        });
+        report.clone()
+    }
+
+    /// Returns the log as a query sees it. This blocks.
+    pub fn view(&self, view: &View, query: &Query) -> Log {
+        let variables = query.variables.iter();
+        let variables =
+            variables.filter_map(|(name, text)| Some((name.clone(), self.log.variable(text)?)));
+        if view.definition.is_none() && view.prefixes.is_empty() {
+            return view.apply(&self.log).with_variables(variables.collect());
+        }
+        let slot = self.views.slot(view, limits::CACHED_VIEWS);
+        slot.get_or_init(|| view.apply(&self.log))
+            .with_variables(variables.collect())
+    }
+}
+
+impl View {
+    fn apply(&self, log: &Log) -> Log {
+        let titles = || self.titles.iter().map(|t| (&*t.r#type, &*t.title));
+        let selected = (!self.prefixes.is_empty()).then(|| {
+            let titles: HashMap<&str, &str> = titles().collect();
+            log.with_only(|name| {
+                let kind = name.split('+').next().unwrap_or(name);
+                let mut names = [Some(name), titles.get(kind).copied()]
+                    .into_iter()
+                    .flatten();
+                names.any(|name| self.prefixes.iter().any(|prefix| name.starts_with(prefix)))
+            })
+        });
+        let log = selected
+            .as_ref()
+            .unwrap_or(log)
+            .with_titles(titles(), self.show_titles);
+        match &self.definition {
+            Some(definition) => definition.1.view(&log),
+            None => log,
+        }
+    }
+}

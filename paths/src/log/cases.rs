@@ -1,0 +1,240 @@
+//! Stores cases in columns, so that reading or copying a million of them allocates nothing per case.
+
+use super::{Activity, CaseId};
+use crate::trace::Step;
+use std::ops::Range;
+
+/// An event set a variable of its case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ValueChange {
+    /// When the event occurred.
+    pub time: i64,
+    /// How many of the case's events have this exact time and had arrived by then, including this one.
+    pub rank: u32,
+    /// The index of the variable.
+    pub variable: u32,
+    /// The new value, as numbered by [`super::LogBuilder::value`].
+    pub value: u32,
+}
+
+/// Cases and their events. Activities are numbered in order of first appearance.
+#[derive(Default)]
+pub(super) struct Cases {
+    heads: Vec<Head>,
+    identifiers: Vec<Box<str>>,
+    names: String,
+    activities: Vec<Activity>,
+    times: Vec<i64>,
+    /// Empty unless `with_start` is set.
+    starts: Vec<i64>,
+    /// `variables` entries per case.
+    values: Vec<u32>,
+    changes: Vec<ValueChange>,
+    /// Whether any event has each activity.
+    used: Vec<bool>,
+    pub variables: usize,
+    pub with_start: bool,
+    pub last_time: Option<i64>,
+}
+
+/// A case's fixed-size fields, and where it ends in the other columns.
+#[derive(Clone, Copy, Default)]
+struct Head {
+    key: u64,
+    last_seen: i64,
+    name_end: usize,
+    events_end: usize,
+    changes_end: usize,
+    identifier: u32,
+    path: u32,
+    version: u32,
+}
+
+/// One case, borrowed from the columns.
+pub(super) struct Row<'a> {
+    pub whose: CaseId<'a>,
+    pub path: u32,
+    pub activities: &'a [Activity],
+    pub times: &'a [i64],
+    pub starts: &'a [i64],
+    pub changes: &'a [ValueChange],
+    pub last_seen: i64,
+}
+
+impl Row<'_> {
+    pub fn steps(&self) -> impl Iterator<Item = Step> {
+        let events = self.activities.iter().zip(self.times).zip(self.starts);
+        events.map(|((&activity, &time), &start)| Step {
+            activity,
+            time,
+            start,
+        })
+    }
+}
+
+impl Cases {
+    /// Returns empty columns of the same shape.
+    pub fn like(other: &Cases) -> Cases {
+        Cases {
+            variables: other.variables,
+            with_start: other.with_start,
+            ..Cases::default()
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        self.heads.len()
+    }
+
+    pub fn events(&self) -> usize {
+        self.times.len()
+    }
+
+    pub fn is_used(&self, activity: Activity) -> bool {
+        self.used.get(activity as usize) == Some(&true)
+    }
+
+    /// The memory that the columns occupy.
+    pub fn bytes(&self) -> usize {
+        size_of_val(&self.heads[..])
+            + self.names.len()
+            + size_of_val(&self.activities[..])
+            + size_of_val(&self.times[..])
+            + size_of_val(&self.starts[..])
+            + size_of_val(&self.values[..])
+            + size_of_val(&self.changes[..])
+    }
+
+    fn span(&self, at: usize, end: impl Fn(&Head) -> usize) -> Range<usize> {
+        at.checked_sub(1).map_or(0, |at| end(&self.heads[at]))..end(&self.heads[at])
+    }
+
+    fn order(&self, at: usize) -> (&[u8], u64, u32) {
+        let name = &self.names.as_bytes()[self.span(at, |head| head.name_end)];
+        (name, self.heads[at].key, self.heads[at].path)
+    }
+
+    #[inline]
+    pub fn row(&self, at: usize) -> Row<'_> {
+        let head = &self.heads[at];
+        let events = self.span(at, |head| head.events_end);
+        let starts = match self.with_start {
+            true => &self.starts,
+            false => &self.times,
+        };
+        Row {
+            whose: CaseId {
+                identifier: &self.identifiers[head.identifier as usize],
+                name: &self.names[self.span(at, |head| head.name_end)],
+                key: head.key,
+                version: head.version,
+                values: &self.values[at * self.variables..][..self.variables],
+            },
+            path: head.path,
+            activities: &self.activities[events.clone()],
+            times: &self.times[events.clone()],
+            starts: &starts[events],
+            changes: &self.changes[self.span(at, |head| head.changes_end)],
+            last_seen: head.last_seen,
+        }
+    }
+
+    /// Appends a case, unless it has no events.
+    pub fn push(
+        &mut self,
+        whose: CaseId<'_>,
+        path: u32,
+        steps: impl Iterator<Item = Step>,
+        changes: &[ValueChange],
+        last_seen: Option<i64>,
+    ) {
+        let before = self.events();
+        for step in steps {
+            if self.used.len() <= step.activity as usize {
+                self.used.resize(step.activity as usize + 1, false);
+            }
+            self.used[step.activity as usize] = true;
+            self.activities.push(step.activity);
+            self.times.push(step.time);
+            if self.with_start {
+                self.starts.push(step.start);
+            }
+        }
+        if self.events() == before {
+            return;
+        }
+        self.last_time = self.last_time.max(self.times.last().copied());
+        let mut identifiers = self.identifiers.iter();
+        let known = identifiers.position(|known| **known == *whose.identifier);
+        let identifier = known.unwrap_or_else(|| {
+            self.identifiers.push(whose.identifier.into());
+            self.identifiers.len() - 1
+        });
+        self.names.push_str(whose.name);
+        self.values.extend_from_slice(whose.values);
+        self.values.resize((self.len() + 1) * self.variables, 0);
+        self.changes.extend_from_slice(changes);
+        self.heads.push(Head {
+            key: whose.key,
+            last_seen: last_seen.unwrap_or(self.times[self.events() - 1]),
+            name_end: self.names.len(),
+            events_end: self.events(),
+            changes_end: self.changes.len(),
+            identifier: identifier as u32,
+            path,
+            version: whose.version,
+        });
+    }
+
+    fn copy(&mut self, from: &Cases, at: usize) {
+        let row = from.row(at);
+        self.push(
+            row.whose,
+            row.path,
+            row.steps(),
+            row.changes,
+            Some(row.last_seen),
+        );
+    }
+
+    /// Makes room for all cases of `other`.
+    pub fn reserve(&mut self, other: &[&Cases]) {
+        let sum = |len: fn(&Cases) -> usize| other.iter().map(|cases| len(cases)).sum();
+        self.heads.reserve_exact(sum(Cases::len));
+        self.names.reserve_exact(sum(|c| c.names.len()));
+        self.activities.reserve_exact(sum(Cases::events));
+        self.times.reserve_exact(sum(Cases::events));
+        self.starts.reserve_exact(sum(|c| c.starts.len()));
+        self.values.reserve_exact(sum(|c| c.values.len()));
+        self.changes.reserve_exact(sum(|c| c.changes.len()));
+    }
+
+    fn sorted_indexes(&self) -> Vec<usize> {
+        let mut indexes: Vec<usize> = (0..self.len()).collect();
+        indexes.sort_by_cached_key(|at| self.order(*at));
+        indexes
+    }
+
+    /// Sorts the cases by name, key and path.
+    pub fn sorted(self) -> Cases {
+        match (0..self.len()).is_sorted_by_key(|at| self.order(at)) {
+            true => self,
+            false => self.merged(&Cases::like(&self), |_| true),
+        }
+    }
+
+    /// Returns these cases together with those of `sorted` whose key `keep` accepts, all in order.
+    pub fn merged(&self, sorted: &Cases, keep: impl Fn(u64) -> bool) -> Cases {
+        let mut all = Cases::like(self);
+        all.reserve(&[self, sorted]);
+        let mut added = self.sorted_indexes().into_iter().peekable();
+        for at in (0..sorted.len()).filter(|at| keep(sorted.heads[*at].key)) {
+            while let Some(new) = added.next_if(|new| self.order(*new) < sorted.order(at)) {
+                all.copy(self, new);
+            }
+            all.copy(sorted, at);
+        }
+        added.for_each(|new| all.copy(self, new));
+        all
+    }
+}

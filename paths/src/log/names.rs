@@ -1,0 +1,92 @@
+//! Numbers the names of activities and the values of variables.
+
+use super::{Activity, END, ReservedName, START};
+use crate::definition::MARK;
+use std::collections::{BTreeMap, HashMap};
+
+/// Activities, numbered in order of first appearance.
+#[derive(Clone, Default)]
+pub(super) struct Activities {
+    pub numbers: HashMap<Box<str>, Activity>,
+    /// Names that queries may use but reports don't show.
+    pub aliases: BTreeMap<Box<str>, Activity>,
+}
+
+impl Activities {
+    pub fn number(&mut self, name: &str) -> Result<Activity, ReservedName> {
+        if let Some(number) = self.numbers.get(name) {
+            return Ok(*number);
+        }
+        if name == START || name == END {
+            return Err(ReservedName(name.to_owned()));
+        }
+        // Memory runs out long before the numbers do.
+        let number = self.numbers.len() as Activity;
+        self.numbers.insert(name.into(), number);
+        Ok(number)
+    }
+
+    pub fn alias(&mut self, activity: Activity, name: &str) {
+        self.aliases.entry(name.into()).or_insert(activity);
+    }
+
+    /// Adds the titles of signal types as aliases, except those that would be ambiguous.
+    pub fn add_titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
+        let titles: HashMap<&str, &str> = titles.into_iter().collect();
+        let mut found: BTreeMap<String, Vec<Activity>> = BTreeMap::new();
+        for (name, number) in &self.numbers {
+            // The type may be followed by a transition, or by the conditions that the signal meets.
+            let (kind, rest) = name.split_at(name.find(['+', MARK]).unwrap_or(name.len()));
+            if let Some(title) = titles.get(kind) {
+                let numbers = found.entry(format!("{title}{rest}")).or_default();
+                numbers.push(*number);
+            }
+        }
+        for (title, numbers) in found {
+            if let ([number], false) = (&numbers[..], self.numbers.contains_key(&*title)) {
+                self.alias(*number, &title);
+            }
+        }
+    }
+
+    /// Swaps each name with its alias.
+    pub fn show_aliases(&mut self) {
+        let aliases = std::mem::take(&mut self.aliases).into_iter();
+        let titles: HashMap<Activity, Box<str>> =
+            aliases.map(|(title, number)| (number, title)).collect();
+        for (kind, number) in std::mem::take(&mut self.numbers) {
+            match titles.get(&number) {
+                Some(title) => {
+                    self.numbers.insert(title.clone(), number);
+                    self.aliases.insert(kind, number);
+                }
+                None => drop(self.numbers.insert(kind, number)),
+            }
+        }
+    }
+}
+
+/// The values of all variables, numbered from 1. Number 0 means unknown.
+#[derive(Clone, Default)]
+pub(super) struct Values {
+    pub texts: Vec<Box<str>>,
+    numbers: HashMap<Box<str>, u32>,
+    pub bytes: usize,
+}
+
+impl Values {
+    pub fn get(&self, text: &str) -> Option<u32> {
+        match text {
+            "" => Some(0),
+            text => self.numbers.get(text).copied(),
+        }
+    }
+
+    pub fn add(&mut self, text: &str) -> u32 {
+        self.texts.push(text.into());
+        self.bytes += 2 * (text.len() + 32);
+        let number = self.texts.len() as u32;
+        self.numbers.insert(text.into(), number);
+        number
+    }
+}
