@@ -20,6 +20,7 @@ const pages = {
   "From sign-up to first order": `${here}/journeys/welcome/edit#at=confirmed&try=1`,
   "New journey": `${here}/draw`,
   Records: `${here}/executions#journey=loan&visited=applied&colour=red`,
+  "Export history": `${here}/records/export`,
   "ada@example.com": `${here}/customers#email=ada@example.com`,
   Customers: `${here}/customers`,
   "Email templates": `${here}/templates`,

@@ -94,6 +94,8 @@ const routes = (): Route[] => [
   { page: "inbox" },
   { page: "suppressions" },
   { page: "executions", filter: {} },
+  { page: "records" },
+  { page: "export" },
   { page: "execution", id: execution },
   { page: "customers" },
   { page: "customer", customer },

@@ -21,6 +21,8 @@ const pageNeeds: Partial<Record<Route["page"], string>> = {
   suppressions: "executions.read",
   executions: "executions.read",
   execution: "executions.read",
+  records: "paths.read",
+  export: "executions.read",
   customers: "executions.read",
   customer: "executions.read",
   enrol: "executions.act",

@@ -1,5 +1,6 @@
 export * from "./access";
 export * from "./conditions";
 export * from "./filter";
+export * from "./records";
 export * from "./route";
 export * from "./router";

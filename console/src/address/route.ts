@@ -99,9 +99,14 @@ export interface PathsPlace {
   figure?: PathFigure;
 }
 
+/** The paths of a data source as a list in Records. */
+export type RecordsPlace = Omit<PathsPlace, "page"> & { page: "records" };
+
 export type Route =
   | { page: "home" }
   | PathsPlace
+  | RecordsPlace
+  | { page: "export"; journey?: string }
   // figures that somebody saved, of paths that began in a time
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
@@ -155,10 +160,13 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
   switch (place.page) {
     case "home":
       return ["/", []];
+    case "export":
+      return ["/records/export", pairsOf({ journey: place.journey })];
+    case "records":
     case "paths": {
       // what it may have, in the order in which it is read
       const [, ...keys] = Object.keys(readPaths(new Taker([]))) as (keyof PathsPlace)[];
-      return ["/paths", pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
+      return [`/${place.page}`, pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
     }
     case "dashboard":
       return ["/dashboard", pairsOf({ since: place.since, until: place.until })];
@@ -319,6 +327,8 @@ function known(path: string[], taker: Taker): Route | undefined {
     };
   if (first === undefined) return { page: "home" };
   if (first === "paths" && second === undefined) return readPaths(taker);
+  if (first === "records" && second === undefined) return { ...readPaths(taker), page: "records" };
+  if (first === "records" && second === "export") return { page: "export", journey: taker.text("journey") };
   if (first === "dashboard" && second === undefined)
     return { page: "dashboard", since: taker.text("since"), until: taker.text("until") };
   if (first === "journeys" && second === undefined) return { page: "journeys" };

@@ -156,7 +156,7 @@ export interface Reports {
   funnel: Funnel[];
   dropoff: Record<string, { cases: number; ends: number; lost: number }>;
   bottlenecks: { by_total_wait: Wait[]; by_median_wait: Wait[] };
-  cases: { total: number; cases: Case[] };
+  cases: { total: number; customers: number; cases: Case[] };
   compare: Compared;
   conformance: Conformance;
   pivot: Pivot;
@@ -224,15 +224,9 @@ function configOf(whose: Whose, config: object): string {
   });
 }
 
-/** Several reports from one answer, so that their totals agree. */
-export function usePathReports<K extends keyof Reports>(
-  whose: Whose,
-  names: readonly K[],
-  config: object = {},
-  options: AskOptions = {},
-): Read<Answered<K>> {
+export function reportRequest(whose: Whose, names: readonly string[], config: object): Request {
   const { workspace, of = "", stages = "", version = 0, model = "" } = whose;
-  const request = {
+  return {
     workspace,
     report: names.join(),
     config: configOf(whose, config),
@@ -241,6 +235,16 @@ export function usePathReports<K extends keyof Reports>(
     version: stages === "" ? 0 : version,
     model,
   };
+}
+
+/** Several reports from one answer, so that their totals agree. */
+export function usePathReports<K extends keyof Reports>(
+  whose: Whose,
+  names: readonly K[],
+  config: object = {},
+  options: AskOptions = {},
+): Read<Answered<K>> {
+  const request = reportRequest(whose, names, config);
   const read = async (signal: AbortSignal) => {
     const { report, missingShards, dropped } = await ask(request, signal);
     const json = JSON.parse(report) as Reports;

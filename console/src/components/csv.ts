@@ -1,6 +1,6 @@
 // What a table shows, as a file for spreadsheets.
 
-export type Cell = string | number | undefined;
+export type Cell = string | number | Date | undefined;
 
 /** Keeps a spreadsheet from running a text as a formula. */
 type Escape = (text: string) => string;
@@ -13,6 +13,7 @@ export const asTextFormula: Escape = (text) => `="${text.replaceAll('"', '""')}"
 function written(cell: Cell, escape: Escape): string {
   if (cell === undefined) return "";
   if (typeof cell === "number") return String(cell);
+  if (cell instanceof Date) return cell.toISOString();
   const text = /^[=+\-@\t\r]/.test(cell) ? escape(cell) : cell;
   return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -9,6 +9,7 @@ export * from "./more";
 export * from "./notice";
 export * from "./page";
 export * from "./panel";
+export * from "./save-table";
 export * from "./table";
 export * from "./text";
 export * from "./who";

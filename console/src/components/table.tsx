@@ -1,8 +1,8 @@
 // Tables; on narrow screens each row becomes a list of its cells. Of long ones only the rows in sight are in the document.
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
 import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
-import { Button } from "./button";
-import { type Cell, csvOf, save } from "./csv";
+import type { Cell } from "./csv";
+import { SaveTable } from "./save-table";
 import style from "./table.module.css";
 import { Spoken } from "./text";
 
@@ -31,6 +31,8 @@ interface TableProps<T> {
   end?: () => void;
   /** What it is called as a file; without it, it cannot be saved. */
   file?: string;
+  /** The rows of the file, if `rows` are only some of them. Rejects with `Failed`. */
+  all?: () => readonly T[] | Promise<readonly T[]>;
 }
 
 /** From how many rows on only those in sight are in the document. */
@@ -123,22 +125,20 @@ function LongBody<T>({ columns, rows, keyOf, chosen, end }: TableProps<T>) {
   );
 }
 
-/** What the file of a table has. */
-function fileOf<T>({ columns, rows }: Pick<TableProps<T>, "columns" | "rows">): string {
-  const all = columns.flatMap((column) => column.saved ?? []);
-  return csvOf([all.map(([title]) => title), ...rows.map((row) => all.map(([, value]) => value(row)))]);
+/** The headings and rows of a table's file. */
+export function savedCells<T>(columns: readonly Column<T>[], rows: readonly T[]): Cell[][] {
+  const saved = columns.flatMap((column) => column.saved ?? []);
+  return [saved.map(([title]) => title), ...rows.map((row) => saved.map(([, value]) => value(row)))];
 }
 
-export function Table<T>({ file, ...props }: TableProps<T>) {
+export function Table<T>({ file, all, ...props }: TableProps<T>) {
   const table = <Plain {...props} />;
   if (file === undefined || props.rows.length === 0) return table;
   return (
     <>
       {table}
       <div className={style.below}>
-        <Button small look="quiet" onClick={() => save(file, fileOf(props))}>
-          Export CSV
-        </Button>
+        <SaveTable file={file} cells={async () => savedCells(props.columns, (await all?.()) ?? props.rows)} />
       </div>
     </>
   );

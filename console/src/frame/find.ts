@@ -33,6 +33,8 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
   ["Suppression list", { page: "suppressions" }, "blocked"],
   ["Frequency caps and quiet hours", { page: "settings", part: "messaging" }, "settings"],
   ["Records", { page: "executions", filter: {} }, "executions"],
+  ["Records in paths", { page: "records" }, "executions"],
+  ["Export history", { page: "export" }, "executions"],
   ["Incidents", { page: "executions", filter: { incident: ["yes"] } }, "warning"],
   ["Tasks", { page: "tasks" }, "tasks"],
   ["My tasks", { page: "tasks", mine: true }, "tasks"],

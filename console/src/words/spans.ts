@@ -1,4 +1,5 @@
-// Spans of time as they are in addresses: "7d", "week", "2026-12-01..2026-12-24". A relative one stays relative.
+// Spans of time as they are in addresses: "7d", "week", "2026-12-01..2026-12-24" (with its last day), or a range of exact
+// times. A relative one stays relative.
 import { dayKey, micros, parseDay, startOfDay } from "./times";
 
 const sizes: Record<string, number> = { h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000 };
@@ -19,6 +20,10 @@ function start(word: string, now: Date): Date | undefined {
   return undefined;
 }
 
+/** An exact time with an offset, or the start of the day `later` days after the given one; NaN if it is neither. */
+const edge = (text: string, later: number) =>
+  /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number(parseDay(text, later));
+
 /** `ahead`: a length counts from now on, as for what is due; else it ends now. */
 export function readSpan(text: string, now = new Date(), ahead = false): Range | undefined {
   const length = /^(\d{1,5})([hdw])$/.exec(text);
@@ -28,9 +33,9 @@ export function readSpan(text: string, now = new Date(), ahead = false): Range |
   }
   const begun = start(text, now);
   if (begun) return { from: micros(begun), to: micros(now) };
-  const dates = /^(\d{4}-\d\d-\d\d)?\.\.(\d{4}-\d\d-\d\d)?$/.exec(text);
-  if (!dates) return undefined;
-  const from = dates[1] ? Number(parseDay(dates[1])) : 0;
-  const to = dates[2] ? Number(parseDay(dates[2], 1)) : Number.MAX_SAFE_INTEGER / 1000;
+  const [first = "", last, ...more] = text.split("..");
+  if (last === undefined || more.length > 0) return undefined;
+  const from = first === "" ? 0 : edge(first, 0);
+  const to = last === "" ? Number.MAX_SAFE_INTEGER / 1000 : edge(last, 1);
   return Number.isNaN(from) || Number.isNaN(to) ? undefined : { from: micros(from), to: micros(Math.floor(to)) };
 }

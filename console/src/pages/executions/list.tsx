@@ -22,12 +22,14 @@ import {
   Page,
   Panel,
   Quiet,
+  SaveTable,
   Shown,
   Spoken,
   Table,
   Tag,
   Time,
 } from "../../components";
+import { ExportLink, RecordTabs } from "../../components/record-tabs";
 import { many, number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { journeyTitle, titleOf } from "../../words/states";
@@ -47,6 +49,8 @@ import {
 import { useJourneys } from "../../api/journey";
 import { ByHand, customerText, type Deed, deedNeeds, deedWords } from "./byhand";
 import style from "./executions.module.css";
+import { periodFlags, PeriodForm, periodLabel } from "./periods";
+import { savedExecutions } from "./saved";
 import { Flags, StatusTag } from "./whyview";
 
 /** How many are fetched: more when the end of those before comes into sight. */
@@ -119,7 +123,9 @@ function useOffers(workspace: string, filter: Filter) {
     offers: offers.filter(([, values]) => values.length > 0),
     titleFor: (key: FilterKey, value: string) => {
       const [from, to] = value.split(":").map((stage) => titles.get(`stage ${stage}`) ?? stage);
-      return key === "moved" && to ? `${from} to ${to}` : (titles.get(`${key} ${value}`) ?? value);
+      return key === "moved" && to
+        ? `${from} to ${to}`
+        : (titles.get(`${key} ${value}`) ?? periodLabel(key, value) ?? value);
     },
   };
 }
@@ -165,7 +171,12 @@ type ExecutionsPlace = Extract<WorkspaceRoute, { page: "executions" }>;
 function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]; show: (filter: Filter) => void }) {
   const { filter, workspace, rest = [] } = place;
   const { offers } = useOffers(workspace, filter);
-  const [writing, setWriting] = useState(false);
+  const [writing, setWriting] = useState<"where" | "period">();
+  const close = () => setWriting(undefined);
+  const add = (key: FilterKey, value: string) => {
+    close();
+    show(withValue(filter, key, value));
+  };
   return (
     <div className={style.filters}>
       {chips.map(({ key, value, words }) => (
@@ -187,7 +198,7 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
         value=""
         onChange={(event) => {
           const [key, value] = event.target.value.split("\n");
-          if (key === "where") setWriting(true);
+          if (key === "where" || key === "period") setWriting(key);
           else if (key && value) show(withValue(filter, key as FilterKey, value));
         }}
       >
@@ -201,17 +212,11 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
             ))}
           </optgroup>
         ))}
+        <option value="period">Period…</option>
         <option value="where">Condition…</option>
       </select>
-      {writing && (
-        <Condition
-          close={() => setWriting(false)}
-          add={(text) => {
-            setWriting(false);
-            show(withValue(filter, "where", text));
-          }}
-        />
-      )}
+      {writing === "where" && <Condition close={close} add={(text) => add("where", text)} />}
+      {writing === "period" && <PeriodForm close={close} add={add} />}
     </div>
   );
 }
@@ -291,6 +296,7 @@ function command({ filter, order, newest }: ExecutionsPlace): string {
     "sojourn execution list",
     ...known.flatMap((key) => (filter[key] ?? []).map((value) => `--${key} ${quoted(value)}`)),
     ...flagKeys.filter((key) => filter[key]).map((key) => `--${key}`),
+    ...periodFlags(filter),
     `--order ${order ?? "entered"}`,
     ...(newest ? ["--descending"] : []),
   ].join(" ");
@@ -413,7 +419,8 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   ];
 
   return (
-    <Page title="Records" named="Records">
+    <Page title="Records" named="Records" actions={<ExportLink journey={filter.journey?.[0]} />}>
+      <RecordTabs current="executions" />
       <Filters place={place} chips={chips} show={show} />
       <Panel flush>
         <div className={style.total}>
@@ -426,6 +433,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             </Tag>
           )}
           {found?.ordered === false && <Quiet>Too many records to sort. Narrow the filter.</Quiet>}
+          {rows.length > 0 && <SaveTable file="records" cells={() => savedExecutions(workspace, filter)} />}
           <label>
             <Spoken>Order</Spoken>
             <select

@@ -11,13 +11,15 @@ import type { ViewProps } from "./view";
 
 interface ArrowTableProps {
   arrows: readonly Follows[];
+  /** Also the arrows that the sliders hide, for the saved file. */
+  all: () => readonly Follows[];
   names: Names;
   chosen: { at: string; next?: string } | undefined;
   select: (chosen: { at: string; next?: string }) => void;
   place: ViewProps["place"];
 }
 
-export function ArrowTable({ arrows, names, chosen, select, place }: ArrowTableProps) {
+export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowTableProps) {
   const figure = (
     key: string,
     title: string,
@@ -77,6 +79,7 @@ export function ArrowTable({ arrows, names, chosen, select, place }: ArrowTableP
   return (
     <Table
       file="steps"
+      all={all}
       caption="Steps between activities"
       columns={columns}
       rows={arrows}

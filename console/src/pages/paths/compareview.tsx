@@ -212,7 +212,14 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
       </p>
       {rows.length > 0 && (
         <Panel flush>
-          <Table caption="The two groups" columns={columns} rows={rows} keyOf={({ key }) => key} file="comparison" />
+          <Table
+            caption="The two groups"
+            columns={columns}
+            rows={rows}
+            keyOf={({ key }) => key}
+            file="comparison"
+            all={() => all}
+          />
         </Panel>
       )}
     </>

@@ -2,6 +2,7 @@
 import { Link } from "../../address";
 import { type Column, Panel, Shown, Table } from "../../components";
 import { many, number } from "../../words/numbers";
+import { completeReport, unlimited } from "../../api/path-records";
 import { type Conformance, usePathReports } from "../../api/paths";
 import { useTitles } from "../../api/titles";
 import { Behind } from "./behind";
@@ -31,6 +32,8 @@ const conditionOf = ({ from, to }: Outside) =>
 export function ConformanceView({ place, ranked, names }: ViewProps) {
   // the cheapest way back to the model is costly to find, and not shown
   const read = usePathReports(place, ["conformance"], { align_limit: 0 }, { keep: 2 });
+  const allRows = async () =>
+    outside((await completeReport(place, "conformance", { align_limit: 0, deviations_top: unlimited })).edge_check);
   const titles = useTitles(place.workspace);
   const all = ranked.log.summary.cases;
   return (
@@ -103,6 +106,7 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
                   rows={rows}
                   keyOf={({ from = "", to = "" }) => `${from}\n${to}`}
                   file="conformance"
+                  all={allRows}
                 />
               </Panel>
             )}

@@ -1,10 +1,11 @@
-// The customers whose paths are shown, those with the newest events first.
+// Lists paths with their customers, most recently active first.
 import { conditionsOf, Link } from "../../address";
-import { AsCommand, Button, type Column, Panel, Shown, Table } from "../../components";
-import { number } from "../../words/numbers";
+import { AsCommand, Button, type Column, Empty, Panel, savedCells, SaveTable, Shown, Table } from "../../components";
+import { many, number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { micros, moment, span } from "../../words/times";
-import { type Case, usePathReports } from "../../api/paths";
+import { allCases } from "../../api/path-records";
+import { type Case, type Reports, usePathReports } from "../../api/paths";
 import style from "./paths.module.css";
 import { Step } from "./steps";
 import type { ViewProps } from "./view";
@@ -31,9 +32,14 @@ function command(
 
 const time = (text: string) => moment(micros(Date.parse(text)));
 
-export function CustomersView({ place, names, change }: ViewProps) {
-  const top = place.all ? most : some;
-  const read = usePathReports(place, ["cases"], { cases_top: top }, { keep: 2 });
+/** Counts paths as customers only if each customer has one. */
+function count({ total, customers }: Reports["cases"], isJourney: boolean): string {
+  const paths = isJourney ? many(total, "entry", "entries") : many(total, "path");
+  if (total !== customers) return `${paths} of ${many(customers, "customer")}`;
+  return isJourney ? paths : many(total, "customer");
+}
+
+function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {
   const columns: Column<Case>[] = [
     {
       key: "customer",
@@ -52,6 +58,12 @@ export function CustomersView({ place, names, change }: ViewProps) {
       ],
     },
     {
+      key: "started",
+      title: "Started",
+      render: ({ first_event: at }) => time(at),
+      saved: [["Started (UTC)", ({ first_event: at }) => new Date(at)]],
+    },
+    {
       key: "events",
       title: "Events",
       number: true,
@@ -62,10 +74,7 @@ export function CustomersView({ place, names, change }: ViewProps) {
       key: "first",
       title: "First activity",
       render: ({ first }) => <Step name={first} names={names} />,
-      saved: [
-        ["First activity", ({ first }) => first],
-        ["First event", ({ first_event: at }) => at],
-      ],
+      saved: [["First activity", ({ first }) => first]],
     },
     {
       key: "last",
@@ -78,7 +87,7 @@ export function CustomersView({ place, names, change }: ViewProps) {
       title: "Last event",
       number: true,
       render: ({ last_event: at }) => time(at),
-      saved: [["Last event", ({ last_event: at }) => at]],
+      saved: [["Last event (UTC)", ({ last_event: at }) => new Date(at)]],
     },
     {
       key: "took",
@@ -88,36 +97,53 @@ export function CustomersView({ place, names, change }: ViewProps) {
       saved: [["Duration in seconds", ({ duration_s: seconds }) => seconds]],
     },
   ];
-  const known = new Set(read.data?.reports.cases.cases.flatMap(({ vars = {} }) => Object.keys(vars)));
+  const known = new Set(rows.flatMap(({ vars = {} }) => Object.keys(vars)));
   for (const name of [...known].toSorted()) {
     const value = ({ vars = {} }: Case) => vars[name] ?? "";
     columns.push({ key: `vars.${name}`, title: name, render: value, saved: [[name, value]] });
   }
+  return columns;
+}
+
+export function CustomersView({ place, names, change }: Pick<ViewProps, "place" | "names" | "change">) {
+  const top = place.all ? most : some;
+  const read = usePathReports(place, ["cases"], { cases_top: top }, { keep: 2 });
+  const saved = async (total: number) => {
+    const rows = await allCases(place, total);
+    return savedCells(columnsOf(rows, names), rows);
+  };
   return (
     <Shown read={read} lines={8}>
-      {({ reports: { cases } }) => (
+      {({ reports: { cases }, missingShards }) => (
         <>
-          <p className={style.note}>
-            {names.count(cases.total)}
-            {cases.total > cases.cases.length && (
-              <>
-                ; showing the {number(cases.cases.length)} most recently active.{" "}
-                {!place.all && (
-                  <Button small look="quiet" onClick={() => change({ all: true })}>
-                    Show {number(Math.min(most, cases.total))}
-                  </Button>
-                )}
-              </>
-            )}
-          </p>
+          <div className={style.bar}>
+            <p className={style.note} role="status">
+              {count(cases, place.stages !== undefined)}
+              {cases.total > cases.cases.length && (
+                <>
+                  ; showing the {number(cases.cases.length)} most recently active.{" "}
+                  {!place.all && (
+                    <Button small look="quiet" onClick={() => change({ all: true })}>
+                      Show {number(Math.min(most, cases.total))}
+                    </Button>
+                  )}
+                </>
+              )}
+              {missingShards > 0 && ` Incomplete: ${many(missingShards, "shard")} unavailable.`}
+            </p>
+            {cases.total > 0 && <SaveTable file="customers" cells={() => saved(cases.total)} />}
+          </div>
           <Panel flush>
-            <Table
-              file="customers"
-              caption="Customers, most recently active first"
-              columns={columns}
-              rows={cases.cases}
-              keyOf={({ case: value, identifier = "", path }) => `${identifier}\n${value}\n${path}`}
-            />
+            {cases.total === 0 ? (
+              <Empty title="No matching paths">No recorded path matches this data source and these filters.</Empty>
+            ) : (
+              <Table
+                caption="Customers, most recently active first"
+                columns={columnsOf(cases.cases, names)}
+                rows={cases.cases}
+                keyOf={({ case: value, identifier = "", path }) => `${identifier}\n${value}\n${path}`}
+              />
+            )}
           </Panel>
           <AsCommand>{command(place, top)}</AsCommand>
         </>

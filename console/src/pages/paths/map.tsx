@@ -18,6 +18,7 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
   const [fit, setFit] = useState<number>();
   const { log } = ranked;
+  const sorted = (all: readonly Follows[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
   const variant = pathOf(log.variants.top, place.path);
   // new signals do not change how much is shown
   const [opened] = useState(() => choose(ranked, {}));
@@ -79,7 +80,8 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
         <Panel flush>
           {as === "table" ? (
             <ArrowTable
-              arrows={shown.arrows.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure))}
+              arrows={sorted(shown.arrows)}
+              all={() => sorted(log.dfg)}
               names={names}
               chosen={chosen}
               select={select}

@@ -1,13 +1,10 @@
 // Path Finder: the paths that customers really take.
 import { type ComponentType, useMemo } from "react";
-import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";
 import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../address";
 import { Button, buttonClass, Choice, Empty, Page, Panel, Shown } from "../../components";
 import { many } from "../../words/numbers";
-import { journeyTitle } from "../../words/states";
 import { date, micros, span } from "../../words/times";
-import { useRead } from "../../api/read";
-import { type Answered, usePathDefinitions, usePathReports } from "../../api/paths";
+import { type Answered, usePathReports } from "../../api/paths";
 import { type Log, rank } from "./choose";
 import { CompareView } from "./compareview";
 import { Conditions } from "./conditions";
@@ -19,6 +16,7 @@ import { FunnelView } from "./funnelview";
 import { MapView } from "./map";
 
 import style from "./paths.module.css";
+import { Source } from "./source";
 import { useNames } from "./use-names";
 import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
@@ -128,84 +126,6 @@ const Nothing = ({ missingShards }: { missingShards: number }) => (
     )}
   </Panel>
 );
-
-/** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */
-function Source({ place }: { place: Extract<WorkspaceRoute, { page: "paths" }> }) {
-  const { workspace, view, of = "", stages = "", model = "", version, details, since, until } = place;
-  const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
-  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
-  const versions = journeys.find(({ name }) => name === stages)?.versions ?? [];
-  if (definitions.length === 0 && journeys.length === 0 && of + stages + model === "") return null;
-  // one that was deleted is still in the address
-  const known = <T extends { name: string }>(all: readonly T[], name: string) =>
-    name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
-  // what is chosen there is of other activities
-  const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model">) =>
-    go({ page: "paths", workspace, view, since, until, ...next });
-  return (
-    <>
-      <select
-        aria-label="Data source"
-        value={stages ? `stages ${stages}` : of ? `of ${of}` : model ? `model ${model}` : ""}
-        onChange={({ target: { value } }) => {
-          const [key, name] = value.split(" ");
-          show(key ? { [key]: name } : {});
-        }}
-      >
-        <option value="">All signals</option>
-        <optgroup label="Path definitions">
-          {known(definitions, of).map((one) => (
-            <option key={one.name} value={`of ${one.name}`}>
-              {("title" in one && one.title) || one.name}
-            </option>
-          ))}
-        </optgroup>
-        <optgroup label="Journey signals">
-          {known(journeys, model).map(({ name, title }) => (
-            <option key={name} value={`model ${name}`}>
-              Signals of {journeyTitle({ name, title })}
-            </option>
-          ))}
-        </optgroup>
-        <optgroup label="Journey stages">
-          {known(journeys, stages).map(({ name, title }) => (
-            <option key={name} value={`stages ${name}`}>
-              Stages of {journeyTitle({ name, title })}
-            </option>
-          ))}
-        </optgroup>
-      </select>
-      {versions.length > 1 && (
-        <select
-          aria-label="Journey version"
-          value={version ?? ""}
-          onChange={({ target: { value } }) =>
-            show({ stages, details, version: value === "" ? undefined : Number(value) })
-          }
-        >
-          <option value="">Any version</option>
-          {versions
-            .toSorted((a, b) => b.version - a.version)
-            .map(({ version: one }) => (
-              <option key={one} value={one}>
-                Entered in version {one}
-              </option>
-            ))}
-        </select>
-      )}
-      {stages !== "" && (
-        <label title="Failed actions, manual moves, missed deadlines, goals">
-          <input
-            type="checkbox"
-            checked={details === true}
-            onChange={({ target }) => show({ stages, version, details: target.checked || undefined })}
-          />{" "}
-          <small>Include stage events</small>
-        </label>
-      )}
-    </>
-  );
-}
 
 const shows: Record<PathView, ComponentType<ViewProps>> = {
   map: MapView,

@@ -4,6 +4,7 @@ import { Link } from "../../address";
 import { Button, type Column, Panel, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { span } from "../../words/times";
+import { completeReport, unlimited } from "../../api/path-records";
 import type { Variant } from "../../api/paths";
 import { Behind } from "./behind";
 import { MakeJourney } from "./makejourney";
@@ -22,19 +23,23 @@ interface Row extends Variant {
 export const through = (path: readonly string[], at: string | undefined, next: string | undefined): boolean =>
   at === undefined || path.some((name, index) => name === at && (next === undefined || path[index + 1] === next));
 
+function rowsOf(variants: readonly Variant[], at: string | undefined, next: string | undefined): Row[] {
+  let sofar = 0;
+  return variants
+    .map((variant, index) => ({ ...variant, rank: index + 1 }))
+    .filter((variant) => through(variant.path, at, next))
+    .map((variant): Row => ({ ...variant, sofar: (sofar += variant.count) }));
+}
+
 export function VariantsView({ place, ranked: { log }, names, change }: ViewProps) {
   const [ticked, setTicked] = useState<ReadonlyMap<string, readonly string[]>>(new Map());
   const [making, setMaking] = useState(false);
   const { at, next, path } = place;
   const { top, total, needed_for_80pct_cases: most, singletons } = log.variants;
   const all = log.summary.cases;
-  const rows = useMemo(() => {
-    let sofar = 0;
-    return top
-      .map((variant, index) => ({ ...variant, rank: index + 1 }))
-      .filter((variant) => through(variant.path, at, next))
-      .map((variant): Row => ({ ...variant, sofar: (sofar += variant.count) }));
-  }, [top, at, next]);
+  const rows = useMemo(() => rowsOf(top, at, next), [top, at, next]);
+  const allRows = async () =>
+    rowsOf((await completeReport(place, "variants", { variants_top: unlimited })).top, at, next);
   const highest = rows[0]?.count ?? 1;
   const listed = top.reduce((sum, variant) => sum + variant.count, 0);
   // a journey is made of types of signals
@@ -137,6 +142,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
       <Panel flush>
         <Table
           file="paths"
+          all={allRows}
           caption="Paths, the most frequent first"
           columns={columns}
           rows={rows}

@@ -107,9 +107,10 @@ function Waits({
   title,
   figure,
   rows,
+  all,
   place,
   names,
-}: Pick<ViewProps, "place" | "names"> & { title: string; figure: string; rows: readonly Wait[] }) {
+}: Pick<ViewProps, "place" | "names"> & { title: string; figure: string; rows: readonly Wait[]; all: () => Wait[] }) {
   const most = rows[0]?.[3] ?? 1;
   const columns: Column<Wait>[] = [
     {
@@ -143,7 +144,14 @@ function Waits({
   ];
   return (
     <Panel title={title} flush>
-      <Table file="waits" caption={title} columns={columns} rows={rows} keyOf={([from, to]) => `${from}\n${to}`} />
+      <Table
+        file="waits"
+        all={all}
+        caption={title}
+        columns={columns}
+        rows={rows}
+        keyOf={([from, to]) => `${from}\n${to}`}
+      />
     </Panel>
   );
 }
@@ -152,6 +160,10 @@ export function WaitsView(props: ViewProps) {
   const { place, names } = props;
   const { goals, ready } = useGoals(place);
   const read = usePathReports(place, ["dropoff", "bottlenecks"], { goals }, { when: ready });
+  const allWaits = (by: "sum" | "median") =>
+    props.ranked.log.dfg
+      .map((step): Wait => [step.from, step.to, step.n, step[by] ?? 0])
+      .toSorted((a, b) => b[3] - a[3]);
   return (
     <Shown read={read} lines={8}>
       {({ reports: { dropoff, bottlenecks } }) => (
@@ -161,6 +173,7 @@ export function WaitsView(props: ViewProps) {
               title="Longest total wait"
               figure="Total wait"
               rows={bottlenecks.by_total_wait.slice(0, 10)}
+              all={() => allWaits("sum")}
               place={place}
               names={names}
             />
@@ -168,6 +181,7 @@ export function WaitsView(props: ViewProps) {
               title="Longest median wait"
               figure="Median wait"
               rows={bottlenecks.by_median_wait.slice(0, 10)}
+              all={() => allWaits("median")}
               place={place}
               names={names}
             />

@@ -1,0 +1,33 @@
+// The navigation that the two lists of Records share.
+import { go, Link, type Route, usePermissions } from "../address";
+import { buttonClass } from "./button";
+import { Choice } from "./field";
+
+const routes = {
+  executions: { page: "executions", filter: {}, order: "started", newest: true },
+  records: { page: "records" },
+} satisfies Record<string, Route>;
+
+export function RecordTabs({ current }: { current: keyof typeof routes }) {
+  const can = usePermissions();
+  if (!can("executions.read") || !can("paths.read")) return null;
+  return (
+    <div>
+      <Choice
+        label="Kind of record"
+        value={current}
+        options={[
+          ["executions", "In journeys"],
+          ["records", "In paths"],
+        ]}
+        choose={(page) => go(routes[page])}
+      />
+    </div>
+  );
+}
+
+export const ExportLink = ({ journey }: { journey?: string }) => (
+  <Link to={{ page: "export", journey }} className={buttonClass()}>
+    Export history
+  </Link>
+);

@@ -1,0 +1,50 @@
+// The buttons that save a table as a file.
+import { useState } from "react";
+import { type ApiError, Failed } from "../words/api-error";
+import { Button } from "./button";
+import { type Cell, csvOf, download, save } from "./csv";
+import { TroubleBox } from "./panel";
+import style from "./table.module.css";
+
+type Cells = readonly (readonly Cell[])[];
+
+interface SaveTableProps {
+  /** The file's name, without an extension. */
+  file: string;
+  /** The headings and every row, including those that are not on the page. Rejects with `Failed`. */
+  cells: () => Cells | Promise<Cells>;
+}
+
+export function SaveTable({ file, cells }: SaveTableProps) {
+  const [{ busy, trouble }, setState] = useState<{ busy?: boolean; trouble?: ApiError }>({});
+  const run = async (format: "csv" | "xlsx") => {
+    setState({ busy: true });
+    try {
+      const all = await cells();
+      if (format === "csv") save(file, csvOf(all));
+      else download(`${file}.xlsx`, await (await import("./workbook")).workbookOf(all));
+      setState({});
+    } catch (error) {
+      setState(error instanceof Failed ? { trouble: error.trouble } : {});
+      if (!(error instanceof Failed)) throw error;
+    }
+  };
+  return (
+    <div className={style.save}>
+      {busy && <small role="status">Exporting…</small>}
+      <Button small look="quiet" disabled={busy} onClick={() => void run("csv")}>
+        Export CSV
+      </Button>
+      <Button
+        small
+        look="quiet"
+        disabled={busy}
+        title="Keeps identifiers such as 007 and +15550100 as text"
+        onClick={() => void run("xlsx")}
+      >
+        Export Excel
+      </Button>
+      {trouble && <TroubleBox trouble={trouble} />}
+    </div>
+  );
+}

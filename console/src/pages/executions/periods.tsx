@@ -1,0 +1,72 @@
+// The filters of Records that select a period.
+import { useState } from "react";
+import type { Filter, FilterKey } from "../../address";
+import { Button } from "../../components";
+import { bind } from "../../components/submit";
+import { readSpan } from "../../words/spans";
+import { date, micros, moment, parseDay, toDate } from "../../words/times";
+import style from "./periods.module.css";
+
+const periods = { started: "Started", entered: "Entered stage", ended: "Exited", due: "Deadline" } as const;
+type PeriodKey = keyof typeof periods;
+const periodKeys = Object.keys(periods) as PeriodKey[];
+
+const isPeriod = (key: FilterKey): key is PeriodKey => key in periods;
+
+/** Describes a range of days or times; `undefined` for any other filter. */
+export function periodLabel(key: FilterKey, value: string): string | undefined {
+  if (!isPeriod(key)) return undefined;
+  if (!readSpan(value)) return `${value} (invalid period, ignored)`;
+  if (!value.includes("..")) return undefined;
+  const [from, to] = value.split("..").map((text) => {
+    const day = parseDay(text);
+    return text && (day ? date(micros(day)) : moment(micros(Date.parse(text))));
+  });
+  if (from && to) return from === to ? from : `${from} to ${to}`;
+  return from ? `since ${from}` : to ? `until ${to}` : "any time";
+}
+
+/** The periods of a filter as flags of `sojourn execution list`, whose days would be in UTC. */
+export const periodFlags = (filter: Filter): string[] =>
+  periodKeys.flatMap((key) =>
+    (filter[key] ?? []).flatMap((value) => {
+      const range = readSpan(value);
+      if (!range) return [];
+      if (/^\d+[hd]$/.test(value)) return [`--${key} ${value}`];
+      const { from, to } = readSpan(value, new Date(), key === "due") ?? range;
+      const start = from === 0n ? "" : toDate(from).toISOString();
+      const isOpen = value.endsWith("..") || /^[a-z]/.test(value);
+      return [`--${key} ${start}..${isOpen ? "" : toDate(to).toISOString()}`];
+    }),
+  );
+
+export function PeriodForm({ add, close }: { add: (key: FilterKey, value: string) => void; close: () => void }) {
+  const [key, setKey] = useState("started");
+  const [first, setFirst] = useState("");
+  const [last, setLast] = useState("");
+  return (
+    <form
+      className={style.period}
+      onSubmit={(event) => {
+        event.preventDefault();
+        add(key as PeriodKey, `${first}..${last}`);
+      }}
+    >
+      <select aria-label="Date to filter by" {...bind(key, setKey)}>
+        {periodKeys.map((one) => (
+          <option key={one} value={one}>
+            {periods[one]}
+          </option>
+        ))}
+      </select>
+      <input type="date" aria-label="First day" {...bind(first, setFirst)} />
+      <input type="date" aria-label="Last day" min={first} {...bind(last, setLast)} />
+      <Button small type="submit" disabled={first + last === ""}>
+        Add period
+      </Button>
+      <Button small look="quiet" onClick={close}>
+        Cancel
+      </Button>
+    </form>
+  );
+}

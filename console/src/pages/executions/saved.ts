@@ -1,0 +1,40 @@
+// The file that Records saves: every execution that matches the filter.
+import type { Filter } from "../../address";
+import { dueOf, type Execution, isInside, listExecutions, statusWord } from "../../api";
+import { toApiError } from "../../api/errors";
+import type { Cell } from "../../components/csv";
+import { Failed } from "../../words/api-error";
+import { toDate } from "../../words/times";
+
+const time = (at: bigint | undefined) => (at === undefined ? undefined : toDate(at));
+const flag = (value: boolean) => (value ? "yes" : "no");
+
+const columns: readonly (readonly [title: string, value: (row: Execution) => Cell])[] = [
+  ["Customer", (row) => row.customer?.value],
+  ["Identifier", (row) => row.customer?.name],
+  ["Journey", (row) => row.journey],
+  ["Version", (row) => row.version],
+  ["Instance", (row) => row.instance],
+  ["Stage", (row) => row.stage],
+  ["Status", (row) => statusWord(row.status)],
+  ["Outcome", (row) => row.outcome],
+  ["Started (UTC)", (row) => time(row.startedOccurred)],
+  ["Entered stage (UTC)", (row) => time(row.enteredOccurred)],
+  ["Exited (UTC)", (row) => time(row.endedAt)],
+  ["Deadline (UTC)", (row) => time(isInside(row) ? dueOf(row) : undefined)],
+  ["Overdue", (row) => flag(row.overdue)],
+  ["Stalled", (row) => flag(row.stalled)],
+  ["Incident", (row) => row.incident?.message],
+  ["Execution ID", (row) => row.id],
+];
+
+/** The headings and rows, newest first. Fails, rather than omit rows, while a shard is unavailable. */
+export async function savedExecutions(workspace: string, filter: Filter): Promise<Cell[][]> {
+  const { executions } = await listExecutions(workspace, filter, Number.POSITIVE_INFINITY).catch((error: unknown) => {
+    throw new Failed(toApiError(error));
+  });
+  // An execution is listed twice while its customer is being merged.
+  const rows = [...new Map(executions.map((row) => [row.id, row])).values()];
+  rows.sort((a, b) => Number(b.startedOccurred - a.startedOccurred));
+  return [columns.map(([title]) => title), ...rows.map((row) => columns.map(([, value]) => value(row)))];
+}

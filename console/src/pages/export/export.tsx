@@ -1,0 +1,182 @@
+// Exports signals, stage visits, executions or merges as a file.
+import { type FormEvent, useEffect, useRef, useState } from "react";
+import type { WorkspaceRoute } from "../../address";
+import { Journeys, useRead } from "../../api";
+import { toApiError } from "../../api/errors";
+import { type ExportedFile, ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/exports";
+import { AsCommand, Button, Command, Notice, Page, Panel, SelectField, TextField, TroubleBox } from "../../components";
+import { download } from "../../components/csv";
+import { bind } from "../../components/submit";
+import type { ApiError } from "../../words/api-error";
+import { many } from "../../words/numbers";
+import { quoted } from "../../words/shell";
+import { journeyTitle } from "../../words/states";
+import { micros, parseDay, zoneName } from "../../words/times";
+import style from "./export.module.css";
+
+const tables = {
+  signals: [ExportTable.SIGNALS, "Signals", "One row per recorded signal, with its data."],
+  visits: [ExportTable.VISITS, "Stage visits", "One row per stay in a stage, with its duration and the next stage."],
+  executions: [
+    ExportTable.EXECUTIONS,
+    "Executions",
+    "One row per record in a journey, with its outcome and variables.",
+  ],
+  merges: [ExportTable.MERGES, "Merges", "One row per identifier that was linked to a customer or unlinked."],
+} as const;
+
+const formats = {
+  xlsx: [ExportFormat.XLSX, "Excel", "For spreadsheets. Identifiers such as 007 and +15550100 stay text."],
+  csv: [ExportFormat.CSV, "CSV", "For any tool. A spreadsheet may turn identifiers into numbers."],
+  jsonl: [ExportFormat.JSONL, "JSON Lines", "One JSON object per line."],
+  parquet: [ExportFormat.PARQUET, "Parquet", "For data warehouses, DuckDB and pandas."],
+} as const;
+
+const optionsOf = (all: Record<string, readonly [number, string, string]>) =>
+  Object.entries(all).map(([key, [, title]]) => (
+    <option key={key} value={key}>
+      {title}
+    </option>
+  ));
+
+interface State {
+  running?: ExportProgress;
+  done?: Omit<ExportedFile, "content">;
+  trouble?: ApiError;
+}
+
+export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, { page: "export" }> }) {
+  const { workspace } = place;
+  const known = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
+  const [table, setTable] = useState<keyof typeof tables>("visits");
+  const [format, setFormat] = useState<keyof typeof formats>("xlsx");
+  const [journey, setJourney] = useState(place.journey ?? "");
+  const [typeText, setTypeText] = useState("");
+  const [first, setFirst] = useState("");
+  const [last, setLast] = useState("");
+  const [after, setAfter] = useState("");
+  const [{ running, done, trouble }, setState] = useState<State>({});
+  const abort = useRef<AbortController>(undefined);
+  const cancel = () => abort.current?.abort();
+  useEffect(() => () => abort.current?.abort(), []);
+
+  const journeys = table === "merges" || journey === "" ? [] : [journey];
+  const types = table === "signals" ? typeText.split(/[\s,]+/).filter(Boolean) : [];
+  const [since, until] = [parseDay(first), parseDay(last, 1)];
+  const file = `${table}.${format}`;
+  const submit = async (event: FormEvent) => {
+    event.preventDefault();
+    if (running) return;
+    const { signal } = (abort.current = new AbortController());
+    setState({ running: { rows: 0n, progress: 0 } });
+    const period = { since: since && micros(since), until: until && micros(until) };
+    const request = {
+      workspace,
+      selection: { table: tables[table][0], journeys, types, ...period },
+      after: after.trim(),
+    };
+    const report = ({ rows, progress }: ExportProgress) => setState({ running: { rows, progress } });
+    try {
+      const { content, ...result } = await exportTable(request, formats[format][0], report, signal);
+      download(file, content);
+      setState({ done: result });
+    } catch (error) {
+      setState(signal.aborted ? {} : { trouble: toApiError(error) });
+    }
+  };
+  const command = [
+    `sojourn export ${table}`,
+    workspace !== "default" && `--workspace ${workspace}`,
+    ...journeys.map((name) => `--journey ${quoted(name)}`),
+    ...types.map((type) => `--type ${quoted(type)}`),
+    since && `--since ${since.toISOString()}`,
+    until && `--until ${until.toISOString()}`,
+    after.trim() && `--after ${quoted(after.trim())}`,
+    `--output ${file}`,
+  ];
+  const choices = journey === "" || known.some(({ name }) => name === journey) ? known : [{ name: journey, title: "" }];
+
+  return (
+    <Page title="Export history" named="Export history" beside="Exports are recorded in the audit trail">
+      <Panel>
+        <form className={style.form} onSubmit={(event) => void submit(event)}>
+          <div className={style.pair}>
+            <SelectField label="Table" hint={tables[table][2]} {...bind(table, (key) => setTable(key as typeof table))}>
+              {optionsOf(tables)}
+            </SelectField>
+            <SelectField
+              label="Format"
+              hint={formats[format][2]}
+              {...bind(format, (key) => setFormat(key as typeof format))}
+            >
+              {optionsOf(formats)}
+            </SelectField>
+          </div>
+          {table !== "merges" && (
+            <div className={style.pair}>
+              <SelectField label="Journey" {...bind(journey, setJourney)}>
+                <option value="">All journeys</option>
+                {choices.map((one) => (
+                  <option key={one.name} value={one.name}>
+                    {journeyTitle(one)}
+                  </option>
+                ))}
+              </SelectField>
+              {table === "signals" && (
+                <TextField
+                  label="Signal types"
+                  placeholder="All types"
+                  hint="For example: order.paid, cart.*"
+                  {...bind(typeText, setTypeText)}
+                />
+              )}
+            </div>
+          )}
+          <div className={style.pair}>
+            <TextField
+              label="First day"
+              type="date"
+              hint={`When the row started, in ${zoneName()}. The file’s times are in UTC.`}
+              {...bind(first, setFirst)}
+            />
+            <TextField label="Last day" type="date" min={first} {...bind(last, setLast)} />
+          </div>
+          <TextField
+            label="Only changes since"
+            code
+            hint="Optional. Paste the position of an earlier export with the same table and filters."
+            {...bind(after, setAfter)}
+          />
+          <div className={style.run}>
+            <Button type="submit" look="primary" disabled={running !== undefined}>
+              Export
+            </Button>
+            {running && (
+              <>
+                <progress aria-label="Progress" value={running.progress} />
+                <span>{many(running.rows, "row")}</span>
+                <Button onClick={cancel}>Cancel</Button>
+              </>
+            )}
+          </div>
+          {trouble && <TroubleBox trouble={trouble} />}
+          {done && (
+            <>
+              <Notice tone="good">Exported {many(done.rows, "row")}.</Notice>
+              {done.notes.map((note) => (
+                <Notice key={note} tone="warn">
+                  Note: {note}.
+                </Notice>
+              ))}
+              <details>
+                <summary>Position for the next export</summary>
+                <Command what="the position">{done.position}</Command>
+              </details>
+            </>
+          )}
+        </form>
+      </Panel>
+      <AsCommand>{command.filter(Boolean).join(" ")}</AsCommand>
+    </Page>
+  );
+}

@@ -1,0 +1,43 @@
+// The paths behind a number on Home or in Analytics, as a list in Records.
+import { useMemo } from "react";
+import { go, Link, type PathsPlace, type WorkspaceRoute } from "../../address";
+import { usePathReports } from "../../api/paths";
+import { buttonClass, Page } from "../../components";
+import { ExportLink, RecordTabs } from "../../components/record-tabs";
+import { Conditions } from "./conditions";
+import { CustomersView } from "./customers";
+import style from "./paths.module.css";
+import { Source } from "./source";
+import { useNames } from "./use-names";
+
+export default function PathRecordsPage({ place: route }: { place: Extract<WorkspaceRoute, { page: "records" }> }) {
+  const place = { ...route, page: "paths" } as const;
+  const found = usePathReports(place, ["activities"], {}, { keep: 2 }).data?.reports.activities;
+  const activities = useMemo(() => {
+    const all = Object.entries(found ?? {}).toSorted(([, a], [, b]) => b.cases - a.cases);
+    return all.map(([name]) => name);
+  }, [found]);
+  const names = useNames(place, activities);
+  const change = (next: Partial<PathsPlace>, replace = true) => go({ ...route, ...next, page: "records" }, replace);
+  return (
+    <Page
+      title="Records"
+      named="Records"
+      actions={
+        <>
+          <Link to={{ ...place, all: undefined }} className={buttonClass()}>
+            Open in Path Finder
+          </Link>
+          <ExportLink journey={route.stages ?? route.model} />
+        </>
+      }
+    >
+      <RecordTabs current="records" />
+      <div className={style.controls}>
+        <Source place={route} />
+        <Conditions place={place} names={names} change={change} activities={activities} />
+      </div>
+      <CustomersView place={place} names={names} change={change} />
+    </Page>
+  );
+}
