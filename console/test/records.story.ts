@@ -23,6 +23,7 @@ stages:
 `;
 const definition = `
 paths: sessions
+stages: [{ stage: bought, on: web.bought }]
 touchpoints: ["web.*"]
 ends: { after: 1h }
 `;

@@ -65,6 +65,7 @@ const EXECUTIONS: &[(&str, Type)] = &[
     ("stalled", Type::Bool),
     ("incident", Type::Bool),
     ("variables", Type::Json),
+    ("experiments", Type::Json),
 ];
 
 const MERGES: &[(&str, Type)] = &[
@@ -290,6 +291,8 @@ pub(super) fn execution(
         return None;
     }
     let ended = e.ended.map(|ended| ended.occurred);
+    let groups = e.experiments.iter();
+    let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
     Some(row(execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),
         text(e.status.word()),
@@ -305,5 +308,6 @@ pub(super) fn execution(
         Kind::Bool(e.stalled),
         Kind::Bool(e.incident.is_some()),
         Kind::String(Value::Map(e.vars.clone()).to_json()),
+        Kind::String(Value::Map(groups.collect()).to_json()),
     ])))
 }
