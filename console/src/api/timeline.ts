@@ -91,6 +91,8 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
       return say(`counted towards ${placeWords(what.value.place, title)}`);
     case "timerCancelled":
       return say("reminder cancelled");
+    case "assigned":
+      return say(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
     case "goalReached":
       return what.value.within ? say("goal reached", "good") : say("goal reached late", "warn");
     case "overdue":

@@ -67,7 +67,7 @@ function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: str
   const written = journey?.stages
     .flatMap((stage) => stage.ways)
     .find((one) => path.length > 0 && within(one.path, path) && within(path, one.path));
-  if (written) {
+  if (written && written.trigger !== "split") {
     const short = written.trigger === "condition" ? "" : (written.text.split(", if ")[0] ?? "");
     return { sign: written.trigger, text: short };
   }

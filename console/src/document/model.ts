@@ -7,8 +7,8 @@ import { signalsOf, textOf, textsOf, valueAt } from "./values";
 
 export { titleOf };
 
-/** What fires a transition. `hand` means that it is manual. */
-export type Trigger = "signal" | "time" | "condition" | "hand";
+/** What fires a transition. `hand` means that it is manual, and `split` that it is a group of a split. */
+export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
 
 export interface Way {
   /** Where its text is, with the comments that belong to it. */
@@ -27,6 +27,8 @@ export interface Way {
   /** The same in plain English, for cards: *After 3 days, if country is NL*. */
   label: string;
   deadline: boolean;
+  /** The ID of the group, if it is one. */
+  group?: string;
   /** The signal types that it names. */
   signals: string[];
 }
@@ -51,6 +53,8 @@ export interface Stage {
   title: string;
   /** The outcome, if executions end here. */
   end?: string;
+  /** The ID of the experiment, if this is a split stage. Its groups are among the ways. */
+  split?: string;
   actions: Action[];
   /** In the order of the text. */
   ways: Way[];
@@ -155,6 +159,10 @@ function stageOf(item: Item, path: Path): Stage | undefined {
       text: `after ${wait(child(deadline.item.value, "after")) ?? "…"}`,
     });
   }
+  const split = child(item.value, "split");
+  const before = Math.max(0, ...ways.map((w) => w.number));
+  for (const { item: group, index } of list(child(split, "groups")))
+    ways.push(groupOf(group, [...path, "split", "groups", index], before + index + 1));
   return {
     span: place(item),
     path,
@@ -163,6 +171,26 @@ function stageOf(item: Item, path: Path): Stage | undefined {
     actions: actionsOf(valueOf(item.value), path),
     ways,
     ...(end === undefined ? {} : { end }),
+    ...(split?.kind === "map" && { split: word(child(split, "name")) ?? "" }),
+  };
+}
+
+function groupOf(item: Item, path: Path, number: number): Way {
+  const stated = (key: string) => word(child(item.value, key)) ?? "";
+  const group = stated("group");
+  const label = `${titleOf(group) || "…"}: ${stated("share") || "…"}%${stated("holdout") === "true" ? ", holdout" : ""}`;
+  const to = stated("to");
+  return {
+    span: place(item),
+    path,
+    number,
+    trigger: "split",
+    group,
+    to,
+    label,
+    text: label,
+    deadline: false,
+    signals: [],
   };
 }
 

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import { change, refreshAll } from "../api";
 import { Workspaces } from "../api/workspaces";
-import { Decision, TextField } from "../components";
+import { Check, Decision, TextField } from "../components";
 import { bind } from "../components/submit";
 import { TimeZoneField } from "../components/time-zone-field";
 import { myName } from "../words/me";
@@ -23,10 +23,15 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
   const [title, setTitle] = useState("");
   const [typed, setTyped] = useState<string>();
   const [timeZone, setTimeZone] = useState(zoneName);
+  const [sandbox, setSandbox] = useState(false);
   const name = typed ?? suggestName(title);
   const isValid = validName.test(name);
   const create = async () => {
-    await change(Workspaces.method.create, { workspace: name, settings: { title, timeZone }, actor: myName() });
+    await change(Workspaces.method.create, {
+      workspace: name,
+      settings: { title, timeZone, sandbox },
+      actor: myName(),
+    });
     await refreshAll();
     created(name);
   };
@@ -48,6 +53,12 @@ export default function NewWorkspace({ close, created }: { close: () => void; cr
         {...bind(name, setTyped)}
       />
       <TimeZoneField {...bind(timeZone, setTimeZone)} />
+      <Check
+        label="Sandbox"
+        hint="Emails, webhooks and worker calls are captured instead of sent. This can’t be changed later."
+        checked={sandbox}
+        onChange={({ target }) => setSandbox(target.checked)}
+      />
     </Decision>
   );
 }

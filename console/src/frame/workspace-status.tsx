@@ -1,4 +1,4 @@
-// Warns about the current workspace's quotas, and replaces its pages if it is deleted or not accessible.
+// Marks a sandbox, warns about the current workspace's quotas, and replaces its pages if it is deleted or not accessible.
 import { lazy, type ReactNode } from "react";
 import { Link, useRoute } from "../address";
 import { useSession } from "../api/session";
@@ -25,6 +25,14 @@ export function WorkspaceStatus({ children }: { children: ReactNode }) {
   const shown = warnings.filter(({ quota }) => route.page === "home" || quota.includes("_per_"));
   return (
     <>
+      {data?.workspace?.sandbox && (
+        <div className={style.quotas}>
+          <Notice tone="warn">
+            <b>This workspace is a sandbox.</b> Emails, webhooks and worker calls are captured instead of sent.{" "}
+            {route.page !== "inbox" && <Link to={{ page: "inbox" }}>View captured actions</Link>}
+          </Notice>
+        </div>
+      )}
       {shown.length > 0 && !isQuotaPage && (
         <div className={style.quotas}>
           <Notice tone={shown.some(({ reached }) => reached) ? "bad" : "warn"}>

@@ -77,7 +77,8 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
                 onClick={() => open(one.name, equivalent(route))}
               >
                 <span>
-                  {titleOf(one)} <Quiet>{isDeleted(one) ? "Deleted" : one.title && one.name}</Quiet>
+                  {titleOf(one)}{" "}
+                  <Quiet>{isDeleted(one) ? "Deleted" : one.sandbox ? "Sandbox" : one.title && one.name}</Quiet>
                 </span>
                 {one.name === route.workspace && <Icon name="check" size={14} />}
               </button>

@@ -48,6 +48,7 @@ export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
   time: { icon: "clock", word: "Time" },
   condition: { icon: "condition", word: "Condition" },
   hand: { icon: "hand", word: "Manual" },
+  split: { icon: "paths", word: "Group" },
 };
 
 export const actionIcons: Record<ActionKind, IconName> = {
@@ -66,6 +67,7 @@ export const actionIcons: Record<ActionKind, IconName> = {
 function second({ card, figures, fresh, show, role }: CardData): string {
   const { stage } = card;
   if (stage.end !== undefined) return `Outcome: ${stage.end.replaceAll("_", " ")}`;
+  if (stage.split !== undefined) return `Split: ${stage.split.replaceAll("_", " ")}`;
   if (fresh) return "New stage";
   if (!figures) return role;
   if (show === "time" && figures.here !== undefined) return `${number(figures.here)} in stage`;
@@ -75,8 +77,9 @@ function second({ card, figures, fresh, show, role }: CardData): string {
 
 function figure({ card, figures, show }: CardData): string | undefined {
   if (!figures) return undefined;
-  if (show === "time" && card.stage.end === undefined) return figures.median === undefined ? "–" : days(figures.median);
-  const count = card.stage.end === undefined ? figures.here : (figures.entered ?? figures.here);
+  const waits = card.stage.end === undefined && card.stage.split === undefined;
+  if (show === "time" && waits) return figures.median === undefined ? "–" : days(figures.median);
+  const count = waits ? figures.here : (figures.entered ?? figures.here);
   return count === undefined ? undefined : number(count);
 }
 
@@ -235,7 +238,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
         <span className={style.title}>{card.stage.title}</span>
         <Sign marks={marks.filter((m) => m.way === undefined)} />
         {value !== undefined &&
-          (href ? (
+          (href && card.stage.split === undefined ? (
             <a className={style.figure} href={href} tabIndex={-1} onClick={(event) => event.stopPropagation()}>
               {value}
             </a>
@@ -284,7 +287,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
               id="new"
               position={Position.Right}
               className={style.fresh}
-              title="Drag to add a transition"
+              title={`Drag to add a ${card.stage.split === undefined ? "transition" : "group"}`}
             />
           )}
         </>

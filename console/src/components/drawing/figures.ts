@@ -85,7 +85,8 @@ export function took(stage: Stage, way: Way, figures: Figures | undefined): numb
   const flow = figures?.flows.find(({ from, to }) => from === stage.name && to === way.to);
   if (!flow) return undefined;
   const last = way.path.at(-1);
-  const place = `stage/${stage.name}/${way.deadline ? "deadline" : "transition"}/${typeof last === "number" ? last : 0}`;
+  const kind = way.deadline ? "deadline" : way.trigger === "split" ? "split" : "transition";
+  const place = `stage/${stage.name}/${kind}/${typeof last === "number" ? last : 0}`;
   const alone = stage.ways.filter(({ to }) => to === way.to).length === 1;
   const count = flow.ways ? flow.ways.get(place) : alone ? flow.count - flow.byHand : undefined;
   return count === 0 ? undefined : count;

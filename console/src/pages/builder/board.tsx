@@ -60,7 +60,7 @@ export function Board({ workspace, counted, journey, unreadable, problems, selec
   const add = (label: string, stageName?: string) => {
     const edit = addBlock(label, stageNamed(stageName));
     if (edit) act(edit);
-    else announce("An end stage cannot have transitions or timers.");
+    else announce("An end stage or a split cannot have transitions or timers.");
   };
   const drop = (event: DragEvent) => {
     if (!event.dataTransfer.types.includes(BLOCK)) return;

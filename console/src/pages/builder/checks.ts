@@ -99,6 +99,11 @@ export function check(root: Value): Finding[] {
       if (!["to", "keep"].some((key) => has([...transition, key])))
         require([...transition, "do"], "Add an action, or choose a stage to move to.");
     }
+    if (has([...stage, "split"])) {
+      for (const group of itemPaths(root, [...stage, "split", "groups"]))
+        require([...group, "to"], "Choose the next stage.");
+      continue;
+    }
     const transitions = itemPaths(root, [...stage, "transitions"]).filter((path) => has([...path, "to"]));
     const timed = itemPaths(root, [...stage, "deadline"]).some((deadline) => has([...deadline, "move"]));
     if (transitions.length === 0 && !timed && !has([...stage, "end"]) && !has(["deadline"])) {

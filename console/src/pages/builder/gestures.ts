@@ -65,11 +65,22 @@ export function newStage(text: string, after?: string, outcome?: string): Gestur
 export function newWay(text: string, from: string, to: string | null = "", trigger: TriggerKind = "on"): Gesture {
   const stage = stageOf(text, from);
   if (!stage || stage.end !== undefined) return nothing;
+  if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
   const { changes, reveal } = append(
     [...stage.path, "transitions"],
     withTrigger(to === null ? {} : { to }, trigger),
   )(text);
   return { changes, reveal, chosen: { stage: from, way: Number(reveal?.at(-1)) + 1 } };
+}
+
+/** Adds a group without a share, so that the others still add up to 100. */
+function newGroup(text: string, stage: Stage, to: string): Gesture {
+  const group = freeId(
+    "variant",
+    stage.ways.flatMap((way) => way.group ?? []),
+  );
+  const { changes, reveal } = append([...stage.path, "split", "groups"], { group, share: 0, to })(text);
+  return { changes, reveal, chosen: { stage: stage.name, way: stage.ways.length + 1 } };
 }
 
 /** Adds a transition, or points an existing one at another stage. Without a target it leads to a new stage. */
@@ -107,7 +118,7 @@ const withoutWay = (way: Way): Edit => (way.deadline ? withoutMove(way.path) : r
 export const removeWay = (text: string, stage: Stage, way: Way): Gesture => ({
   ...withoutWay(way)(text),
   chosen: { stage: stage.name },
-  notice: `Deleted transition ${way.number} of ${stage.title}. ${UNDO}`,
+  notice: `Deleted ${way.trigger === "split" ? "group" : "transition"} ${way.number} of ${stage.title}. ${UNDO}`,
 });
 
 /** Removes a stage, the transitions that lead to it, and the goal if it names the stage. */
@@ -117,11 +128,12 @@ export function removeStage(text: string, name: string): Gesture {
   const ways = stagesOf(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
   const { changes } = together(
     // From the last, so that the paths of the others stay valid.
-    ...ways.toReversed().map(withoutWay),
+    ...ways.toReversed().map((way) => (way.trigger === "split" ? put([...way.path, "to"], "") : withoutWay(way))),
     (now) => (journeyOf(now)?.goal?.stage === name ? put(["goal"], undefined)(now) : nothing),
     (now) => ({ changes: remove(now, stage.path) }),
   )(text);
-  const also = ways.length === 0 ? "" : ` and ${many(ways.length, "transition")} to it`;
+  const removed = ways.filter(({ trigger }) => trigger !== "split").length;
+  const also = removed === 0 ? "" : ` and ${many(removed, "transition")} to it`;
   return { changes, notice: `Deleted ${stage.title}${also}. ${UNDO}` };
 }
 
@@ -131,13 +143,29 @@ export const makeFirst = (text: string, stage: Stage): Gesture => ({ changes: mo
 export const waitingKeys = ["transitions", "repeat", "remind", "deadline", "leave", "stalled_after"] as const;
 
 export function makeEnd(text: string, stage: Stage): Gesture {
-  const dropped = waitingKeys.filter((key) => valueAt(plain(text), [...stage.path, key]) !== undefined);
+  const dropped = [...waitingKeys, "split"].filter((key) => valueAt(plain(text), [...stage.path, key]) !== undefined);
   const end = [...stage.path, "end"];
   return {
     ...together(put(end, ""), ...dropped.map((key) => put([...stage.path, key], undefined)))(text),
     ...(dropped.length > 0 && {
       notice: `Removed the transitions, timers and exit actions of ${stage.title}. ${UNDO}`,
     }),
+  };
+}
+
+/** Turns a stage into a split with two equal groups. */
+export function makeSplit(text: string, stage: Stage): Gesture {
+  const has = (key: string) => valueAt(plain(text), [...stage.path, key]) !== undefined;
+  const dropped = waitingKeys.filter((key) => key !== "leave" && has(key));
+  const name = freeId(
+    "experiment",
+    stagesOf(text).flatMap(({ split }) => split ?? []),
+  );
+  const groups = ["control", "variant"].map((group) => ({ group, share: 50, to: "" }));
+  const removals = [...dropped, "end"].filter(has).map((key) => put([...stage.path, key], undefined));
+  return {
+    ...together(put([...stage.path, "split"], { name, groups }), ...removals)(text),
+    ...(dropped.length > 0 && { notice: `Removed the transitions and timers of ${stage.title}. ${UNDO}` }),
   };
 }
 

@@ -5,12 +5,12 @@ import { Button, Check, Icon, type IconName } from "../../components";
 import { actionIcons } from "../../components/drawing";
 import style from "./builder.module.css";
 import { type Edit, append, together } from "./edits";
-import { type TriggerKind, newAction, newReminder, newStage, newWay, triggerKinds } from "./gestures";
+import { type TriggerKind, makeSplit, newAction, newReminder, newStage, newWay, triggerKinds } from "./gestures";
 
 interface Block {
   label: string;
   icon: IconName;
-  /** It cannot be added to an end stage. */
+  /** It cannot be added to an end stage or a split. */
   waits?: boolean;
   add: (target: Stage | undefined) => Edit;
 }
@@ -20,7 +20,7 @@ function stagesOf(text: string) {
   return "journey" in reading ? reading.journey.stages : [];
 }
 
-const stageBlock = (label: string, icon: IconName, outcome?: string): Block => ({
+const stageBlock = (label: string, icon: IconName, outcome?: string, shape?: typeof makeSplit): Block => ({
   label,
   icon,
   add: (target) => (text) => {
@@ -29,7 +29,7 @@ const stageBlock = (label: string, icon: IconName, outcome?: string): Block => (
       () => added,
       (now) => {
         const stage = stagesOf(now).find(({ name }) => name === added.chosen?.stage);
-        return { changes: [], reveal: stage && [...stage.path, "title"] };
+        return { changes: stage && shape ? shape(now, stage).changes : [], reveal: stage && [...stage.path, "title"] };
       },
     )(text);
   },
@@ -64,6 +64,7 @@ const transitionBlock = (kind: TriggerKind, icon: IconName): Block => ({
 const groups: Record<string, Block[]> = {
   Stages: [
     stageBlock("Stage", "stage"),
+    stageBlock("Split", "paths", undefined, makeSplit),
     stageBlock("End: converted", "check", "converted"),
     stageBlock("End: lost", "stop", "lost"),
   ],
@@ -109,7 +110,8 @@ const groups: Record<string, Block[]> = {
 /** The drag data type. Its value is a block's label. */
 export const BLOCK = "application/x-sojourn-block";
 
-const fits = (block: Block, target: Stage | undefined) => !block.waits || target?.end === undefined;
+const fits = (block: Block, target: Stage | undefined) =>
+  !block.waits || (target?.end === undefined && target?.split === undefined);
 
 /** The edit that adds a block to a stage, or undefined if it does not fit there. */
 export function addBlock(label: string, target: Stage | undefined): Edit | undefined {

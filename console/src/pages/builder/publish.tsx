@@ -1,7 +1,8 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
-import { Fragment, useMemo } from "react";
+import { Fragment, useMemo, useState } from "react";
 import { type Journey, lines, read, titleOf } from "../../document";
 import { Decision, Icon, Quiet, Spoken, Tag, TroubleBox, Waiting, useWho } from "../../components";
+import { ShareField, shareOf } from "../../components/share-field";
 import { many, number } from "../../words/numbers";
 import { Failed } from "../../words/api-error";
 import {
@@ -142,7 +143,7 @@ function Inside({ plan, title }: { plan: PlanPublishResponse; title: Title }) {
           {plan.inside === 1n
             ? "The customer in progress stays"
             : `The ${many(plan.inside, "customer")} in progress stay`}{" "}
-          on their current version. New entries use this one.
+          on their current version.
         </p>
       )}
       {stages.length > 0 && (
@@ -194,8 +195,21 @@ export default function Publish({
   ).data;
   const title = useMemo(() => titles(journey, live?.text), [journey, live]);
   const last = live?.journey?.versions.find(({ version }) => version === plan?.liveVersion);
+  // A fix to a version that is being rolled out must not reach everyone by default.
+  const rollout = live?.journey?.rollout;
+  const [typedShare, setTypedShare] = useState<string>();
+  const shareText = typedShare ?? String(rollout?.share ?? 100);
+  const share = shareOf(shareText);
   const act = async () => {
-    const request = { workspace, text, tests, actor: who.actor(), note: who.reason, expectedLive: plan?.liveVersion };
+    const request = {
+      workspace,
+      text,
+      tests,
+      actor: who.actor(),
+      note: who.reason,
+      share,
+      expectedLive: plan?.liveVersion,
+    };
     try {
       await published(await change(Journeys.method.publish, request));
       void refreshAll();
@@ -215,7 +229,7 @@ export default function Publish({
       wide
       title={`Publish ${journey.title}`}
       verb={update ? `Publish version ${plan.version}` : "Publish"}
-      ready={plan?.valid === true && !plan.unchanged && !taken}
+      ready={plan?.valid === true && !plan.unchanged && !taken && share !== undefined && (first || live !== undefined)}
       needs={who.needs}
       close={close}
       act={act}
@@ -265,6 +279,16 @@ export default function Publish({
               <p>This draft is identical to version {plan.version}, which becomes live again.</p>
             )}
             {live && <Differences plan={plan} title={title} before={live.text} after={text} />}
+          </section>
+          <section>
+            <h3>Rollout</h3>
+            <ShareField
+              value={shareText}
+              set={setTypedShare}
+              otherwise={
+                rollout && rollout.previousVersion !== plan.version ? rollout.previousVersion : plan.liveVersion
+              }
+            />
           </section>
           <section>
             <h3>In progress</h3>

@@ -1,6 +1,7 @@
 // The bar above the builder: title and save status, the Canvas and Code tabs, and the main actions.
 import { type ReactNode, useEffect } from "react";
-import { Link } from "../../address";
+import { Link, useRoute } from "../../address";
+import { useWorkspace } from "../../api/workspaces";
 import { Button, Choice, Icon, IconButton, Tag, buttonClass } from "../../components";
 import { many } from "../../words/numbers";
 import style from "./builder.module.css";
@@ -59,6 +60,7 @@ function ProblemCount({ problems: { list, errors, pending, failed } }: { problem
 
 export function Toolbar(props: ToolbarProps) {
   const { title, name, version, liveVersion, undo, redo, publish } = props;
+  const sandbox = useWorkspace(useRoute().workspace, 30_000).data?.workspace?.sandbox;
   useEffect(() => {
     document.title = `Edit ${title} · Sojourn`;
   }, [title]);
@@ -71,6 +73,11 @@ export function Toolbar(props: ToolbarProps) {
         <div>
           <h1 tabIndex={-1}>{title}</h1>
           {name === undefined ? <span>Draft</span> : <Link to={{ page: "journey", name }}>Version {version}</Link>}
+          {sandbox && (
+            <Tag tone="warn" icon="inbox">
+              Sandbox
+            </Tag>
+          )}
           {liveVersion !== undefined && liveVersion > 0 && liveVersion !== version && (
             <Tag tone="warn" icon="warning">
               Version {liveVersion} is live

@@ -6,8 +6,13 @@ export type Step = { [key: string]: Value };
 export interface Trial {
   name: string;
   customer: { [name: string]: string };
+  /** The chosen group in each split. */
+  groups?: { [split: string]: string };
   steps: Step[];
 }
+
+const texts = (map: Value | undefined) =>
+  isMap(map) ? Object.fromEntries(Object.entries(map).map(([key, value]) => [key, String(value)])) : {};
 
 /** The tests of a file; undefined while it cannot be read. */
 export function trialsOf(text: string): Trial[] | undefined {
@@ -15,9 +20,10 @@ export function trialsOf(text: string): Trial[] | undefined {
   const value = plain(text);
   const tests = isMap(value) ? value["tests"] : undefined;
   if (!Array.isArray(tests)) return undefined;
-  return tests.filter(isMap).map(({ test, customer, steps }) => ({
+  return tests.filter(isMap).map(({ test, customer, groups, steps }) => ({
     name: String(test ?? ""),
-    customer: isMap(customer) ? Object.fromEntries(Object.entries(customer).map(([key, id]) => [key, String(id)])) : {},
+    customer: texts(customer),
+    ...(groups !== undefined && { groups: texts(groups) }),
     steps: Array.isArray(steps) ? steps.filter(isMap) : [],
   }));
 }
@@ -43,6 +49,14 @@ export function withTrial(text: string, journey: Value): string {
 
 export const withoutTrial = (text: string, trial: number): string =>
   (trialsOf(text) ?? []).length < 2 ? "" : apply(text, remove(text, ["tests", trial]));
+
+/** Chooses a test customer's group in a split. Without one, the group is drawn. */
+export function withGroup(text: string, trial: number, split: string, group: string | undefined): string {
+  const { [split]: _old, ...others } = trialsOf(text)?.[trial]?.groups ?? {};
+  const groups = group === undefined ? others : { ...others, [split]: group };
+  const path = ["tests", trial, "groups"];
+  return apply(text, Object.keys(groups).length === 0 ? unset(text, path) : set(text, path, groups));
+}
 
 export function withStep(text: string, trial: number, step: Step): string {
   const count = trialsOf(text)?.[trial]?.steps.length ?? 0;

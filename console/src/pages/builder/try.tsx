@@ -4,8 +4,9 @@ import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
 import { summary } from "../../api/why";
 import { InlineCode } from "./inline-code";
-import { expecting, trialsOf, withStep, withStepValue, withTrial, withoutStep, withoutTrial } from "./trial";
+import { expecting, trialsOf, withGroup, withStep, withStepValue, withTrial, withoutStep, withoutTrial } from "./trial";
 import { type Tried, failuresOf } from "./tried";
+import { TryGroups } from "./try-groups";
 import { NextSteps } from "./try-next";
 import { StepLine } from "./try-step";
 import style from "./try.module.css";
@@ -111,6 +112,11 @@ export default function Try({ journey, value, known, tests, tried, change, at, s
       <div ref={scroll} className={style.scroll}>
         {trial ? (
           <>
+            <TryGroups
+              journey={journey}
+              trial={trial}
+              choose={(split, group) => change(withGroup(tests, index, split, group))}
+            />
             {steps.length === 0 && (
               <p className={style.note}>
                 Choose the first step for {Object.values(trial.customer).join(", ")}. This is a simulation: no real

@@ -1,4 +1,4 @@
-// The mail that `dev` and `demo` collect instead of sending.
+// The actions that a sandbox captures, and the mail that `dev` and `demo` collect instead of sending.
 import { useEffect } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import { buttonClass, Empty, Page, Panel, Quiet, SearchField, Shown, Tag, Time } from "../../components";
@@ -8,6 +8,7 @@ import { useRead, useSettled } from "../../api";
 import { type InboxMessage, Templates } from "../../api/templates";
 import { useTitles } from "../../api/titles";
 import style from "./inbox.module.css";
+import { RequestView, requestTitle } from "./request";
 
 type InboxPlace = Extract<WorkspaceRoute, { page: "inbox" }>;
 
@@ -32,7 +33,13 @@ function Message({ workspace, id }: { workspace: string; id: string }) {
       }
     >
       <Shown read={read} lines={8}>
-        {({ message }) => message?.email && <EmailView email={message.email} />}
+        {({ message }) =>
+          message?.request ? (
+            <RequestView request={message.request} />
+          ) : (
+            message?.email && <EmailView email={message.email} />
+          )
+        }
       </Shown>
     </Panel>
   );
@@ -44,14 +51,14 @@ function Messages({ place, messages, more }: { place: InboxPlace; messages: read
     <div className={style.split}>
       <Panel flush>
         <ul className={style.list} aria-label="Messages">
-          {messages.map(({ id, email, receivedAt, test }) => (
+          {messages.map(({ id, email, request, receivedAt, test }) => (
             <li key={id}>
               <Link to={{ ...place, at: id }} aria-current={id === open ? "true" : undefined}>
-                <b>{email?.subject || "(no subject)"}</b>
+                <b>{request ? requestTitle(request) : email?.subject || "(no subject)"}</b>
                 <Quiet>
                   <Time at={receivedAt} />
                 </Quiet>
-                <Quiet>{email?.to}</Quiet>
+                <Quiet>{(request ?? email)?.to}</Quiet>
                 {test && <Tag tone="accent">Test</Tag>}
               </Link>
             </li>
@@ -69,7 +76,7 @@ function Messages({ place, messages, more }: { place: InboxPlace; messages: read
 export default function InboxPage({ place }: { place: InboxPlace }) {
   const { workspace, to = "", at } = place;
   const read = useRead(Templates.method.listInbox, { workspace, to: useSettled(to.trim()), limit: most }, { keep: 2 });
-  const { enabled = false, messages: listed = [], more: hasMore } = read.data ?? {};
+  const { enabled = false, sandbox, messages: listed = [], more: hasMore } = read.data ?? {};
   // Pin the message being read, so that new mail doesn't replace it.
   const newest = to === "" ? listed[0]?.id : undefined;
   useEffect(() => {
@@ -100,19 +107,20 @@ export default function InboxPage({ place }: { place: InboxPlace }) {
             <Panel>
               {!enabled ? (
                 <Empty title="This server doesn’t collect email">
-                  The inbox is available in <code>sojourn dev</code> and <code>sojourn demo</code> when no email
-                  provider is configured.
+                  The inbox is available in sandbox workspaces, and in <code>sojourn dev</code> and{" "}
+                  <code>sojourn demo</code> when no email provider is configured.
                 </Empty>
               ) : to === "" ? (
                 <Empty
-                  title="No email yet"
+                  title={sandbox ? "Nothing captured yet" : "No email yet"}
                   action={
                     <Link to={{ page: "templates" }} className={buttonClass({ look: "primary" })}>
                       Open templates
                     </Link>
                   }
                 >
-                  Emails from journeys and test sends appear here instead of being delivered.
+                  {sandbox ? "Emails, webhooks and worker calls" : "Emails from journeys and test sends"} appear here
+                  instead of being delivered.
                 </Empty>
               ) : (
                 <Empty title={`No messages to “${to}”`} />

@@ -10,10 +10,15 @@ import { date } from "../../words/times";
 import { convertedOf, Journeys, JourneyState, statusWord, useRead } from "../../api";
 import { stageTitle } from "../../api/journey";
 import { useCan } from "../../api/can";
+import { useSession } from "../../api/session";
+import { useWorkspaces } from "../../api/workspaces";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
 
 const StagePanel = lazy(() => import("./stage-panel"));
+const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
+const ExperimentPanels = lazy(() => import("./experiments"));
+const RolloutNotice = lazy(() => import("./rollout"));
 const ChangeState = lazy(async () => ({ default: (await import("./state")).ChangeState }));
 const DeleteJourney = lazy(async () => ({ default: (await import("./state")).DeleteJourney }));
 const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
@@ -41,8 +46,12 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
     useCan("executions.read"),
     useCan("paths.read"),
   ];
-  const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "restore">();
+  const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "copy" | "restore">();
   const close = () => setDialog(undefined);
+  const { can } = useSession();
+  const canCopy = useWorkspaces().data?.workspaces.some(
+    (one) => one.name !== workspace && can("journeys.draft", one.name),
+  );
   const [fit, setFit] = useState<number>();
   const info = read.data?.journey;
   const text = read.data?.text;
@@ -114,6 +123,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
             <Button needs="journeys.draft" onClick={() => setDialog("duplicate")}>
               Duplicate…
             </Button>
+            {canCopy && <Button onClick={() => setDialog("copy")}>Copy to workspace…</Button>}
             {info.state === JourneyState.ACTIVE && !info.deleted && (
               <Link to={{ page: "enrol", journey: name }} className={buttonClass()}>
                 Enrol from CSV
@@ -134,6 +144,9 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         )
       }
     >
+      <Suspense>
+        {info?.rollout && <RolloutNotice workspace={workspace} journey={info} rollout={info.rollout} />}
+      </Suspense>
       <div className={style.bar}>
         {seesReports && (
           <Choice
@@ -243,6 +256,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           )
         }
       </Shown>
+      <Suspense>{seesReports && <ExperimentPanels workspace={workspace} journey={name} />}</Suspense>
       {elsewhere.length > 0 && (
         <Panel title="Exited from other stages">
           <ul className={style.ends}>
@@ -280,6 +294,9 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         {dialog === "state" && info && <ChangeState workspace={workspace} journey={info} close={close} />}
         {dialog === "duplicate" && read.data && (
           <DuplicateJourney workspace={workspace} title={title} source={read.data} close={close} />
+        )}
+        {dialog === "copy" && (
+          <CopyToWorkspace workspace={workspace} journey={name} version={shownVersion} title={title} close={close} />
         )}
         {dialog === "restore" && read.data && (
           <RestoreVersion workspace={workspace} title={title} source={read.data} close={close} />

@@ -1,6 +1,6 @@
 import { renderToStaticMarkup } from "react-dom/server";
 import { expect, test, vi } from "vitest";
-import { type Path, type Value, isMap, itemPaths, read, valueAt } from "../../../document";
+import { type Path, type Value, isMap, itemPaths, read, valueAt, within } from "../../../document";
 import { actionKinds } from "../../../document/actions";
 import definition from "../../../document/journey.schema.json";
 import { type Schema, schemasAt } from "../../../document/schema";
@@ -27,6 +27,7 @@ stages:
       - { to: done, sequence: [a] }
       - { to: done, absent: a }
       - { to: done, at: vars.x }
+  - { stage: choose, split: { name: offer, groups: [{ group: a, share: 100, to: done }] } }
   - { stage: done, end: converted }
 `;
 
@@ -57,7 +58,7 @@ function renderedPaths(text: string): Path[] {
   const callbacks = { open: vi.fn(), act: vi.fn(), select: vi.fn(), showProblem: vi.fn() };
   const html = pathsIn(value, []).map((opened) => {
     const stage = opened[0] === "stages" ? journey.stages[Number(opened[1])] : undefined;
-    const way = opened[2] === "transitions" ? stage?.ways[Number(opened[3])] : undefined;
+    const way = stage?.ways.find(({ path }) => within(opened, path));
     const form: Form = { journey, value, known, takenIds: [], publishedStages: [], problems: [], opened, ...callbacks };
     return renderToStaticMarkup(
       <FormContext value={form}>

@@ -7,6 +7,7 @@ import { useForm } from "./context";
 import { Messages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { JourneyForm } from "./journey";
+import { GroupForm } from "./split";
 import { StageForm, TransitionForm } from "./stage";
 import { DeadlineFields } from "./timers";
 
@@ -21,7 +22,7 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
   const { act, select } = useForm();
   const path = way?.path ?? stage?.path ?? [];
   const problems = useProblemsAt(path, false);
-  const noun = way ? (way.deadline ? "deadline" : "transition") : "stage";
+  const noun = way ? (way.deadline ? "deadline" : way.trigger === "split" ? "group" : "transition") : "stage";
   return (
     <section ref={ref} className={style.panel} aria-label="Side panel">
       <div className={style.head}>
@@ -50,6 +51,8 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
           <JourneyForm />
         ) : !way ? (
           <StageForm stage={stage} />
+        ) : way.trigger === "split" ? (
+          <GroupForm stage={stage} way={way} />
         ) : way.deadline ? (
           <div className={style.fields}>
             <DeadlineFields path={way.path} />

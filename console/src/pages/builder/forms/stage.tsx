@@ -4,9 +4,9 @@ import { Button } from "../../../components";
 import { triggers } from "../../../components/drawing";
 import {
   type TriggerKind,
-  connect,
   makeEnd,
   makeFirst,
+  makeSplit,
   nameStage,
   newWay,
   renameStage,
@@ -35,7 +35,9 @@ import {
 import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { AddButton, Item, Section } from "./list";
+import { leadTo, newStages } from "./next-stage";
 import { Pairs } from "./pairs";
+import { SplitFields } from "./split";
 import { Steps } from "./steps";
 import { Deadlines, Reminders, Repeats } from "./timers";
 import { Wait } from "./wait";
@@ -70,8 +72,12 @@ function Transitions({ stage }: { stage: Stage }) {
 export function StageForm({ stage }: { stage: Stage }) {
   const { journey, act, publishedStages } = useForm();
   const key = (name: string) => [...stage.path, name];
-  const [, setEnd] = useValue(key("end"));
-  const isEnd = stage.end !== undefined;
+  const type = stage.end !== undefined ? "end" : stage.split === undefined ? "step" : "split";
+  const setType = (next: string) => {
+    if (next === "step") act(put(key(type), undefined));
+    else act((text) => (next === "end" ? makeEnd : makeSplit)(text, stage));
+  };
+  const splitProblems = useProblemsAt(key("split"), false);
   const published = publishedStages.includes(stage.name);
   const idProblems = useProblemsAt(key("stage"), true);
   return (
@@ -85,23 +91,25 @@ export function StageForm({ stage }: { stage: Stage }) {
           spellCheck
           commit={(title, join) => act((text) => nameStage(text, stage, title, publishedStages), join)}
         />
-        <Field path={key("type")} label="Stage type">
+        <Field path={key("type")} label="Stage type" problems={splitProblems}>
           {(control) => (
             <Select
               {...control}
-              value={isEnd ? "end" : "step"}
+              value={type}
               options={[
                 ["step", "Customers wait here"],
+                ["split", "Customers are split into groups"],
                 ["end", "Customers exit the journey"],
               ]}
-              choose={(type) => (type === "end" ? act((text) => makeEnd(text, stage)) : setEnd(undefined))}
+              choose={setType}
             />
           )}
         </Field>
-        {isEnd && <Outcome path={key("end")} />}
+        {type === "end" && <Outcome path={key("end")} />}
       </div>
+      {type === "split" && <SplitFields stage={stage} />}
       <Actions path={key("enter")} title="Actions on entry" hint="Run as soon as a customer enters this stage." />
-      {!isEnd && (
+      {type === "step" && (
         <>
           <Transitions stage={stage} />
           <Repeats path={key("repeat")} />
@@ -111,9 +119,9 @@ export function StageForm({ stage }: { stage: Stage }) {
             title="Deadlines"
             hint="Flag customers who stay too long, and act or move them."
           />
-          <Actions path={key("leave")} title="Actions on exit" />
         </>
       )}
+      {type !== "end" && <Actions path={key("leave")} title="Actions on exit" />}
       <More path={stage.path} keys={["description", "stalled_after"]}>
         <Field
           path={key("stage")}
@@ -137,7 +145,7 @@ export function StageForm({ stage }: { stage: Stage }) {
           )}
         </Field>
         <Text path={key("description")} label="Description" rows={2} spellCheck />
-        {!isEnd && <Wait optional path={key("stalled_after")} label="Flag as stalled after" />}
+        {type === "step" && <Wait optional path={key("stalled_after")} label="Flag as stalled after" />}
         {journey.stages[0] !== stage && (
           <div className={style.buttons}>
             <Button small onClick={() => act((text) => makeFirst(text, stage))}>
@@ -150,13 +158,6 @@ export function StageForm({ stage }: { stage: Stage }) {
   );
 }
 
-/** Entries of "Next stage" that create the stage, by the outcome it gets. */
-const newStages = [
-  ["+", "Add a new stage"],
-  ["+converted", "New end stage: converted"],
-  ["+lost", "New end stage: lost"],
-] as const;
-
 /** The entry of "Next stage" that removes `to`. */
 const STAY = "=";
 
@@ -165,15 +166,6 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
   const [transition, setTransition] = useValue(way.path);
   const kind = triggerKindOf(transition);
   const key = (name: string) => [...way.path, name];
-  const leadTo = (choice: string) => {
-    if (choice === STAY) return act(put(key("to"), undefined));
-    const from = { stage: stage.name, way: way.number };
-    return act((text) =>
-      choice.startsWith("+")
-        ? connect(text, from, undefined, choice.slice(1) || undefined)
-        : connect(text, from, choice),
-    );
-  };
   return (
     <>
       <div className={style.fields}>
@@ -218,7 +210,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
           label="Next stage"
           fallback={way.stays ? STAY : ""}
           options={[...useStageOptions(), [STAY, "None: act and stay"], ...newStages]}
-          choose={leadTo}
+          choose={(choice) => act(choice === STAY ? put(key("to"), undefined) : leadTo(stage, way, choice))}
           hint={
             way.stays &&
             `The actions run ${kind === "on" ? "for every matching signal" : "once"}. Waits and repeats continue.`

@@ -1,0 +1,24 @@
+// The percentage of new entries that get a version.
+import { TextField } from "./field";
+import { bind } from "./submit";
+
+/** The share that was typed, or undefined if it is not a whole number from 0 to 100. */
+export const shareOf = (typed: string) =>
+  /^\d{1,3}$/.test(typed.trim()) && Number(typed) <= 100 ? Number(typed) : undefined;
+
+interface Props {
+  value: string;
+  set: (value: string) => void;
+  /** The version that the other customers get. */
+  otherwise: number;
+}
+
+export const ShareField = ({ value, set, otherwise }: Props) => (
+  <TextField
+    label="Share of new entries (%)"
+    inputMode="numeric"
+    hint={`Below 100, the others enter version ${otherwise}.`}
+    error={shareOf(value) === undefined ? "Enter a whole number from 0 to 100." : undefined}
+    {...bind(value, set)}
+  />
+);

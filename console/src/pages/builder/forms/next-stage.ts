@@ -1,0 +1,21 @@
+// The choices of a "Next stage" field.
+import type { Stage, Way } from "../../../document";
+import type { Edit } from "../edits";
+import { connect } from "../gestures";
+
+/** The choices that create the stage, by the outcome it gets. */
+export const newStages = [
+  ["+", "Add a new stage"],
+  ["+converted", "New end stage: converted"],
+  ["+lost", "New end stage: lost"],
+] as const;
+
+/** Points a transition or group at the chosen stage, which may be one of `newStages`. */
+export const leadTo =
+  (stage: Stage, way: Way, choice: string): Edit =>
+  (text) => {
+    const from = { stage: stage.name, way: way.number };
+    return choice.startsWith("+")
+      ? connect(text, from, undefined, choice.slice(1) || undefined)
+      : connect(text, from, choice);
+  };

@@ -1,0 +1,20 @@
+// A request to an endpoint or a worker that a sandbox captured.
+import { titleOf } from "../../words/states";
+import type { InboxMessage } from "../../api/templates";
+import style from "./inbox.module.css";
+
+type Request = NonNullable<InboxMessage["request"]>;
+
+/** "Webhook: POST /contacts". */
+export const requestTitle = ({ kind, method, path }: Request) =>
+  path === "" ? titleOf(kind) : `${titleOf(kind)}: ${method} ${path}`;
+
+export const RequestView = ({ request }: { request: Request }) => (
+  <div className={style.request}>
+    <h3>{requestTitle(request)}</h3>
+    <p>
+      Captured instead of being sent to <code>{request.to}</code>.
+    </p>
+    {request.body !== "" && <pre>{request.body}</pre>}
+  </div>
+);

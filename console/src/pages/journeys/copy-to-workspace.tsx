@@ -1,0 +1,103 @@
+// Copies a version to another workspace as a draft, and lists what it lacks there.
+import { useRef, useState } from "react";
+import { Link, type WorkspaceRoute } from "../../address";
+import { buttonClass, Check, Decision, Dialog, Notice, SelectField } from "../../components";
+import dialog from "../../components/dialog.module.css";
+import { bind } from "../../components/submit";
+import { myName } from "../../words/me";
+import { list, many } from "../../words/numbers";
+import { type CopyJourneyResponse, Journeys, change, refreshAll, useRead } from "../../api";
+import { useSession } from "../../api/session";
+import { titleOf, useWorkspaces, WorkspaceState } from "../../api/workspaces";
+
+interface Props {
+  workspace: string;
+  journey: string;
+  version: number;
+  title: string;
+  close: () => void;
+}
+
+function Copied({ journey, to, result }: { journey: string; to: string; result: CopyJourneyResponse }) {
+  const { missingTemplates: templates, missingEndpoints: endpoints, problems, draft } = result;
+  const errors = problems.filter(({ warning }) => !warning).length;
+  const builder: WorkspaceRoute = { page: "builder", workspace: to, [draft?.baseVersion ? "name" : "draft"]: journey };
+  return (
+    <>
+      <div className={dialog.body}>
+        <p>The draft is saved. Nobody enters it until you publish it.</p>
+        {templates.length > 0 && <Notice tone="warn">Missing templates: {list(templates)}.</Notice>}
+        {endpoints.length > 0 && <Notice tone="warn">Missing endpoints: {list(endpoints)}.</Notice>}
+        {templates.length + endpoints.length === 0 && (
+          <Notice tone="good">No templates or endpoints are missing.</Notice>
+        )}
+        {errors > 0 && <p>The builder shows {many(errors, "problem")} to fix before you can publish it.</p>}
+      </div>
+      <div className={dialog.buttons}>
+        <Link to={builder} className={buttonClass({ look: "primary" })}>
+          Open draft
+        </Link>
+      </div>
+    </>
+  );
+}
+
+export default function CopyToWorkspace({ workspace, journey, version, title, close }: Props) {
+  const { can } = useSession();
+  const targets = (useWorkspaces().data?.workspaces ?? []).filter(
+    ({ name, state }) => name !== workspace && state === WorkspaceState.ACTIVE && can("journeys.draft", name),
+  );
+  const [chosen, setChosen] = useState("");
+  const target = targets.find(({ name }) => name === chosen) ?? targets[0];
+  const to = target?.name ?? "";
+  const existing = useRead(Journeys.method.getDraft, { workspace: to, journey }, { when: to !== "" }).data?.draft;
+  const [replaceIn, setReplaceIn] = useState<string>();
+  const replace = replaceIn === to;
+  const [result, setResult] = useState<CopyJourneyResponse>();
+  // The form closes itself once the copy is saved, which must leave the result in view.
+  const copied = useRef(false);
+  const act = async () => {
+    const request = { workspace: to, fromWorkspace: workspace, journey, version, replace, actor: myName() };
+    setResult(await change(Journeys.method.copyJourney, request));
+    copied.current = true;
+    void refreshAll();
+  };
+  if (result && target) {
+    return (
+      <Dialog title={`Copied to ${titleOf(target)}`} close={close}>
+        <Copied journey={journey} to={to} result={result} />
+      </Dialog>
+    );
+  }
+  return (
+    <Decision
+      title={`Copy ${title} to another workspace`}
+      verb="Copy as draft"
+      ready={target !== undefined && (replace || !existing)}
+      close={() => copied.current || close()}
+      act={act}
+      done={`${title} copied`}
+    >
+      {target ? (
+        <SelectField label="Workspace" data-first {...bind(to, setChosen)}>
+          {targets.map((one) => (
+            <option key={one.name} value={one.name}>
+              {titleOf(one)}
+              {one.sandbox && " (sandbox)"}
+            </option>
+          ))}
+        </SelectField>
+      ) : (
+        <p>There is no other workspace in which you can edit drafts.</p>
+      )}
+      {existing && (
+        <Check
+          label="Replace the draft that this workspace already has"
+          checked={replace}
+          onChange={({ target: box }) => setReplaceIn(box.checked ? to : undefined)}
+        />
+      )}
+      <p>Version {version} and its tests are copied. Templates, endpoints and customers are not.</p>
+    </Decision>
+  );
+}

@@ -1,0 +1,56 @@
+// A gradual rollout in progress, and the dialog that changes its share.
+import { useState } from "react";
+import { Button, Decision, Notice, useWho } from "../../components";
+import { ShareField, shareOf } from "../../components/share-field";
+import { type JourneyInfo, Journeys, type Rollout, change, refreshAll } from "../../api";
+
+interface Props {
+  workspace: string;
+  journey: JourneyInfo;
+  rollout: Rollout;
+}
+
+function ChangeShare({ workspace, journey, rollout, close }: Props & { close: () => void }) {
+  const who = useWho({ why: false });
+  // A version that goes live while the dialog is open must not be replaced unseen.
+  const [version] = useState(journey.liveVersion);
+  const [typed, setTyped] = useState(String(rollout.share));
+  const share = shareOf(typed);
+  const act = async () => {
+    const { text } = await change(Journeys.method.get, { workspace, journey: journey.name, version });
+    await change(Journeys.method.publish, { workspace, text, share, expectedLive: version, actor: who.actor() });
+    await refreshAll();
+  };
+  return (
+    <Decision
+      title={`Roll out version ${version}`}
+      verb={share === 100 ? "Complete rollout" : "Change share"}
+      ready={share !== undefined && share !== rollout.share}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`Version ${version} is live for ${share} % of new entries`}
+    >
+      <ShareField value={typed} set={setTyped} otherwise={rollout.previousVersion} />
+      <p>Customers in progress stay on their current version.</p>
+      {who.fields}
+    </Decision>
+  );
+}
+
+export default function RolloutNotice(props: Props) {
+  const [changing, setChanging] = useState(false);
+  const { journey, rollout } = props;
+  return (
+    <>
+      <Notice tone="warn">
+        Version {journey.liveVersion} is live for {rollout.share} % of new entries. The others enter version{" "}
+        {rollout.previousVersion}.{" "}
+        <Button small needs="journeys.publish" onClick={() => setChanging(true)}>
+          Change share…
+        </Button>
+      </Notice>
+      {changing && <ChangeShare {...props} close={() => setChanging(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,158 @@
+// A split is built, tested and read; a version is rolled out; a journey goes from a sandbox to another workspace.
+import { afterEach, expect, inject, test } from "vitest";
+import { plain } from "../src/document";
+import { sharedBrowser } from "./browser";
+import { blankCanvas, button, choose, enter, field } from "./canvas";
+import { apiOf } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, run, send } from "./world";
+
+const api = apiOf(inject("server"));
+const browser = await sharedBrowser();
+
+afterEach(everybodyLeaves);
+
+test("a split is built on the canvas, and a test customer is put in each group", async () => {
+  const workspace = `split-${run}`;
+  const { user, page, panel, card, tests, block, select, publish: publishDraft } = await blankCanvas(workspace);
+  await enter(panel, "Name", "Offer");
+  await enter(panel, "Signal", "trial.started");
+  await block("Split").click();
+  await page.keyboard.type("Choose\n");
+  await enter(panel, "Experiment ID", "discount");
+  expect(await block("Time delay").isDisabled()).toBe(true);
+
+  await panel.getByRole("button", { name: /^Control: 50%/ }).click();
+  await enter(panel, "Share (%)", "20");
+  await panel.getByLabel("Holdout").check();
+  await choose(panel, "Next stage", "New end stage: lost");
+  await select("choose");
+  await panel.getByRole("button", { name: /^Variant: 50%/ }).click();
+  await choose(panel, "Next stage", "New end stage: converted");
+  await select("choose");
+  await user.sees("The shares add up to 70");
+  await card("choose").getByText("Variant: 50%").click();
+  await enter(panel, "Share (%)", "80");
+  await select("converted");
+  await enter(panel, "Name", "Won");
+  await user.sees("No problems");
+  await select("choose");
+  expect(await user.barriers()).toEqual([]);
+
+  await button(page, "Test").click();
+  await button(tests, "Add customer").click();
+  await choose(tests, "Group in Discount", "Control: 20%, holdout");
+  await tests.getByRole("button", { name: /trial\.started/ }).click();
+  await tests.getByText(/in group Control of Discount/).waitFor();
+  await choose(tests, "Group in Discount", "Variant: 80%");
+  await tests.getByText(/in group Variant of Discount/).waitFor();
+
+  await publishDraft();
+  expect(plain((await api.journeys.get({ workspace, journey: "offer" })).text)).toHaveProperty(["stages", 0, "split"], {
+    name: "discount",
+    groups: [
+      { group: "control", share: 20, to: "lost", holdout: true },
+      { group: "variant", share: 80, to: "won" },
+    ],
+  });
+  expect(user.errors).toEqual([]);
+});
+
+const trial = `journey: trial
+goal: { stage: paid, within: 14d }
+entry: [{ on: trial.started }]
+stages:
+  - stage: choose
+    split:
+      name: offer
+      groups:
+        - { group: control, share: 50, to: waiting, holdout: true }
+        - { group: discount, share: 50, to: offered }
+  - { stage: offered, transitions: [{ to: paid, on: [order.paid, coupon.used] }] }
+  - { stage: waiting, transitions: [{ to: paid, on: order.paid }] }
+  - { stage: paid, end: converted }
+`;
+
+test("the journey's page names the winner, and a new version is rolled out from there", async () => {
+  const workspace = `winner-${run}`;
+  await publish(api, trial, "Ada", workspace);
+  const steps = (type: string, count: number) =>
+    Array.from({ length: count }, (_, number) => ({ who: `c${number}@example.com`, type }));
+  await send(api, steps("trial.started", 320), workspace);
+  await send(api, [...steps("order.paid", 30), ...steps("coupon.used", 200)], workspace);
+  const user = await User.with(browser, inject("console"), { width: 1440, height: 1000 });
+  const { page } = user;
+  await user.open(`/w/${workspace}/journeys/trial`);
+  const results = page.getByRole("region", { name: "Experiment: Offer" });
+  await results.getByText("Discount is the winner.").waitFor();
+  await results.getByRole("row", { name: /Discount.*Better/ }).waitFor();
+  expect(await user.barriers()).toEqual([]);
+
+  await page.getByRole("link", { name: "Edit", exact: true }).click();
+  const panel = page.getByRole("region", { name: "Side panel" });
+  await enter(panel, "Name", "Trial offer");
+  await button(page, "Publish…").click();
+  const dialog = page.getByRole("dialog");
+  await field(dialog, "Share of new entries (%)").fill("10");
+  await button(dialog, "Publish version 2").click();
+  await user.sees("Version 2 is live");
+
+  await user.open(`/w/${workspace}/journeys/trial`);
+  await user.sees("Version 2 is live for 10 % of new entries. The others enter version 1.");
+  await button(page, "Change share…").click();
+  await field(dialog, "Share of new entries (%)").fill("100");
+  expect(await user.barriers()).toEqual([]);
+  await button(dialog, "Complete rollout").click();
+  await button(page, "Change share…").waitFor({ state: "detached" });
+  const { journey } = await api.journeys.get({ workspace, journey: "trial" });
+  expect([journey?.liveVersion, journey?.rollout]).toEqual([2, undefined]);
+  expect(user.errors).toEqual([]);
+});
+
+const order = `journey: order
+entry: [{ on: order.placed }]
+stages:
+  - stage: placed
+    enter:
+      - webhook: { to: warehouse, body: { for: "{{ customer.email }}" } }
+      - email: { to: "{{ customer.email }}", template: thanks }
+    end: converted
+`;
+
+test("a sandbox shows what it captured, and its journey is copied to another workspace", async () => {
+  const [sandbox, real] = [`rehearsal-${run}`, `real-${run}`];
+  await publish(api, trial, "Ada", real);
+  const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
+  const { page } = user;
+  const dialog = page.getByRole("dialog");
+  await user.open(`/w/${real}/journeys`);
+  await user.button(/^Workspace:/).click();
+  await user.button("New workspace").click();
+  await field(dialog, "Name").fill(sandbox);
+  await dialog.getByLabel("Sandbox").check();
+  await button(dialog, "Create workspace").click();
+  await user.sees("This workspace is a sandbox.");
+
+  await api.journeys.putEndpoint({ workspace: sandbox, endpoint: { name: "warehouse", url: inject("server") } });
+  await api.templates.put({ workspace: sandbox, name: "thanks", text: "Subject: Thank you\n\nIt is on its way." });
+  await publish(api, order, "Ada", sandbox);
+  await send(api, [{ who: "ada@example.com", type: "order.placed" }], sandbox);
+  await user.link("View captured actions").click();
+  const messages = page.getByRole("list", { name: "Messages" });
+  await messages.getByRole("link", { name: /Thank you/ }).waitFor();
+  await messages.getByRole("link", { name: /Webhook.*warehouse/ }).click();
+  await user.sees('{"for":"ada@example.com"}');
+  expect(await user.barriers()).toEqual([]);
+
+  await user.open(`/w/${sandbox}/journeys/order`);
+  await button(page, "Copy to workspace…").click();
+  await choose(dialog, "Workspace", real);
+  await button(dialog, "Copy as draft").click();
+  await user.sees("Missing templates: thanks.");
+  await user.sees("Missing endpoints: warehouse.");
+  expect(await user.barriers()).toEqual([]);
+  await user.link("Open draft").click();
+  await page.locator('[data-stage="placed"]').waitFor();
+  expect(page.url()).toContain(`/w/${real}/`);
+  expect(user.errors).toEqual([]);
+});
