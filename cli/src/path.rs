@@ -44,7 +44,7 @@ pub enum PathCommand {
     Draft(draft::DraftArgs),
     /// Convert an event log to another format
     Export(export::ExportArgs),
-    /// Attribute conversions to channels, from a table of paths, and print JSON
+    /// Attribute conversions to channels, from a table of paths; for events, use `report --report attribution`
     Attribution(attribution::AttributionArgs),
     /// Save the draft of a path definition, which does not have to be valid
     Put(put::PutArgs),

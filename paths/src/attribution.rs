@@ -16,12 +16,15 @@ pub struct Touches {
     numbers: HashMap<String, usize>,
     channels: Vec<String>,
     paths: Vec<Path>,
+    with_value: bool,
 }
 
 struct Path {
     touches: Vec<usize>,
     conversions: f64,
     nulls: f64,
+    /// The total value of the conversions.
+    value: f64,
 }
 
 /// Why a path cannot be taken.
@@ -45,11 +48,25 @@ pub enum PathError {
 }
 
 impl Touches {
-    /// Adds a path such as `mail > ads > shop`.
+    /// With `with_value`, the report also attributes the value of the conversions.
+    pub fn new(with_value: bool) -> Touches {
+        Touches {
+            with_value,
+            ..Touches::default()
+        }
+    }
+
+    /// Adds a path such as `mail > ads > shop`. `value` is the total value of its conversions.
     ///
     /// # Errors
-    /// When it names no channel, or the numbers are below 0.
-    pub fn add(&mut self, path: &str, conversions: f64, nulls: f64) -> Result<(), PathError> {
+    /// When it names no channel, or a count is negative.
+    pub fn add(
+        &mut self,
+        path: &str,
+        conversions: f64,
+        nulls: f64,
+        value: f64,
+    ) -> Result<(), PathError> {
         for count in [conversions, nulls] {
             if !count.is_finite() || count < 0.0 {
                 return Err(PathError::Count(count));
@@ -58,14 +75,28 @@ impl Touches {
         if path.trim().is_empty() {
             return Err(PathError::Empty);
         }
-        let mut touches = Vec::new();
-        for name in path.split('>').map(str::trim) {
+        let names = path.split('>').map(str::trim);
+        for name in names.clone() {
             if name.is_empty() {
                 return Err(PathError::Blank(path.to_owned()));
             }
             if name == START || name == END {
                 return Err(PathError::Reserved(name.to_owned()));
             }
+        }
+        self.add_touches(names, conversions, nulls, value)
+    }
+
+    /// Adds a path that has at least one touch.
+    pub(crate) fn add_touches<'a>(
+        &mut self,
+        names: impl Iterator<Item = &'a str>,
+        conversions: f64,
+        nulls: f64,
+        value: f64,
+    ) -> Result<(), PathError> {
+        let mut touches = Vec::new();
+        for name in names {
             touches.push(match self.numbers.get(name) {
                 Some(number) => *number,
                 None if self.channels.len() == CHANNELS => return Err(PathError::TooMany),
@@ -80,6 +111,7 @@ impl Touches {
             touches,
             conversions,
             nulls,
+            value,
         });
         Ok(())
     }
@@ -94,43 +126,56 @@ impl Touches {
         self.paths.is_empty()
     }
 
-    /// The conversions of each channel, by each model.
+    /// The conversions of each channel, and their value, by each model.
     pub fn report(&self) -> Value {
         let conversions: f64 = self.paths.iter().map(|path| path.conversions).sum();
         let nulls: f64 = self.paths.iter().map(|path| path.nulls).sum();
         let chain = Chain::new(&self.paths, self.channels.len());
-        let mut models = Map::new();
-        for (name, weights) in MODELS {
-            let mut shares = vec![0.0; self.channels.len()];
-            for path in &self.paths {
-                let weights = weights(&path.touches);
-                let sum: f64 = weights.iter().sum();
-                for (touch, weight) in path.touches.iter().zip(weights) {
-                    shares[*touch] += path.conversions * weight / sum;
-                }
-            }
-            models.insert(name.to_owned(), self.named(&shares));
-        }
-        let effects: f64 = chain.effects.iter().sum();
-        let part = |effect: &f64| match effects > 0.0 {
-            true => conversions * effect / effects,
-            false => 0.0,
-        };
-        let parts: Vec<f64> = chain.effects.iter().map(part).collect();
-        models.insert("markov_order1".to_owned(), self.named(&parts));
         let mut channels = self.channels.clone();
         channels.sort_unstable();
-        json!({
+        let mut found = json!({
             "paths": self.paths.len(),
             "conversions": number(conversions),
             "nulls": number(nulls),
             "channels": channels,
-            "models": models,
+            "models": self.models(&chain, |path| path.conversions),
             "markov": {
                 "p_conversion": decimal(chain.conversion),
                 "removal_effect": self.named(&chain.effects),
             },
-        })
+        });
+        if self.with_value {
+            found["value"] = json!({
+                "total": decimal(self.paths.iter().map(|path| path.value).sum()),
+                "models": self.models(&chain, |path| path.value),
+            });
+        }
+        found
+    }
+
+    /// Divides an amount that each path has among the channels, by each model.
+    fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Map<String, Value> {
+        let mut models = Map::new();
+        for (name, weights) in MODELS {
+            let mut shares = vec![0.0; self.channels.len()];
+            for path in self.paths.iter().filter(|path| amount(path) != 0.0) {
+                let weights = weights(&path.touches);
+                let sum: f64 = weights.iter().sum();
+                for (touch, weight) in path.touches.iter().zip(weights) {
+                    shares[*touch] += amount(path) * weight / sum;
+                }
+            }
+            models.insert(name.to_owned(), self.named(&shares));
+        }
+        let total: f64 = self.paths.iter().map(amount).sum();
+        let effects: f64 = chain.effects.iter().sum();
+        let part = |effect: &f64| match effects > 0.0 {
+            true => total * effect / effects,
+            false => 0.0,
+        };
+        let parts: Vec<f64> = chain.effects.iter().map(part).collect();
+        models.insert(MARKOV.to_owned(), self.named(&parts));
+        models
     }
 
     /// A value for each channel.
@@ -139,6 +184,12 @@ impl Touches {
         let pairs = pairs.map(|(name, value)| (name.clone(), decimal(*value)));
         Value::Object(pairs.collect())
     }
+}
+
+const MARKOV: &str = "markov_order1";
+
+pub(crate) fn is_model(name: &str) -> bool {
+    name == MARKOV || MODELS.iter().any(|(model, _)| *model == name)
 }
 
 /// How much each touch of a path counts, in proportion.
@@ -178,7 +229,8 @@ fn only(length: usize, at: usize) -> Vec<f64> {
 /// With at most six decimals.
 fn decimal(value: f64) -> Value {
     let rounded = format!("{value:.6}").parse::<f64>();
-    rounded.map_or(Value::Null, Value::from)
+    // Adding zero turns -0 into 0.
+    rounded.map_or(Value::Null, |rounded| (rounded + 0.0).into())
 }
 
 /// A sum of counts: a whole number where it is one.

@@ -2,7 +2,7 @@
 //! view, so it also applies to past signals.
 
 use crate::log::{END, START};
-use crate::query::{Query, one_or_many};
+use crate::query::{PathEnds, Query, one_or_many};
 use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, de::Error as _};
 use std::borrow::Cow;
@@ -264,11 +264,15 @@ impl Definition {
         name
     }
 
-    /// The query with the goal of the definition, where it names none, and with its variables.
+    /// Fills in the goal, ends and variables that a query does not set itself.
     pub fn asked(&self, mut query: Query) -> Query {
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
+        query.ends.get_or_insert_with(|| PathEnds {
+            at: self.ends.at.clone(),
+            after_s: self.ends.after.map(|micros| micros as f64 / 1e6),
+        });
         for (name, source) in &self.variables {
             let (Source::From(from) | Source::Typed { from, .. }) = source;
             let known = query.variables.entry(name.clone());

@@ -1,14 +1,16 @@
 //! Selects the cases that meet all of a query's conditions. Every figure in a report has a condition that selects the
 //! cases that it counted.
 
-use crate::definition::fits;
-use crate::log::{Activity, Case, END, Log, LogBuilder};
-use crate::query::{Funnel, Model, one_or_many, steps};
-use crate::report::{ReportError, chosen, flows, funnel};
-use crate::trace::Step;
-use jiff::civil;
+mod cells;
+
+use crate::log::{Activity, Case, END, Log};
+use crate::query::{Query, one_or_many};
+use crate::report::scope::number;
+use crate::report::{ReportError, Scope, chosen, flows, matching};
+use crate::span::Span;
+pub use cells::{Cell, Credited, Depth, Metric, Selector};
 use jiff::tz::TimeZone;
-use serde::{Deserialize, Deserializer, de::Error as _};
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops;
@@ -52,6 +54,18 @@ pub struct Filter {
     pub flow: Option<Flow>,
     /// It gets so far in a funnel.
     pub funnel: Option<Depth>,
+    /// It is counted in this cell of a pivot table.
+    pub cell: Option<Cell>,
+    /// Its conversion is credited to this channel.
+    pub credited: Option<Credited>,
+    /// Whether it reached a goal.
+    pub converted: Option<bool>,
+    /// When it first reached a goal.
+    pub converted_at: Option<Span>,
+    /// When it ended, according to the query's `ends`.
+    pub exited: Option<Span>,
+    /// Whether it has yet to end.
+    pub open: Option<bool>,
     /// It began in one of these versions of the journey.
     #[serde(deserialize_with = "numbers")]
     pub version: Vec<u32>,
@@ -120,27 +134,6 @@ pub enum FlowReport {
     PathsTo,
 }
 
-/// How far a case gets in a funnel.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Depth {
-    /// The steps, as in a funnel.
-    #[serde(deserialize_with = "steps")]
-    pub steps: Vec<Vec<String>>,
-    /// In `window` mode, the number of seconds within which all steps must occur.
-    #[serde(default)]
-    pub window_s: Option<f64>,
-    /// Each directly after the one before it: the mode `strict`.
-    #[serde(default)]
-    pub strict: bool,
-    /// It gets to this step; the first is 1.
-    #[serde(default)]
-    pub reached: Option<usize>,
-    /// It gets to this step, and not to the next.
-    #[serde(default)]
-    pub stopped: Option<usize>,
-}
-
 /// From `min` to `max`, both of them included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -149,18 +142,6 @@ pub struct Range {
     pub min: Option<f64>,
     /// The most.
     pub max: Option<f64>,
-}
-
-/// From `from`, included, until `to`, not included: microseconds since 1970.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct Span {
-    /// The earliest.
-    #[serde(deserialize_with = "instant")]
-    pub from: Option<i64>,
-    /// What is too late.
-    #[serde(deserialize_with = "instant")]
-    pub to: Option<i64>,
 }
 
 fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u32>, D::Error> {
@@ -175,21 +156,6 @@ fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u32>, D::Error> {
         Some(OneOrMany::One(number)) => vec![number],
         Some(OneOrMany::Many(numbers)) => numbers,
     })
-}
-
-fn instant<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i64>, D::Error> {
-    let Some(text) = Option::<String>::deserialize(from)? else {
-        return Ok(None);
-    };
-    let utc = |time: civil::DateTime| time.to_zoned(TimeZone::UTC).map(|time| time.timestamp());
-    let time = text
-        .parse::<jiff::Timestamp>()
-        .or_else(|_| text.parse::<civil::DateTime>().and_then(utc));
-    let time = time.map_err(|_| {
-        let text = format!("{text:?}: expected a date such as 2026-11-22, or a time such as 2026-11-22T17:30:00+01:00");
-        D::Error::custom(text)
-    })?;
-    Ok(Some(time.as_microsecond()))
 }
 
 impl Range {
@@ -208,12 +174,6 @@ impl Range {
     }
 }
 
-impl Span {
-    fn has(self, time: i64) -> bool {
-        self.from.is_none_or(|from| time >= from) && self.to.is_none_or(|to| time < to)
-    }
-}
-
 /// A condition on a case, ready for one log.
 pub(crate) type Condition = Box<dyn Fn(&Case<'_>) -> bool>;
 
@@ -221,13 +181,16 @@ pub(crate) type Condition = Box<dyn Fn(&Case<'_>) -> bool>;
 ///
 /// # Errors
 /// When a condition lacks what it needs.
-pub(crate) fn conditions(log: &Log, filters: &[Filter]) -> Result<Vec<Condition>, ReportError> {
-    if filters.iter().map(Filter::size).sum::<usize>() > MOST {
+pub(crate) fn conditions(
+    scope: Scope<'_>,
+    filters: &[Filter],
+) -> Result<Vec<Condition>, ReportError> {
+    if filters.iter().flat_map(Filter::parts).count() > MOST {
         return Err(ReportError::Filter("there are more than 1,000 conditions"));
     }
     let mut conditions = Vec::new();
     for filter in filters {
-        conditions.extend(filter.conditions(log, 0)?);
+        conditions.extend(filter.conditions(scope, 0)?);
     }
     Ok(conditions)
 }
@@ -236,66 +199,32 @@ pub(crate) fn conditions(log: &Log, filters: &[Filter]) -> Result<Vec<Condition>
 ///
 /// # Errors
 /// When a condition lacks what it needs.
-pub(crate) fn filtered(log: &Log, filters: &[Filter]) -> Result<Log, ReportError> {
-    let conditions = conditions(log, filters)?;
+pub(crate) fn filtered(scope: Scope<'_>) -> Result<Log, ReportError> {
+    let conditions = conditions(scope, &scope.query.filter)?;
     let fulfils = |case: &Case<'_>| conditions.iter().all(|condition| condition(case));
-    Ok(copied(log, |_| true, fulfils))
+    Ok(scope.log.select(fulfils, |_, _| true))
+}
+
+/// For each activity, whether it is neither hidden nor outside the model.
+pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
+    let mut visible = vec![query.model.is_none(); log.names().len()];
+    let modelled = query.model.iter().flat_map(|model| model.names());
+    for number in modelled.filter_map(|name| log.number(name)) {
+        visible[number as usize] = true;
+    }
+    for (visible, hidden) in visible.iter_mut().zip(matching(log, &query.hide)) {
+        *visible &= !hidden;
+    }
+    visible
 }
 
 /// A log without the events that do not count.
-pub(crate) fn shown(log: &Log, hidden: &[String], model: Option<&Model>) -> Log {
-    let mut shown = match model {
-        None => vec![true; log.names().len()],
-        Some(model) => {
-            let mut known = vec![false; log.names().len()];
-            let numbers = model
-                .names()
-                .into_iter()
-                .filter_map(|name| log.number(name));
-            numbers.for_each(|number| known[number as usize] = true);
-            known
-        }
-    };
-    let names = log.names().iter().map(|name| &**name).zip(0..);
-    for (name, number) in names.chain(log.others()) {
-        if hidden.iter().any(|pattern| fits(pattern, name)) {
-            shown[number as usize] = false;
-        }
-    }
-    copied(log, |number| shown[number as usize], |_| true)
-}
-
-fn copied(
-    log: &Log,
-    activity: impl Fn(Activity) -> bool,
-    whose: impl Fn(&Case<'_>) -> bool,
-) -> Log {
-    let mut kept = LogBuilder::like(log);
-    let numbers: Vec<_> = log
-        .names()
-        .iter()
-        // the two ends have no events, and get no number
-        .zip(0..)
-        .map(|(name, number)| kept.activity(name).ok().filter(|_| activity(number)))
-        .collect();
-    for (name, number) in log.others() {
-        if let Some(number) = numbers[number as usize] {
-            kept.also(number, name);
-        }
-    }
-    log.each(|case| {
-        if whose(case) {
-            let steps = (0..case.activities.len()).filter_map(|at| {
-                Some(Step {
-                    activity: numbers[case.activities[at] as usize]?,
-                    time: case.times[at],
-                    start: case.starts[at],
-                })
-            });
-            kept.add_steps(case.whose, case.path, steps);
-        }
-    });
-    kept.build()
+pub(crate) fn shown(log: &Log, query: &Query) -> Log {
+    let (visible, times) = (visible(log, query), query.during.resolve(&query.zone()));
+    log.select(
+        |_| true,
+        |activity, time| visible[activity as usize] && times.contains(&time),
+    )
 }
 
 /// Whether a variable has such a value.
@@ -328,8 +257,7 @@ fn has_value(wanted: &Value, text: &str) -> Result<bool, ReportError> {
             let range: Range = serde_json::from_value(wanted.clone()).map_err(|_| {
                 ReportError::Filter("`vars` needs a value, a list of values, or `min` and `max`")
             })?;
-            let number = text.parse::<f64>();
-            number.is_ok_and(|number| range.has(number))
+            number(text).is_some_and(|number| range.has(number))
         }
     })
 }
@@ -358,33 +286,37 @@ impl Filter {
             .collect()
     }
 
-    /// How many there are in it, with itself.
-    fn size(&self) -> usize {
+    /// This filter and all that are nested in it.
+    pub(crate) fn parts(&self) -> Vec<&Filter> {
         let inner = self.any.iter().chain(self.not.as_deref());
-        1 + inner.map(Filter::size).sum::<usize>()
+        std::iter::once(self)
+            .chain(inner.flat_map(Filter::parts))
+            .collect()
     }
 
-    fn conditions(&self, log: &Log, depth: usize) -> Result<Vec<Condition>, ReportError> {
+    fn conditions(&self, scope: Scope<'_>, depth: usize) -> Result<Vec<Condition>, ReportError> {
+        let (log, zone) = (scope.log, scope.query.zone());
         let mut all: Vec<Condition> = Vec::new();
         if depth > DEEPEST {
             return Err(ReportError::Filter("`not` and `any` are nested too deeply"));
         }
         self.on_activities(log, &mut all);
-        self.on_event(log, &mut all);
+        self.on_event(log, &zone, &mut all);
         self.on_steps(log, &mut all)?;
-        self.on_times(&mut all);
+        self.on_times(&zone, &mut all);
+        self.on_cells(scope, &mut all)?;
         for (name, wanted) in &self.vars {
             all.push(valued(log, name, wanted)?);
         }
         if !self.any.is_empty() {
-            let ways = self.any.iter().map(|f| f.conditions(log, depth + 1));
+            let ways = self.any.iter().map(|f| f.conditions(scope, depth + 1));
             let ways: Vec<Vec<Condition>> = ways.collect::<Result<_, _>>()?;
             all.push(Box::new(move |case| {
                 ways.iter().any(|way| way.iter().all(|c| c(case)))
             }));
         }
         if let Some(not) = &self.not {
-            let not = not.conditions(log, depth + 1)?;
+            let not = not.conditions(scope, depth + 1)?;
             all.push(Box::new(move |case| !not.iter().all(|c| c(case))));
         }
         Ok(all)
@@ -436,19 +368,19 @@ impl Filter {
         }
     }
 
-    fn on_event(&self, log: &Log, all: &mut Vec<Condition>) {
+    fn on_event(&self, log: &Log, zone: &TimeZone, all: &mut Vec<Condition>) {
         let Some(One { is, next, at }) = &self.event else {
             return;
         };
         let any = |names: &[String]| (!names.is_empty()).then(|| chosen(log, names));
-        let (is, next, at, end) = (any(is), any(next), *at, log.end());
+        let (is, next, at, end) = (any(is), any(next), at.resolve(zone), log.end());
         all.push(Box::new(move |case| {
             (0..case.activities.len()).any(|place| {
                 let follows = case.activities.get(place + 1).copied().unwrap_or(end);
                 let one_of = |names: &Option<Vec<bool>>, activity: Activity| {
                     names.as_ref().is_none_or(|names| names[activity as usize])
                 };
-                at.has(case.times[place])
+                at.contains(&case.times[place])
                     && one_of(&is, case.activities[place])
                     && one_of(&next, follows)
             })
@@ -482,48 +414,33 @@ impl Filter {
             }
             all.push(flows::takes(log, flow));
         }
-        if let Some(asked) = &self.funnel {
-            let wanted = match (asked.reached, asked.stopped) {
-                (Some(step), None) => step..=usize::MAX,
-                (None, Some(step)) => step..=step,
-                _ => {
-                    let text = "`funnel` needs the number of a step: `reached` or `stopped`";
-                    return Err(ReportError::Filter(text));
-                }
-            };
-            let depth = funnel::depth(
-                log,
-                &Funnel {
-                    steps: asked.steps.clone(),
-                    window_s: asked.window_s,
-                },
-                asked.strict,
-            );
-            all.push(Box::new(move |case| wanted.contains(&depth(case))));
-        }
         Ok(())
     }
 
-    fn on_times(&self, all: &mut Vec<Condition>) {
-        let (events, duration) = (self.events, self.duration_s.micros());
-        let (begun, ended) = (self.begun, self.ended);
-        let (inside, touching) = (self.inside, self.touching);
-        let touches = touching != Span::default();
+    fn on_times(&self, zone: &TimeZone, all: &mut Vec<Condition>) {
         if !self.version.is_empty() {
             let versions = self.version.clone();
             all.push(Box::new(move |case| versions.contains(&case.whose.version)));
         }
+        if self.touching.is_bounded() {
+            let touching = self.touching.resolve(zone);
+            all.push(Box::new(move |case| {
+                case.times.iter().any(|time| touching.contains(time))
+            }));
+        }
+        let (events, duration) = (self.events, self.duration_s.micros());
+        let [begun, ended, inside] =
+            [self.begun, self.ended, self.inside].map(|span| span.resolve(zone));
         all.push(Box::new(move |case| {
             let (Some(first), Some(last)) = (case.times.first(), case.times.last()) else {
                 return false;
             };
             events.numbers(case.times.len())
                 && duration.contains(&(last - first))
-                && begun.has(*first)
-                && ended.has(*last)
-                && inside.has(*first)
-                && inside.has(*last)
-                && (!touches || case.times.iter().any(|time| touching.has(*time)))
+                && begun.contains(first)
+                && ended.contains(last)
+                && inside.contains(first)
+                && inside.contains(last)
         }));
     }
 }

@@ -14,6 +14,7 @@
 //! ```
 
 pub mod attribution;
+mod calendar;
 pub mod definition;
 pub mod draft;
 pub mod filter;
@@ -21,6 +22,7 @@ mod log;
 mod query;
 pub mod read;
 pub mod report;
+mod span;
 mod trace;
 pub mod write;
 
@@ -30,5 +32,9 @@ pub use filter::Filter;
 pub use log::{
     Activity, Case, CaseId, END, Event, Log, LogBuilder, ReservedName, START, ValueChange,
 };
-pub use query::{By, Columns, Compare, Drift, Funnel, Model, Pivot, Query, Unit};
+pub use query::{
+    Attribution, By, Cohorts, Columns, Compare, Drift, Funnel, FunnelMode, Model, PathEnds, Pivot,
+    Query, Unit, Volume,
+};
+pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, packed, place, steps, steps_with};

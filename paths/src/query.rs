@@ -1,6 +1,7 @@
 //! The report configuration that users write.
 
 use crate::filter::Filter;
+use crate::span::{Moment, Span};
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,23 @@ pub struct Query {
     /// Only cases that fulfil all of these count.
     #[serde(deserialize_with = "filters")]
     pub filter: Vec<Filter>,
+    /// Only events in this time range count.
+    pub during: Span,
+    /// The time zone of calendar periods and of times without an offset. The default is UTC.
+    #[serde(deserialize_with = "time_zone")]
+    pub time_zone: Option<TimeZone>,
+    /// The time up to which events are known. The default is the time of the log's last event.
+    pub as_of: Option<Moment>,
+    /// The variable to sum and average.
+    pub measure: Option<String>,
+    /// When paths end. Without it, they stay open.
+    pub ends: Option<PathEnds>,
+    /// The periods of the `cohorts` report.
+    pub cohorts: Option<Cohorts>,
+    /// The channels of the `attribution` report.
+    pub attribution: Option<Attribution>,
+    /// The periods of the `volume` report.
+    pub volume: Option<Volume>,
     /// Two groups of them, to be put beside each other.
     pub compare: Option<Compare>,
     /// The last days, and those before them.
@@ -70,6 +88,76 @@ pub struct Query {
     pub replay: serde::de::IgnoredAny,
     /// Of other tools; ignored.
     pub pm4py_alignment: serde::de::IgnoredAny,
+}
+
+impl Query {
+    /// The time zone of the report.
+    pub fn zone(&self) -> TimeZone {
+        self.time_zone.clone().unwrap_or(TimeZone::UTC)
+    }
+}
+
+/// When a path counts as ended.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct PathEnds {
+    /// Its last event is one of these activities; `bank.*` matches a prefix.
+    #[serde(deserialize_with = "one_or_many")]
+    pub at: Vec<String>,
+    /// It has been inactive for more than this many seconds.
+    pub after_s: Option<f64>,
+}
+
+/// How cohorts are formed and followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Cohorts {
+    /// The length of a period.
+    pub period: Unit,
+    /// The number of periods after the first.
+    pub periods: usize,
+}
+
+impl Default for Cohorts {
+    fn default() -> Cohorts {
+        Cohorts {
+            period: Unit::Month,
+            periods: 12,
+        }
+    }
+}
+
+/// Which events can get credit for a conversion.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Attribution {
+    /// The activities that are channels; `mail.*` matches a prefix. The default is all of them.
+    #[serde(deserialize_with = "one_or_many")]
+    pub channels: Vec<String>,
+    /// The most seconds between a touch and the conversion.
+    pub window_s: Option<f64>,
+}
+
+/// The periods in which to count paths that started and ended.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Volume {
+    /// The length of a period.
+    pub period: Unit,
+    /// The number of periods, up to and including the present one.
+    pub periods: usize,
+    /// Time ranges to use instead.
+    pub ranges: Vec<Span>,
+}
+
+impl Default for Volume {
+    fn default() -> Volume {
+        Volume {
+            period: Unit::Week,
+            periods: 12,
+            ranges: Vec::new(),
+        }
+    }
 }
 
 /// Which column is what.
@@ -129,9 +217,15 @@ pub struct Pivot {
     /// What its columns are; none: there is one.
     #[serde(default)]
     pub columns: Option<By>,
-    /// Where days and months begin: UTC, unless another zone is named.
-    #[serde(default = "utc", deserialize_with = "time_zone")]
-    pub time_zone: TimeZone,
+    /// Overrides the query's time zone.
+    #[serde(default, deserialize_with = "time_zone")]
+    pub time_zone: Option<TimeZone>,
+    /// Only events of these activities are counted, though goals and waits still come from whole paths.
+    #[serde(default, deserialize_with = "one_or_many")]
+    pub activities: Vec<String>,
+    /// `false` omits waits and durations, which take most of the time to compute.
+    #[serde(default)]
+    pub timings: Option<bool>,
 }
 
 /// What the events of a row, or of a column, have in common.
@@ -157,7 +251,8 @@ pub enum By {
 }
 
 /// A part of the calendar.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
 #[expect(missing_docs, reason = "the variants are standard calendar units")]
 pub enum Unit {
     Hour,
@@ -169,22 +264,49 @@ pub enum Unit {
     Year,
 }
 
+impl Unit {
+    const ALL: [Unit; 7] = [
+        Unit::Hour,
+        Unit::Weekday,
+        Unit::Day,
+        Unit::Week,
+        Unit::Month,
+        Unit::Quarter,
+        Unit::Year,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Unit::Hour => "hour",
+            Unit::Weekday => "weekday",
+            Unit::Day => "day",
+            Unit::Week => "week",
+            Unit::Month => "month",
+            Unit::Quarter => "quarter",
+            Unit::Year => "year",
+        }
+    }
+
+    /// Whether its periods come round again, as the hours of a day do.
+    pub(crate) fn recurs(self) -> bool {
+        matches!(self, Unit::Hour | Unit::Weekday)
+    }
+}
+
+impl By {
+    pub(crate) fn variable(&self) -> Option<&String> {
+        match self {
+            By::Variable(name) => Some(name),
+            _ => None,
+        }
+    }
+}
+
 impl TryFrom<String> for By {
     type Error = String;
 
     fn try_from(text: String) -> Result<By, String> {
-        let unit = |text: &str| {
-            Some(match text {
-                "hour" => Unit::Hour,
-                "weekday" => Unit::Weekday,
-                "day" => Unit::Day,
-                "week" => Unit::Week,
-                "month" => Unit::Month,
-                "quarter" => Unit::Quarter,
-                "year" => Unit::Year,
-                _ => return None,
-            })
-        };
+        let unit = |text: &str| Unit::ALL.into_iter().find(|unit| unit.name() == text);
         let found = match text.as_str() {
             "activity" => Some(By::Activity),
             "next" => Some(By::Next),
@@ -206,17 +328,15 @@ impl TryFrom<String> for By {
     }
 }
 
-fn utc() -> TimeZone {
-    TimeZone::UTC
-}
-
-fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<TimeZone, D::Error> {
-    let name = String::deserialize(from)?;
-    TimeZone::get(&name).map_err(|_| {
-        D::Error::custom(format!(
-            "{name:?}: expected a time zone such as Europe/Amsterdam"
-        ))
-    })
+pub(crate) fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<Option<TimeZone>, D::Error> {
+    let zone = |name: String| {
+        TimeZone::get(&name).map_err(|_| {
+            D::Error::custom(format!(
+                "{name:?}: expected a time zone such as Europe/Amsterdam"
+            ))
+        })
+    };
+    Option::<String>::deserialize(from)?.map(zone).transpose()
 }
 
 /// Which activities may begin a case, follow one another, and end it. Events of others do not count.
@@ -255,9 +375,39 @@ pub struct Funnel {
     /// Each is one activity or several, any of which will do.
     #[serde(deserialize_with = "steps")]
     pub steps: Vec<Vec<String>>,
-    /// In seconds, from the first step to the last; without it there is no funnel of the mode `window`.
+    /// In `window` mode, the seconds allowed from the first step to the last.
     #[serde(default)]
     pub window_s: Option<f64>,
+    /// In `window` mode, the seconds allowed for each step after the first.
+    #[serde(default)]
+    pub step_windows_s: Vec<Option<f64>>,
+    /// The only mode to report.
+    #[serde(default)]
+    pub mode: Option<FunnelMode>,
+    /// Splits the cases into groups.
+    #[serde(default)]
+    pub by: Option<By>,
+    /// Splits the cases by the time of their first step.
+    #[serde(default)]
+    pub over: Option<Unit>,
+}
+
+impl Funnel {
+    pub(crate) fn has_window(&self) -> bool {
+        self.window_s.is_some() || !self.step_windows_s.is_empty()
+    }
+}
+
+/// How events are matched with the steps of a funnel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FunnelMode {
+    /// In order, at any time.
+    Loose,
+    /// In order, within the funnel's windows.
+    Window,
+    /// As consecutive events.
+    Strict,
 }
 
 #[derive(Deserialize)]

@@ -2,8 +2,10 @@
 //! are computed.
 
 mod align;
+pub(crate) mod axis;
 mod cases;
 mod chance;
+mod cohorts;
 mod compare;
 mod conformance;
 mod counts;
@@ -15,19 +17,29 @@ mod goals;
 mod intervals;
 mod judged;
 mod pivot;
+pub(crate) mod scope;
 mod sessions;
 mod stages;
 mod statistics;
+mod totals;
+pub(crate) mod touches;
 mod variants;
+mod volume;
+mod warnings;
 
+use crate::definition::fits;
 use crate::filter;
 use crate::log::{Activity, Log};
 use crate::query::Query;
+use scope::Goals;
+pub(crate) use scope::Scope;
 use serde_json::{Map, Value};
+pub use warnings::{Warning, warnings};
 
 /// The reports, in the order in which people read them.
-pub const NAMES: [&str; 29] = [
+pub const NAMES: [&str; 34] = [
     "summary",
+    "totals",
     "activities",
     "start_activities",
     "end_activities",
@@ -46,6 +58,7 @@ pub const NAMES: [&str; 29] = [
     "bottlenecks",
     "eventually_follows_cases",
     "cohorts",
+    "incomplete",
     "stages",
     "sessionize",
     "journeys",
@@ -54,7 +67,10 @@ pub const NAMES: [&str; 29] = [
     "compare",
     "drift",
     "pivot",
+    "attribution",
+    "volume",
     "cases",
+    "warnings",
     "all",
 ];
 
@@ -84,6 +100,9 @@ pub enum ReportError {
     /// A filter lacks what it needs.
     #[error("filter: {0}")]
     Filter(&'static str),
+    /// A value in the query is not valid.
+    #[error("{0}")]
+    Invalid(String),
 }
 
 /// Checks that reports with these comma-separated names exist.
@@ -106,23 +125,23 @@ pub fn check(names: &str) -> Result<(), ReportError> {
 /// When there is no such report, or the query lacks what it needs or has a wrong expression.
 pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError> {
     check(names)?;
-    let narrowed = narrowed(log, query)?;
-    let log = narrowed.as_ref().unwrap_or(log);
-    let all = names.split(',').any(|name| name == "all");
-    if !all && !names.contains(',') {
-        return one(names, log, query)?.ok_or_else(|| ReportError::Needs {
-            name: names.to_owned(),
-        });
-    }
-    let named = |name: &&str| names.split(',').any(|other| other == *name);
+    let whole = Scope::new(log, query);
+    let narrowed = narrow(whole)?;
+    let scope = whole.on(narrowed.as_ref());
+    let named: Vec<&str> = names.split(',').collect();
+    let all = named.contains(&"all");
     let mut reports = Map::new();
-    // who the customers are is nobody's question who asks for all figures
-    let wanted = |name: &&str| named(name) || (all && *name != "cases");
-    for name in NAMES.into_iter().filter(wanted) {
-        match one(name, log, query)? {
-            Some(report) => {
-                reports.insert(name.to_owned(), report);
-            }
+    for name in NAMES {
+        if !(named.contains(&name) || all && is_in_all(name, query)) {
+            continue;
+        }
+        let report = match name {
+            "warnings" => Some(warnings::report(log, scope, &named)?),
+            name => one(name, scope)?,
+        };
+        match report {
+            Some(report) if named.len() == 1 && !all => return Ok(report),
+            Some(report) => drop(reports.insert(name.to_owned(), report)),
             None if all => {}
             None => {
                 return Err(ReportError::Needs {
@@ -134,22 +153,31 @@ pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError>
     Ok(Value::Object(reports))
 }
 
+fn is_in_all(name: &str, query: &Query) -> bool {
+    match name {
+        "cases" | "warnings" => false,
+        "attribution" => query.attribution.is_some(),
+        "volume" => query.volume.is_some(),
+        _ => true,
+    }
+}
+
 /// The events and cases that count; `None`: all do.
 ///
 /// # Errors
 /// When a condition lacks what it needs.
 pub fn narrowed(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    let mut left = None;
-    if !query.hide.is_empty() || query.model.is_some() {
-        left = Some(filter::shown(log, &query.hide, query.model.as_ref()));
+    narrow(Scope::new(log, query))
+}
+
+fn narrow(scope: Scope<'_>) -> Result<Option<Log>, ReportError> {
+    let query = scope.query;
+    let omits_events = !query.hide.is_empty() || query.model.is_some() || query.during.is_bounded();
+    let shown = omits_events.then(|| filter::shown(scope.log, query));
+    if query.filter.is_empty() {
+        return Ok(shown);
     }
-    if !query.filter.is_empty() {
-        left = Some(filter::filtered(
-            left.as_ref().unwrap_or(log),
-            &query.filter,
-        )?);
-    }
-    Ok(left)
+    filter::filtered(scope.on(shown.as_ref())).map(Some)
 }
 
 /// All paths, the most frequent first, and how many cases took each.
@@ -159,10 +187,12 @@ pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
 }
 
 /// The report of this name; `None` where the query lacks what it needs.
-fn one(name: &str, log: &Log, query: &Query) -> Result<Option<Value>, ReportError> {
-    let goals = || Goals::new(log, query);
+fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
+    let Scope { log, query, .. } = scope;
+    let goals = || scope.goals();
     Ok(match name {
         "summary" => Some(counts::summary(log)),
+        "totals" => Some(totals::report(scope)?),
         "activities" => Some(counts::activities(log)),
         "start_activities" => Some(counts::ends(log, <[Activity]>::first)),
         "end_activities" => Some(counts::ends(log, <[Activity]>::last)),
@@ -176,14 +206,16 @@ fn one(name: &str, log: &Log, query: &Query) -> Result<Option<Value>, ReportErro
         "funnel" => query
             .funnel
             .as_ref()
-            .map(|asked| funnel::report(log, asked)),
+            .map(|asked| funnel::report(scope, asked))
+            .transpose()?,
         "dwell_until_next" => Some(edges::dwell(log)),
         "dropoff" => Some(goals::dropoff(log, goals().as_ref())),
         "conversion" => goals().map(|goals| goals::conversion(log, &goals, query)),
         "rework" => Some(counts::rework(log)),
         "bottlenecks" => Some(edges::bottlenecks(log)),
         "eventually_follows_cases" => counts::eventually_follows(log),
-        "cohorts" => goals().map(|goals| goals::cohorts(log, &goals)),
+        "cohorts" => Some(cohorts::Table::new(scope)?.to_json()),
+        "incomplete" => Some(warnings::incomplete(scope)?),
         "stages" => match &query.stages {
             Some(rules) => Some(stages::report(log, rules)?),
             None => None,
@@ -197,13 +229,28 @@ fn one(name: &str, log: &Log, query: &Query) -> Result<Option<Value>, ReportErro
             query.align_limit,
             query.model.as_ref(),
         )),
-        "drift" => query.drift.as_ref().map(|asked| drift::report(log, asked)),
+        "drift" => query
+            .drift
+            .as_ref()
+            .map(|asked| drift::report(scope, asked)),
         "pivot" => query
             .pivot
             .as_ref()
-            .map(|asked| pivot::report(log, asked, goals().as_ref())),
+            .map(|asked| pivot::report(scope, asked))
+            .transpose()?,
+        "attribution" => {
+            let channels =
+                touches::Channels::new(scope, &query.attribution.clone().unwrap_or_default());
+            channels
+                .map(|channels| touches::report(scope, &channels))
+                .transpose()?
+        }
+        "volume" => Some(volume::report(
+            scope,
+            &query.volume.clone().unwrap_or_default(),
+        )?),
         "compare" => match &query.compare {
-            Some(asked) => Some(compare::report(log, asked, goals().as_ref())?),
+            Some(asked) => Some(compare::report(scope, asked)?),
             None => None,
         },
         _ => None,
@@ -216,27 +263,13 @@ fn needs(report: &str) -> &'static str {
         "paths_from" => "`anchor_from`, an activity",
         "paths_to" => "`anchor_to`, an activity",
         "funnel" => "`funnel`, with its steps",
-        "conversion" | "cohorts" => "`goals`, one or more activities",
+        "conversion" | "attribution" => "`goals`, one or more activities",
         "stages" => "`stages`, each with a pattern for its activities",
         "sessionize" => "`session_gap_s`, the period of inactivity that ends a session",
         "compare" => "`compare`, with the conditions of a `group`",
         "pivot" => "`pivot`, with its `rows`",
         "interval" => "`start_key` or `columns.start`, and a file that records when events started",
         _ => "at most 60 activities",
-    }
-}
-
-/// Which activities are a goal.
-struct Goals(Vec<bool>);
-
-impl Goals {
-    fn new(log: &Log, query: &Query) -> Option<Goals> {
-        (!query.goals.is_empty()).then(|| Goals(chosen(log, &query.goals)))
-    }
-
-    /// Where a case first had one.
-    fn first(&self, activities: &[Activity]) -> Option<usize> {
-        activities.iter().position(|a| self.0[*a as usize])
     }
 }
 
@@ -249,4 +282,22 @@ pub(crate) fn chosen(log: &Log, names: &[String]) -> Vec<bool> {
         }
     }
     chosen
+}
+
+/// For each activity, whether one of its names matches one of these patterns.
+pub(crate) fn matching(log: &Log, patterns: &[String]) -> Vec<bool> {
+    let mut matching = vec![false; log.names().len()];
+    let names = log.names().iter().map(|name| &**name).zip(0..);
+    for (name, number) in names.chain(log.others()) {
+        matching[number as usize] |= patterns.iter().any(|pattern| fits(pattern, name));
+    }
+    matching
+}
+
+/// The same, but every activity matches an empty list.
+pub(crate) fn matching_or_all(log: &Log, patterns: &[String]) -> Vec<bool> {
+    match patterns {
+        [] => vec![true; log.names().len()],
+        patterns => matching(log, patterns),
+    }
 }

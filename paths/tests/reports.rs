@@ -1,5 +1,12 @@
 //! Reports on logs of chance, against the plainest way to compute the same.
 
+#[path = "reports/analytics.rs"]
+mod analytics;
+#[path = "reports/pitfalls.rs"]
+mod pitfalls;
+#[path = "reports/sample.rs"]
+mod sample;
+
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -53,6 +60,7 @@ fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
         funnel: Some(Funnel {
             steps: steps.iter().map(names).collect(),
             window_s: Some(window_s),
+            ..Funnel::default()
         }),
         ..Query::default()
     }
@@ -431,14 +439,23 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     };
     assert_eq!(keys("month", "UTC"), ["2026-10", "2026-11", "2026-12"]);
     assert_eq!(keys("month", "Europe/Amsterdam"), ["2026-11", "2026-12"]);
-    assert_eq!(keys("week", "UTC"), ["2026-W44", "2026-W45", "2026-W52"]);
+    let weeks: Vec<String> = (44..=52).map(|week| format!("2026-W{week}")).collect();
+    assert_eq!(keys("week", "UTC"), weeks);
     assert_eq!(keys("quarter", "UTC"), ["2026-Q4"]);
-    assert_eq!(keys("weekday", "Europe/Amsterdam"), ["1", "4", "7"]);
-    assert_eq!(keys("hour", "Europe/Amsterdam"), ["00", "09", "10", "11"]);
+    assert_eq!(
+        keys("weekday", "Europe/Amsterdam"),
+        ["1", "2", "3", "4", "5", "6", "7"]
+    );
+    let hours: Vec<String> = (0..=11).map(|hour| format!("{hour:02}")).collect();
+    assert_eq!(keys("hour", "Europe/Amsterdam"), hours);
     let found = pivot(json!({ "rows": "activity" }));
     let rows = found["rows"].as_array().expect("rows");
     assert_eq!((rows.len(), &rows[0]["key"]), (201, &json!("ask")));
-    assert_eq!(rows[200], json!({ "key": null, "others": 7 }));
+    let named: Vec<&Value> = rows[..200].iter().map(|row| &row["key"]).collect();
+    assert_eq!(
+        rows[200],
+        json!({ "key": null, "others": 7, "select": { "not": named } })
+    );
     assert_eq!(found["table"][200]["all"]["times"], 7);
     assert_eq!(found["table"][200]["all"]["cases"], 1);
     let wrong = json!({ "pivot": { "rows": "activity", "time_zone": "Mars/Olympus" } });

@@ -4,15 +4,17 @@ use super::read::{self, Called, LeftOut};
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
 use crate::{GlobalOpts, Output};
+use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::conformance;
 use sojourn_journey::marks::Conditions;
-use sojourn_paths::{Definition, Filter, Log, Model, Query, report};
+use sojourn_paths::{Definition, Log, Model, Query, report};
 use sojourn_sdk::Paths;
 use std::path::{Path, PathBuf};
 
 const HEADING: &str = "Path options";
+const WARNINGS: &str = "warnings";
 
 /// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
@@ -48,12 +50,27 @@ pub(super) struct LogArgs {
     /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/paths.md
     #[arg(long, value_name = "CONDITION", help_heading = HEADING)]
     filter: Vec<String>,
-    /// Only paths that start at or after this date or time, in UTC unless it has an offset
+    /// Only paths that start at or after this date or time, in --time-zone (default UTC) unless it has an offset
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     since: Option<String>,
     /// Only paths that start before this date or time
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     until: Option<String>,
+    /// Ignore events before this date or time
+    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    events_since: Option<String>,
+    /// Ignore events at or after this date or time
+    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    events_until: Option<String>,
+    /// Judge unfinished paths and periods at this time, or `now` [default: the time of the last event]
+    #[arg(long, value_name = "TIME", help_heading = HEADING)]
+    as_of: Option<String>,
+    /// Count this activity as a conversion, instead of the configured goals
+    #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
+    goal: Vec<String>,
+    /// Sum and average this variable in the totals, pivot and attribution reports
+    #[arg(long, value_name = "VARIABLE", help_heading = HEADING)]
+    measure: Option<String>,
     #[command(flatten)]
     mapping: MappingArgs,
 }
@@ -115,6 +132,13 @@ impl LogArgs {
             let hidden = self.hide.iter().map(|name| json!(name));
             config["hide"] = many(config["hide"].take()).chain(hidden).collect();
         }
+        if !self.goal.is_empty() {
+            config["goals"] = json!(self.goal);
+        }
+        if let Some(name) = &self.measure {
+            config["measure"] = json!(name);
+        }
+        self.add_times(&mut config)?;
         if self.filter.is_empty() && self.since.is_none() && self.until.is_none() {
             return Ok(config);
         }
@@ -125,6 +149,37 @@ impl LogArgs {
         }
         config["filter"] = filters.into();
         Ok(config)
+    }
+
+    fn add_times(&self, config: &mut Value) -> Result<(), CliError> {
+        // The configuration can choose another zone for the report than the one that a file's times are in.
+        let zone = self.mapping.mapping()?.zone;
+        let zone = zone.as_ref().and_then(|zone| zone.iana_name());
+        if let Some(zone) = zone.filter(|zone| *zone != "UTC" && config.get("time_zone").is_none())
+        {
+            config["time_zone"] = zone.into();
+        }
+        for (key, time) in [("from", &self.events_since), ("to", &self.events_until)] {
+            if let Some(time) = time
+                && let Value::Null | Value::Object(_) = config["during"]
+            {
+                config["during"][key] = json!(time);
+            }
+        }
+        match self.as_of.as_deref() {
+            Some("now") => config["as_of"] = Timestamp::now().to_string().into(),
+            Some(time) => config["as_of"] = time.into(),
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// What to call the cases, since a definition or a journey can give a customer several.
+    pub fn noun(&self) -> &'static str {
+        match self.definition.is_some() || self.stages_of.is_some() {
+            true => "paths",
+            false => "customers",
+        }
     }
 
     /// The same with the model.
@@ -174,7 +229,6 @@ impl LogArgs {
         if let Some(definition) = definition {
             log = definition.view(&log);
         }
-        warn_of_unknown(&log, &query, output);
         Ok(Opened {
             log,
             query,
@@ -195,6 +249,47 @@ impl LogArgs {
 
     /// The same, where a command asks for more than the flags say.
     pub async fn reports_on(
+        &self,
+        config: Value,
+        wanted: Wanted<'_>,
+        global: &GlobalOpts,
+        output: &mut Output,
+    ) -> Result<Value, CliError> {
+        let (found, _) = self
+            .reports_and_warnings(config, wanted, global, output)
+            .await?;
+        Ok(found)
+    }
+
+    /// The same, together with the warnings that were printed.
+    pub async fn reports_and_warnings(
+        &self,
+        config: Value,
+        wanted: Wanted<'_>,
+        global: &GlobalOpts,
+        output: &mut Output,
+    ) -> Result<(Value, Vec<Value>), CliError> {
+        let names = wanted.names;
+        let mut found = self.fetch(config, wanted, global, output).await?;
+        let warnings: Vec<Value> = many(found[WARNINGS].clone()).collect();
+        for message in warnings
+            .iter()
+            .filter_map(|warning| warning["message"].as_str())
+        {
+            output.talk(format_args!("warning: {message}"));
+        }
+        if is_one_report(names) {
+            found = found[names].take();
+        } else if let Some(reports) = found.as_object_mut()
+            && !names.split(',').any(|name| name == WARNINGS)
+        {
+            reports.remove(WARNINGS);
+        }
+        Ok((found, warnings))
+    }
+
+    /// An object of the wanted reports and `warnings`.
+    async fn fetch(
         &self,
         mut config: Value,
         wanted: Wanted<'_>,
@@ -231,7 +326,8 @@ impl LogArgs {
             (None, None) => Called::Texts,
         };
         let opened = self.open(path, config, called, output)?;
-        let mut found = report::make(names, &opened.log, &opened.query).map_err(|e| invalid(&e))?;
+        let found = report::make(&format!("{names},{WARNINGS}"), &opened.log, &opened.query);
+        let mut found = found.map_err(|e| invalid(&e))?;
         if names == "all" && !opened.left_out.is_empty() {
             found["left_out"] = opened.left_out.json();
         }
@@ -299,7 +395,16 @@ async fn of_server(
     output: &mut Output,
 ) -> Result<Value, CliError> {
     let client = global.client().await?;
-    let answer = client.path_report(names, &config.to_string(), paths).await;
+    let (config, mut asked) = (config.to_string(), format!("{names},{WARNINGS}"));
+    let mut answer = client.path_report(&asked, &config, paths).await;
+    // A server of an earlier version does not have this report.
+    if answer
+        .as_ref()
+        .is_err_and(|e| e.to_string().contains(&format!("no report {WARNINGS:?}")))
+    {
+        asked = names.to_owned();
+        answer = client.path_report(&asked, &config, paths).await;
+    }
     let answer = answer.map_err(CliError::reading)?;
     output.missing(&answer.missing_shards);
     if answer.dropped > 0 {
@@ -308,12 +413,21 @@ async fn of_server(
             answer.dropped
         ));
     }
-    serde_json::from_str(&answer.report).map_err(|e| {
+    let found: Value = serde_json::from_str(&answer.report).map_err(|e| {
         CliError::new(
             Exit::Bug,
             format!("the server's report is not valid JSON: {e}"),
         )
+    })?;
+    Ok(match is_one_report(&asked) {
+        true => json!({ asked: found }),
+        false => found,
     })
+}
+
+/// One report comes as it is, and several come as an object.
+fn is_one_report(names: &str) -> bool {
+    names != "all" && !names.contains(',')
 }
 
 /// The configuration in a file, or under `config` in a file that has more.
@@ -330,26 +444,4 @@ fn config(path: &Path) -> Result<Value, CliError> {
         return Err(wrong(&"expected a JSON object"));
     }
     Ok(value)
-}
-
-/// An activity that no event has is rather a wrong name than one that nobody did.
-fn warn_of_unknown(log: &Log, query: &Query, output: &mut Output) {
-    let funnel = query
-        .funnel
-        .iter()
-        .flat_map(|funnel| funnel.steps.iter().flatten());
-    let anchors = query.anchor_from.iter().chain(&query.anchor_to);
-    let groups = query.compare.iter();
-    let groups = groups.flat_map(|two| two.group.iter().chain(&two.with));
-    let filters = query.filter.iter().chain(groups).flat_map(Filter::names);
-    let named = query.goals.iter().chain(anchors).chain(funnel);
-    let mut names: Vec<&String> = named.chain(filters).collect();
-    names.retain(|name| log.number(name).is_none());
-    names.sort_unstable();
-    names.dedup();
-    for name in names {
-        output.talk(format_args!(
-            "warning: the log has no activity called {name:?}"
-        ));
-    }
 }

@@ -8,17 +8,19 @@ use serde_json::{Map, Value};
 use sojourn_formats::{Format, OpenError, Reader, RowError};
 use sojourn_paths::attribution::{PathError, Touches};
 use sojourn_sdk::{Identifier, Signal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use tempfile::NamedTempFile;
 
 const PATH: &str = "path";
 const CONVERSIONS: &str = "total_conversions";
 const NULLS: &str = "total_null";
+const VALUE: &str = "total_conversion_value";
 
 /// `sojourn path attribution FILE`.
 #[derive(Debug, clap::Args)]
 pub struct AttributionArgs {
     /// Table with the columns path (such as mail > ads > shop), total_conversions and, optionally, total_null
-    /// (customers who did not convert); - reads stdin
+    /// (customers who did not convert) and total_conversion_value; - reads stdin
     #[arg(value_name = "FILE")]
     file: PathBuf,
     #[command(flatten)]
@@ -27,8 +29,13 @@ pub struct AttributionArgs {
 
 pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, CliError> {
     let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.file.display()));
-    let (mut reader, counts) = open(args)?;
-    let mut touches = Touches::default();
+    // Finding the optional columns takes several attempts, and a pipe can be read only once.
+    let copy = copy_of_pipe(&args.file).map_err(|e| failed(&e))?;
+    let file = copy
+        .as_ref()
+        .map_or(args.file.as_path(), NamedTempFile::path);
+    let (mut reader, counts) = open(file, &args.mapping)?;
+    let mut touches = Touches::new(counts[2].is_some());
     let mut left_out = LeftOut::default();
     while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
         let added = row.signal.and_then(|row| add(&row, &counts, &mut touches));
@@ -44,9 +51,24 @@ pub(super) fn run(args: &AttributionArgs, output: &mut Output) -> Result<Exit, C
     Ok(Exit::Done)
 }
 
-/// The file, and the names of the columns with the numbers of paths with and without a conversion.
-fn open(args: &AttributionArgs) -> Result<(Reader, Vec<String>), CliError> {
-    let mut mapping = args.mapping.mapping()?;
+fn copy_of_pipe(file: &Path) -> std::io::Result<Option<NamedTempFile>> {
+    let mut pipe: Box<dyn std::io::Read> = if file.as_os_str() == "-" {
+        Box::new(std::io::stdin())
+    } else if file.exists() && !file.is_file() {
+        Box::new(std::fs::File::open(file)?)
+    } else {
+        return Ok(None);
+    };
+    let mut copy = NamedTempFile::with_prefix("stdin-")?;
+    std::io::copy(&mut pipe, &mut copy)?;
+    Ok(Some(copy))
+}
+
+/// The columns with the conversions, the paths that did not convert, and the value of the conversions.
+type Columns = [Option<String>; 3];
+
+fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError> {
+    let mut mapping = flags.mapping()?;
     mapping.keep_types = true;
     mapping.without_ids = true;
     mapping.format.get_or_insert(Format::Csv);
@@ -55,33 +77,48 @@ fn open(args: &AttributionArgs) -> Result<(Reader, Vec<String>), CliError> {
     mapping.customer = vec![Identifier::new(PATH, path)];
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();
-    let mut counts: Vec<String> = match &given {
-        Some(given) => given.iter().map(|name| plain(name)).collect(),
-        None => vec![CONVERSIONS.to_owned(), NULLS.to_owned()],
+    let mut open = |columns: Columns| {
+        let numbers = columns
+            .iter()
+            .flatten()
+            .map(|name| format!("{name}:number"));
+        mapping.data = Some(numbers.collect());
+        Reader::open(file, &mapping).map(|reader| (reader, columns))
     };
-    let numbers = |counts: &[String]| counts.iter().map(|name| format!("{name}:number")).collect();
-    mapping.data = Some(numbers(&counts));
-    match Reader::open(&args.file, &mapping) {
-        // a file need not know who did not convert
-        Err(OpenError::Mapping(_)) if given.is_none() && args.file.as_os_str() != "-" => {
-            counts.pop();
-            mapping.data = Some(numbers(&counts));
-            Ok((Reader::open(&args.file, &mapping)?, counts))
-        }
-        opened => Ok((opened?, counts)),
+    if let Some(given) = given {
+        return Ok(open(
+            [0, 1, 2].map(|at| given.get(at).map(|name| plain(name))),
+        )?);
     }
+    let columns = |nulls: Option<&str>, value: Option<&str>| {
+        [Some(CONVERSIONS), nulls, value].map(|name| name.map(str::to_owned))
+    };
+    for (nulls, value) in [
+        (Some(NULLS), Some(VALUE)),
+        (Some(NULLS), None),
+        (None, Some(VALUE)),
+    ] {
+        match open(columns(nulls, value)) {
+            Err(OpenError::Mapping(_)) => {}
+            opened => return Ok(opened?),
+        }
+    }
+    Ok(open(columns(None, None))?)
 }
 
-fn add(row: &Signal, counts: &[String], touches: &mut Touches) -> Result<(), RowError> {
+fn add(row: &Signal, columns: &Columns, touches: &mut Touches) -> Result<(), RowError> {
     let data: Map<String, Value> = serde_json::from_slice(row.data_json()).unwrap_or_default();
-    let count = |at: usize| {
-        let value = counts.get(at).and_then(|name| data.get(name));
+    let [conversions, nulls, value] = columns.each_ref().map(|name| {
+        let value = name.as_ref().and_then(|name| data.get(name));
         value.and_then(Value::as_f64).unwrap_or_default()
-    };
-    let added = touches.add(row.kind(), count(0), count(1));
+    });
+    let added = touches.add(row.kind(), conversions, nulls, value);
     added.map_err(|wrong| RowError {
         column: match wrong {
-            PathError::Count(_) => counts.join(", "),
+            PathError::Count(_) => {
+                let counts = columns[..2].iter().flatten().map(String::as_str);
+                counts.collect::<Vec<_>>().join(", ")
+            }
             _ => PATH.to_owned(),
         },
         message: wrong.to_string(),

@@ -47,8 +47,9 @@ pub(super) async fn run(
         "in the second"
     };
     output.data(format_args!(
-        "{} customers in the first group, {} {others}",
+        "{} {} in the first group, {} {others}",
         count(cases[0]),
+        log.noun(),
         count(cases[1])
     ));
     let table = differences(&found);
@@ -101,6 +102,14 @@ pub(super) fn differences(found: &Value) -> Table {
             END => format!("of {from} are the last"),
             to => format!("of {from} are followed by {to}"),
         };
+        row(&one["share"], &percent, what);
+    }
+    for one in sorted(&found["stalls"], "differs", "share") {
+        let what = format!(
+            "of {} have no next step within the usual {}",
+            text(&one["activity"]),
+            time(&one["usual_s"])
+        );
         row(&one["share"], &percent, what);
     }
     for one in sorted(&found["follows"], "wait_differs", "median") {

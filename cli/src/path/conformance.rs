@@ -39,9 +39,10 @@ pub(super) async fn run(
         return Ok(());
     }
     output.data(format_args!(
-        "{} of {} customers ({} %) followed the model",
+        "{} of {} {} ({} %) followed the model",
         count(same),
         count(all),
+        args.log.noun(),
         decimal(100.0 * same as f64 / all as f64, 0)
     ));
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

@@ -52,6 +52,21 @@ pub(super) fn show(found: &Value, output: &mut Output) {
         );
     }
     output.data(table);
+    if let Some(customers) = found["customers"]
+        .as_u64()
+        .filter(|customers| *customers != total)
+    {
+        let noun = if customers == 1 {
+            "customer"
+        } else {
+            "customers"
+        };
+        output.talk(format_args!(
+            "{} paths of {} {noun}",
+            count(total),
+            count(customers)
+        ));
+    }
     let more = total - rows.len() as u64;
     if more > 0 {
         output.talk(format_args!(

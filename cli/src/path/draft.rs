@@ -37,6 +37,9 @@ pub(super) async fn run(
     let (text, proof) = match &args.log.log {
         Some(path) => {
             let opened = args.log.open(path, config, Called::Types, output)?;
+            for warning in report::warnings(&opened.log, &opened.query) {
+                output.talk(format_args!("warning: {}", warning.message));
+            }
             let narrowed = report::narrowed(&opened.log, &opened.query);
             let narrowed = narrowed.map_err(|e| invalid(&e))?;
             let log = narrowed.as_ref().unwrap_or(&opened.log);

@@ -3,8 +3,12 @@
 use super::asked::{LogArgs, Wanted};
 use super::compare::differences;
 use crate::exit::{CliError, Exit};
+use crate::show::count;
 use crate::{GlobalOpts, Output};
-use serde_json::json;
+use serde_json::{Value, json};
+
+/// The most activities to name in a note.
+const MAX_NAMED: usize = 5;
 
 /// `sojourn path drift`.
 #[derive(Debug, clap::Args)]
@@ -33,21 +37,60 @@ pub(super) async fn run(
     let changed = found["changed"].as_u64().unwrap_or_default() > 0;
     if output.json() {
         output.value(&found);
-    } else if changed {
-        // to the minute
-        let since: String = found["since"]
-            .as_str()
-            .unwrap_or_default()
-            .chars()
-            .take(16)
-            .collect();
-        output.data(format_args!(
-            "first: the {} days before {since}, second: since then\n\n{}",
-            args.before,
-            differences(&found)
-        ));
     } else {
-        output.talk("no significant changes");
+        show(&found, changed, output);
     }
     Ok(if changed { Exit::No } else { Exit::Done })
+}
+
+fn show(found: &Value, changed: bool, output: &mut Output) {
+    let [before, since, until] = ["before", "since", "until"].map(|key| {
+        let minute = found[key].as_str().and_then(|time| time.get(..16));
+        minute.map(|time| time.replace('T', " "))
+    });
+    let (Some(before), Some(since), Some(until)) = (before, since, until) else {
+        return output.talk("there are no events to compare");
+    };
+    let steps = [0, 1].map(|side| {
+        let steps = found["steps"][side].as_u64();
+        steps.map_or_else(String::new, |steps| format!(" ({} steps)", count(steps)))
+    });
+    let periods = format!(
+        "first: {before} to {since} UTC{}\nsecond: {since} to {until} UTC{}",
+        steps[0], steps[1]
+    );
+    match changed {
+        true => output.data(format_args!("{periods}\n\n{}", differences(found))),
+        false => output.talk(periods),
+    }
+    if let Some(strays) = found["ignored_events"]
+        .as_u64()
+        .filter(|strays| *strays > 0)
+    {
+        output.talk(format_args!(
+            "ignored {strays} of the newest events, dated long after all the others; use --as-of to choose when the \
+             second period ends"
+        ));
+    }
+    let least = &found["least_steps"];
+    if found["tests"] == 0 {
+        return output.talk(format_args!(
+            "too few steps to judge: an activity needs {least} in each period; try a higher --days or --before"
+        ));
+    }
+    let skipped = found["too_few_steps"].as_array().into_iter().flatten();
+    let skipped: Vec<&str> = skipped.filter_map(Value::as_str).collect();
+    if !skipped.is_empty() {
+        let more = match skipped.len().saturating_sub(MAX_NAMED) {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        output.talk(format_args!(
+            "too few steps to compare what follows {}{more}: each period needs {least}",
+            skipped[..skipped.len().min(MAX_NAMED)].join(", ")
+        ));
+    }
+    if !changed {
+        output.talk("no significant changes");
+    }
 }

@@ -29,6 +29,9 @@ pub struct SignalArgs {
     /// Send the signal; without this flag, only count the recipients
     #[arg(long)]
     yes: bool,
+    /// Send even if the filter names an activity or variable that no path has, which is usually a typo
+    #[arg(long)]
+    allow_unknown: bool,
 }
 
 pub(super) async fn run(
@@ -47,7 +50,7 @@ pub(super) async fn run(
         }
         None => json!({}),
     };
-    let config = args.log.config()?;
+    let mut config = args.log.config()?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
@@ -56,7 +59,20 @@ pub(super) async fn run(
         cases: Some(MOST),
         ..Wanted::of("cases")
     };
-    let found = args.log.reports(wanted, global, output).await?;
+    let asked = args.log.asked(global).await?;
+    let (found, warnings) = args
+        .log
+        .reports_and_warnings(asked, wanted, global, output)
+        .await?;
+    let is_doubtful = warnings
+        .iter()
+        .any(|warning| warning["affects_filter"] == true);
+    if is_doubtful && args.yes && !args.allow_unknown {
+        return Err(CliError::usage(
+            "nothing was sent, because the filter names something that no path has and may select the wrong customers; \
+             correct the name, or add --allow-unknown",
+        ));
+    }
     let customers = customers(&found);
     if found["total"].as_u64() > Some(MOST as u64) {
         let text = format!("more than {} paths: narrow the filter", count(MOST as u64));
@@ -68,11 +84,20 @@ pub(super) async fn run(
         return Ok(Exit::Done);
     }
     if !args.yes {
+        let flags = if is_doubtful && !args.allow_unknown {
+            "--yes and --allow-unknown"
+        } else {
+            "--yes"
+        };
         output.data(format_args!(
-            "{total} customers would get {}; add --yes to send it",
+            "{total} customers would get {}; add {flags} to send it",
             args.kind
         ));
         return Ok(Exit::Done);
+    }
+    // `--as-of now` differs from run to run, and must not change the signals' IDs.
+    if let Some(config) = config.as_object_mut() {
+        config.remove("as_of");
     }
     let mut asked = format!(
         "{} {payload} {config} {:?} {:?} {:?}",

@@ -63,7 +63,7 @@ pub(crate) async fn validate(text: &str, field: &'static str) -> Result<Definiti
 pub(crate) fn not_made(wrong: &ReportError) -> Status {
     let field = match wrong {
         ReportError::Unknown { .. } => "report",
-        ReportError::Needs { .. } | ReportError::Stage { .. } | ReportError::Filter(_) => "config",
+        _ => "config",
     };
     errors::invalid_field(field, wrong.to_string())
 }

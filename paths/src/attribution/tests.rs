@@ -6,7 +6,7 @@ fn touches(paths: &[(&str, u32, u32)]) -> Touches {
     let mut touches = Touches::default();
     for (path, conversions, nulls) in paths {
         touches
-            .add(path, f64::from(*conversions), f64::from(*nulls))
+            .add(path, f64::from(*conversions), f64::from(*nulls), 0.0)
             .expect("a path");
     }
     touches
@@ -107,10 +107,13 @@ fn removal_effects_are_those_of_walks_that_end_at_the_channel() {
 #[test]
 fn what_is_no_path_is_refused() {
     let mut touches = Touches::default();
-    assert_eq!(touches.add(" ", 1.0, 0.0), Err(PathError::Empty));
+    assert_eq!(touches.add(" ", 1.0, 0.0, 0.0), Err(PathError::Empty));
     let blank = PathError::Blank("mail >> shop".to_owned());
-    assert_eq!(touches.add("mail >> shop", 1.0, 0.0), Err(blank));
-    assert_eq!(touches.add("mail", -1.0, 0.0), Err(PathError::Count(-1.0)));
+    assert_eq!(touches.add("mail >> shop", 1.0, 0.0, 0.0), Err(blank));
+    assert_eq!(
+        touches.add("mail", -1.0, 0.0, 0.0),
+        Err(PathError::Count(-1.0))
+    );
     assert!(touches.is_empty());
     assert_eq!(touches.report()["markov"]["p_conversion"], 0.0);
 }

@@ -153,16 +153,6 @@ impl LogBuilder {
         self.cases.push(whose, path, steps, changes, None);
     }
 
-    /// Adds a case whose events are in order.
-    pub(crate) fn add_steps(
-        &mut self,
-        whose: CaseId<'_>,
-        path: u32,
-        steps: impl Iterator<Item = Step>,
-    ) {
-        self.cases.push(whose, path, steps, &[], None);
-    }
-
     /// Adds a path whose customer was last seen at a time that may be after its last event.
     pub(crate) fn add_path(
         &mut self,

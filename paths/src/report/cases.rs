@@ -1,6 +1,7 @@
 //! Lists the cases that match a filter.
 
 use super::statistics::{instant, seconds};
+use super::totals::customers;
 use crate::log::{Activity, Case, Log};
 use serde_json::{Map, Value, json};
 use std::cmp::Reverse;
@@ -32,7 +33,7 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> Value {
         }
     });
     let rows: Vec<Value> = newest.into_values().collect();
-    json!({ "total": log.cases(), "cases": rows })
+    json!({ "total": log.cases(), "customers": customers(log), "cases": rows })
 }
 
 fn row(log: &Log, case: &Case<'_>) -> Value {

@@ -3,9 +3,9 @@
 use super::counts::Distinct;
 use super::edges::Places;
 use super::judged::{LEAST, Tests, Two, medians, shares};
-use super::{Goals, ReportError, chance};
+use super::{Goals, ReportError, Scope, chance};
 use crate::filter;
-use crate::log::{Activity, Log};
+use crate::log::Activity;
 use crate::query::Compare;
 use serde_json::{Value, json};
 
@@ -33,13 +33,18 @@ struct Groups {
 }
 
 impl Groups {
-    fn new(log: &Log, asked: &Compare, goals: Option<&Goals>) -> Result<Groups, ReportError> {
+    fn new(
+        scope: Scope<'_>,
+        asked: &Compare,
+        goals: Option<&Goals>,
+    ) -> Result<Groups, ReportError> {
+        let log = scope.log;
         if asked.group.is_empty() {
             let text = "`compare` needs conditions in `group`";
             return Err(ReportError::Filter(text));
         }
-        let group = filter::conditions(log, &asked.group)?;
-        let with = filter::conditions(log, &asked.with)?;
+        let group = filter::conditions(scope, &asked.group)?;
+        let with = filter::conditions(scope, &asked.with)?;
         let mut groups = Groups {
             cases: [0; 2],
             events: [0; 2],
@@ -113,12 +118,10 @@ impl Groups {
     }
 }
 
-pub(super) fn report(
-    log: &Log,
-    asked: &Compare,
-    goals: Option<&Goals>,
-) -> Result<Value, ReportError> {
-    let mut groups = Groups::new(log, asked, goals)?;
+pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Value, ReportError> {
+    let (log, goals) = (scope.log, scope.goals());
+    let goals = goals.as_ref();
+    let mut groups = Groups::new(scope, asked, goals)?;
     let cases = groups.cases;
     let mut tests = Tests::default();
     let duration = tests.times(&groups.durations);

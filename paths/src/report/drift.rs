@@ -1,16 +1,41 @@
 //! Detects recent changes by comparing the steps of the last few days with those of the preceding period.
 //!
-//! A step counts at the time it was completed, so customers who are still in progress do not appear to have stopped.
+//! A step counts at the time it was completed. A stall counts at the time it became overdue, so customers who are still
+//! within the usual time do not appear to have stopped.
 
-use super::chance;
 use super::edges::Places;
 use super::judged::{LEAST, Tests, Two, medians, shares};
-use super::statistics::instant;
+use super::statistics::{instant, seconds};
+use super::{Scope, chance};
+use crate::calendar::DAY;
 use crate::log::{Activity, Log};
 use crate::query::Drift;
 use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
-const DAY: i64 = 86_400_000_000;
+/// The earlier period is `before..since` and the recent one `since..until`. Each includes its end.
+#[derive(Clone, Copy)]
+struct Periods {
+    before: i64,
+    since: i64,
+    until: i64,
+}
+
+impl Periods {
+    /// 0 for the earlier period and 1 for the recent one.
+    fn side(self, time: i64) -> Option<usize> {
+        (time > self.before && time <= self.until).then_some(usize::from(time > self.since))
+    }
+}
+
+/// How often an activity was not followed by another within the usual time.
+struct Stall {
+    /// The 95th percentile of the waits after it in the earlier period.
+    usual: i64,
+    due: Two,
+    stalled: Two,
+}
 
 /// From one activity to another.
 struct Step {
@@ -20,22 +45,40 @@ struct Step {
     waits: [Vec<i64>; 2],
 }
 
-pub(super) fn report(log: &Log, asked: &Drift) -> Value {
-    let mut last = i64::MIN;
-    log.each(|case| last = last.max(case.times.last().copied().unwrap_or(i64::MIN)));
+pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> Value {
+    let log = scope.log;
     let days = |days: u32| i64::from(days.max(1)).saturating_mul(DAY);
-    let since = last.saturating_sub(days(asked.days));
+    let (until, strays) = match scope.query.as_of {
+        Some(_) => (scope.as_of, 0),
+        None => end(log, days(asked.days) / 2),
+    };
+    let since = until.saturating_sub(days(asked.days));
     let before = since.saturating_sub(days(asked.before));
-    let mut steps = steps(log, before, since);
+    let periods = Periods {
+        before,
+        since,
+        until,
+    };
+    let mut steps = steps(log, periods);
+    let stalls = stalls(log, periods, &steps);
+    let totals: Two = [0, 1].map(|side| steps.iter().map(|step| step.times[side]).sum());
+    let mut too_few = Vec::new();
     let mut tests = Tests::default();
     let mut following = Vec::new();
     for of_one in steps.chunk_by(|a, b| a.from == b.from) {
         let times: Vec<Two> = of_one.iter().map(|step| step.times).collect();
         let all = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
         let test = tests.add(all, || chance::of_counts(&times));
+        if test.is_none() {
+            too_few.push(log.name(of_one[0].from));
+        }
         following.extend(of_one.iter().map(|_| (test, all)));
     }
     let waiting: Vec<_> = steps.iter().map(|step| tests.times(&step.waits)).collect();
+    let stalling = stalls
+        .iter()
+        .map(|(_, stall)| tests.shares(stall.stalled, stall.due));
+    let stalling: Vec<_> = stalling.collect();
     let judged = tests.judged();
     let follows = steps.iter_mut().zip(following.into_iter().zip(waiting));
     let follows = follows.map(|(step, ((test, all), waiting))| {
@@ -53,28 +96,117 @@ pub(super) fn report(log: &Log, asked: &Drift) -> Value {
         })
     });
     let follows: Vec<Value> = follows.collect();
-    let changed = |row: &&Value| row["share_differs"] == true || row["wait_differs"] == true;
+    let stalls = stalls
+        .iter()
+        .zip(stalling)
+        .map(|((activity, stall), test)| {
+            json!({
+                "activity": log.name(*activity),
+                "usual_s": seconds(stall.usual.into()),
+                "due": stall.due,
+                "stalled": stall.stalled,
+                "share": shares(stall.stalled, stall.due),
+                "p": judged.probability(test),
+                "differs": judged.share_differs(test, stall.stalled, stall.due),
+            })
+        });
+    let stalls: Vec<Value> = stalls.collect();
+    let changed = |row: &&Value| {
+        ["share_differs", "wait_differs", "differs"]
+            .iter()
+            .any(|key| row[*key] == true)
+    };
     let is_empty = log.cases() == 0;
     let time = |time: i64| if is_empty { Value::Null } else { instant(time) };
     json!({
         "before": time(before),
         "since": time(since),
-        "until": time(last),
-        "changed": follows.iter().filter(changed).count(),
+        "until": time(until),
+        "changed": follows.iter().chain(&stalls).filter(changed).count(),
         "follows": follows,
+        "stalls": stalls,
+        "steps": totals,
         "least_steps": LEAST,
+        "tests": judged.tests(),
+        "too_few_steps": too_few,
+        "ignored_events": strays,
     })
 }
 
-/// The steps that were done after `before`, those after `since` on the second side.
-fn steps(log: &Log, before: i64, since: i64) -> Vec<Step> {
+/// The time of the last event, and the number of stray events after it. A few events that follow a gap longer than `gap`
+/// are strays: they are too few to judge, and would move the recent period away from all other events.
+fn end(log: &Log, gap: i64) -> (i64, usize) {
+    let most = (log.events() / 20).min(LEAST - 1) as usize;
+    let mut newest = BinaryHeap::new();
+    log.each(|case| {
+        for time in case.times.iter().rev() {
+            if newest.len() > most {
+                if newest.peek().is_some_and(|Reverse(oldest)| time <= oldest) {
+                    break;
+                }
+                newest.pop();
+            }
+            newest.push(Reverse(*time));
+        }
+    });
+    let newest: Vec<i64> = newest
+        .into_sorted_vec()
+        .into_iter()
+        .map(|time| time.0)
+        .collect();
+    let strays = newest
+        .windows(2)
+        .rposition(|two| two[0] - two[1] > gap)
+        .map_or(0, |at| at + 1);
+    (newest.get(strays).copied().unwrap_or(i64::MIN), strays)
+}
+
+/// Covers the activities that were followed often enough in the earlier period to have a usual time.
+fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
+    let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
+    for of_one in steps.chunk_by(|a, b| a.from == b.from) {
+        let mut waits: Vec<i64> = of_one
+            .iter()
+            .flat_map(|step| &step.waits[0])
+            .copied()
+            .collect();
+        if waits.len() as u64 >= LEAST {
+            let rank = (waits.len() * 95).div_ceil(100) - 1;
+            stalls[of_one[0].from as usize] = Some(Stall {
+                usual: *waits.select_nth_unstable(rank).1,
+                due: [0; 2],
+                stalled: [0; 2],
+            });
+        }
+    }
+    log.each(|case| {
+        for (at, activity) in case.activities.iter().enumerate() {
+            let Some(stall) = &mut stalls[*activity as usize] else {
+                continue;
+            };
+            let due = case.times[at].saturating_add(stall.usual);
+            if let Some(side) = periods.side(due) {
+                stall.due[side] += 1;
+                stall.stalled[side] +=
+                    u64::from(case.times.get(at + 1).is_none_or(|next| *next > due));
+            }
+        }
+    });
+    let stalls = (0..).zip(stalls);
+    stalls
+        .filter_map(|(activity, stall)| Some((activity, stall?)))
+        .collect()
+}
+
+/// The steps that were completed in either period.
+fn steps(log: &Log, periods: Periods) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     let mut places = Places::new(log.names().len());
     log.each(|case| {
         for (two, times) in case.activities.windows(2).zip(case.times.windows(2)) {
-            if times[1] <= before {
+            let Some(side) = periods.side(times[1]) else {
                 continue;
-            }
+            };
             let place = places.at(two[0], two[1]);
             if *place == Places::NONE {
                 *place = steps.len() as u32;
@@ -85,7 +217,7 @@ fn steps(log: &Log, before: i64, since: i64) -> Vec<Step> {
                     waits: [Vec::new(), Vec::new()],
                 });
             }
-            let (step, side) = (&mut steps[*place as usize], usize::from(times[1] > since));
+            let step = &mut steps[*place as usize];
             step.times[side] += 1;
             step.waits[side].push(times[1] - times[0]);
         }

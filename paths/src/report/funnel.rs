@@ -1,158 +1,216 @@
-//! Funnels: how far cases get through a sequence of steps.
+//! Funnels: how far cases get through a sequence of steps, in total, by group and over time.
 
-use super::chosen;
-use super::statistics::{seconds, share, statistics};
-use crate::log::{Activity, Case, Log};
-use crate::query::Funnel;
+mod walk;
+
+use super::axis::{Axis, Layout, Tally};
+use super::pivot::MAX_COLUMNS;
+use super::statistics::{seconds, share, timings};
+use super::{ReportError, Scope};
+use crate::query::{By, Funnel, FunnelMode};
 use serde_json::{Value, json};
+pub(crate) use walk::Walker;
 
-/// For each step whether an activity matches it.
-type Steps = Vec<Vec<bool>>;
-
-/// What became of all cases in one mode.
-struct Reached {
-    /// For each step the time since the step before it and since the first, of the cases that got there.
-    from_prev: Vec<Vec<i64>>,
-    from_first: Vec<Vec<i64>>,
-    /// How many cases got there.
-    cases: Vec<u64>,
+/// For each step, the cases that got no further, and those among them that still have time.
+#[derive(Clone)]
+struct Counts {
+    stopped: Vec<u64>,
+    in_progress: Option<Vec<u64>>,
 }
 
-pub(super) fn report(log: &Log, asked: &Funnel) -> Value {
-    let steps: Steps = asked.steps.iter().map(|step| chosen(log, step)).collect();
-    let window = asked.window_s.map(|seconds| (seconds * 1e6) as i64);
-    let mut modes = vec![(
-        "loose",
-        None,
-        reached(log, &steps, |case| furthest(case, &steps, None)),
-    )];
-    if let Some(window) = window {
-        let found = reached(log, &steps, |case| furthest(case, &steps, Some(window)));
-        modes.push(("window", Some(window), found));
+impl Counts {
+    fn new(steps: usize, with_progress: bool) -> Counts {
+        Counts {
+            stopped: vec![0; steps],
+            in_progress: with_progress.then(|| vec![0; steps]),
+        }
     }
-    modes.push((
-        "strict",
-        None,
-        reached(log, &steps, |case| neighbours(case, &steps)),
-    ));
-    let rows = modes.into_iter().map(|(mode, window, found)| {
-        json!({
-            "mode": mode,
-            "window_s": window.map(|w| seconds(w.into())),
-            "cases": log.cases(),
-            "steps": rows(asked, found),
-        })
+
+    fn add(&mut self, outcome: &Outcome) {
+        self.stopped[outcome.step] += 1;
+        if let Some(in_progress) = &mut self.in_progress {
+            in_progress[outcome.step] += u64::from(outcome.in_progress);
+        }
+    }
+
+    fn reached(&self) -> Vec<u64> {
+        let mut reached = self.stopped.clone();
+        for step in (1..reached.len()).rev() {
+            reached[step - 1] += reached[step];
+        }
+        reached
+    }
+
+    /// Adds the counts to the entry of a group or period.
+    fn describe(&self, entry: &Value) -> Value {
+        let (mut entry, reached) = (entry.clone(), self.reached());
+        let ends = reached.last().zip(reached.first());
+        entry["conversion"] = ends.map_or(Value::Null, |(last, first)| share(*last, *first));
+        entry["reached"] = reached.into();
+        if let Some(in_progress) = &self.in_progress {
+            entry["in_progress"] = in_progress.as_slice().into();
+        }
+        entry
+    }
+}
+
+/// How far a case that entered the funnel got.
+struct Outcome {
+    step: usize,
+    in_progress: bool,
+    /// Its codes on the axes `by` and `over`.
+    codes: [i64; 2],
+}
+
+pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Value, ReportError> {
+    let modes = match asked.mode {
+        Some(mode) => vec![mode],
+        None if asked.has_window() => {
+            vec![FunnelMode::Loose, FunnelMode::Window, FunnelMode::Strict]
+        }
+        None => vec![FunnelMode::Loose, FunnelMode::Strict],
+    };
+    modes
+        .into_iter()
+        .map(|mode| in_mode(scope, asked, mode))
+        .collect()
+}
+
+/// Whether the report has `in_progress`. The basic form keeps exactly the fields that programs already compare.
+pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
+    let is_split = asked.by.is_some() || asked.over.is_some();
+    scope.query.as_of.is_some()
+        || asked.mode.is_some()
+        || is_split
+        || !asked.step_windows_s.is_empty()
+}
+
+/// For each step, the cases that stopped there but are still within the window.
+pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, ReportError> {
+    let mut walker = Walker::new(scope, asked, FunnelMode::Window)?;
+    let mut counts = vec![0; asked.steps.len()];
+    scope.log.each(|case| {
+        let depth = walker.walk(case).len();
+        if walker.is_in_progress(case) {
+            counts[depth - 1] += 1;
+        }
+    });
+    Ok(counts)
+}
+
+fn in_mode(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Value, ReportError> {
+    let mut walker = Walker::new(scope, asked, mode)?;
+    let zone = scope.query.zone();
+    let axes = [asked.by.clone(), asked.over.map(By::Time)];
+    let axes = axes.map(|by| by.map(|by| Axis::new(scope.log, &by, &zone)));
+    let is_split = axes.iter().any(Option::is_some);
+    let with_progress = mode == FunnelMode::Window && shows_progress(scope, asked);
+    let empty = Counts::new(asked.steps.len(), with_progress);
+    let mut total = empty.clone();
+    let mut outcomes = Vec::new();
+    // For each step, the times since the previous step and since the first.
+    let mut waits = vec![[Vec::new(), Vec::new()]; asked.steps.len()];
+    scope.log.each(|case| {
+        let places = walker.walk(case);
+        let Some(&first) = places.first() else {
+            return;
+        };
+        for (two, [from_prev, from_first]) in places.windows(2).zip(&mut waits[1..]) {
+            from_prev.push(case.times[two[1]] - case.times[two[0]]);
+            from_first.push(case.times[two[1]] - case.times[first]);
+        }
+        let step = places.len() - 1;
+        let code = |axis: &Option<Axis>| axis.as_ref().map_or(0, |axis| axis.code(case, first));
+        let outcome = Outcome {
+            step,
+            in_progress: with_progress && walker.is_in_progress(case),
+            codes: [code(&axes[0]), code(&axes[1])],
+        };
+        total.add(&outcome);
+        if is_split {
+            outcomes.push(outcome);
+        }
+    });
+    let mut found = json!({
+        "mode": mode,
+        "window_s": walker.window().map(|window| seconds(window.into())),
+        "cases": scope.log.cases(),
+        "steps": rows(asked, &total, waits),
+    });
+    let layouts = [0, 1].map(|side| {
+        let mut tally = Tally::new(axes[side].as_ref()?);
+        for (outcome, number) in outcomes.iter().zip(1..) {
+            tally.add(outcome.codes[side], number);
+        }
+        Some(tally.layout(scope, MAX_COLUMNS))
+    });
+    split(&mut found, &outcomes, &layouts, &empty);
+    Ok(found)
+}
+
+fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<Value> {
+    let reached = counts.reached();
+    let rows = waits.into_iter().enumerate().map(|(at, waits)| {
+        let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
+        let has_next = at + 1 < reached.len();
+        let mut row = json!({
+            "step": asked.steps[at],
+            "reached": reached[at],
+            "rate_from_first": share(reached[at], reached[0]),
+            "rate_from_prev": at.checked_sub(1).map(|before| share(reached[at], reached[before])),
+            "dropped": has_next.then_some(counts.stopped[at]),
+            "from_prev": from_prev,
+            "from_first": from_first,
+        });
+        if let Some(in_progress) = &counts.in_progress {
+            row["in_progress"] = has_next.then_some(in_progress[at]).into();
+        }
+        row
     });
     rows.collect()
 }
 
-/// How many steps a case gets through: with a window of time if there is one, and unless they have to be neighbours.
-pub(crate) fn depth(
-    log: &Log,
-    asked: &Funnel,
-    strict: bool,
-) -> impl Fn(&Case<'_>) -> usize + use<> {
-    let steps: Steps = asked.steps.iter().map(|step| chosen(log, step)).collect();
-    let window = asked.window_s.map(|seconds| (seconds * 1e6) as i64);
-    move |case| match strict {
-        true => neighbours(case, &steps).len(),
-        false => furthest(case, &steps, window).len(),
+/// Adds `groups` and `periods`. With both, each group has its own periods too.
+fn split(
+    found: &mut Value,
+    outcomes: &[Outcome],
+    [groups, periods]: &[Option<Layout>; 2],
+    empty: &Counts,
+) {
+    let size = |layout: &Option<Layout>| layout.as_ref().map_or(0, |layout| layout.entries.len());
+    let mut by_group = vec![empty.clone(); size(groups)];
+    let mut by_period = vec![empty.clone(); size(periods)];
+    let mut by_both = vec![by_period.clone(); size(groups)];
+    for outcome in outcomes {
+        let group = groups.as_ref().map(|layout| layout.place(outcome.codes[0]));
+        let period = periods
+            .as_ref()
+            .map(|layout| layout.place(outcome.codes[1]));
+        if let Some(group) = group {
+            by_group[group].add(outcome);
+        }
+        if let Some(period) = period {
+            by_period[period].add(outcome);
+        }
+        if let Some((group, period)) = group.zip(period) {
+            by_both[group][period].add(outcome);
+        }
     }
-}
-
-fn rows(asked: &Funnel, mut found: Reached) -> Vec<Value> {
-    let mut rows = Vec::new();
-    for (at, step) in asked.steps.iter().enumerate() {
-        let cases = found.cases[at];
-        let next = found.cases.get(at + 1);
-        let later = |durations: &mut Vec<i64>| match at {
-            0 => Value::Null,
-            _ => Value::Object(statistics(durations)),
-        };
-        rows.push(json!({
-            "step": step,
-            "reached": cases,
-            "rate_from_first": share(cases, found.cases[0]),
-            "rate_from_prev": if at == 0 { Value::Null } else { share(cases, found.cases[at - 1]) },
-            "dropped": next.map(|next| cases - next),
-            "from_prev": later(&mut found.from_prev[at]),
-            "from_first": later(&mut found.from_first[at]),
-        }));
-    }
-    rows
-}
-
-/// `matches`: the places of the events that match, as far as a case got.
-fn reached(log: &Log, steps: &Steps, matches: impl Fn(&Case<'_>) -> Vec<usize>) -> Reached {
-    let mut found = Reached {
-        from_prev: vec![Vec::new(); steps.len()],
-        from_first: vec![Vec::new(); steps.len()],
-        cases: vec![0; steps.len()],
+    let describe = |layout: &Layout, counts: &[Counts]| -> Vec<Value> {
+        let entries = layout.entries.iter().zip(counts);
+        entries
+            .map(|(entry, counts)| counts.describe(entry))
+            .collect()
     };
-    log.each(|case| {
-        let places = matches(case);
-        for (step, place) in places.iter().enumerate() {
-            found.cases[step] += 1;
-            if step > 0 {
-                let time = |place: usize| case.times[place];
-                found.from_prev[step].push(time(*place) - time(places[step - 1]));
-                found.from_first[step].push(time(*place) - time(places[0]));
+    if let Some(groups) = groups {
+        let mut rows = describe(groups, &by_group);
+        if let Some(periods) = periods {
+            for (row, counts) in rows.iter_mut().zip(&by_both) {
+                row["periods"] = describe(periods, counts).into();
             }
         }
-    });
-    found
-}
-
-/// From the first match of the first step the earliest later match of each next one. With a window the same from every match of
-/// the first step, to its end: the deepest, of equals the earliest.
-fn furthest(case: &Case<'_>, steps: &Steps, window: Option<i64>) -> Vec<usize> {
-    let matches = |step: usize, at: usize| steps[step][case.activities[at] as usize];
-    let length = case.activities.len();
-    let mut best = Vec::new();
-    if steps.is_empty() {
-        return best;
+        found["groups"] = rows.into();
     }
-    // where each step matched last: a later begin matches there or behind, so nothing is looked at twice
-    let mut places: Vec<usize> = vec![0; steps.len()];
-    for first in (0..length).filter(|at| matches(0, *at)) {
-        places[0] = first;
-        let mut depth = 1;
-        let end = window.map(|window| case.times[first].saturating_add(window));
-        while depth < steps.len() {
-            let behind = places[depth - 1] + 1;
-            let found = (behind.max(places[depth])..length).find(|at| matches(depth, *at));
-            let Some(found) = found else {
-                places[depth] = length;
-                break;
-            };
-            places[depth] = found;
-            if end.is_some_and(|end| case.times[found] > end) {
-                break;
-            }
-            depth += 1;
-        }
-        if depth > best.len() {
-            best = places[..depth].to_vec();
-        }
-        if window.is_none() || best.len() == steps.len() {
-            break;
-        }
+    if let Some(periods) = periods {
+        found["periods"] = describe(periods, &by_period).into();
     }
-    best
-}
-
-/// Steps that match neighbouring events: the deepest, of equals the earliest.
-fn neighbours(case: &Case<'_>, steps: &Steps) -> Vec<usize> {
-    let depth = |from: &[Activity]| {
-        let pairs = from.iter().zip(steps);
-        pairs.take_while(|(a, step)| step[**a as usize]).count()
-    };
-    let mut best = (0, 0);
-    for at in 0..case.activities.len() {
-        let depth = depth(&case.activities[at..]);
-        if depth > best.1 {
-            best = (at, depth);
-        }
-    }
-    (best.0..best.0 + best.1).collect()
 }

@@ -2,16 +2,10 @@
 
 use super::Goals;
 use super::counts::{Distinct, by_name};
-use super::statistics::{share, statistics};
+use super::statistics::{share, timings};
 use crate::log::Log;
 use crate::query::Query;
-use jiff::civil::{Date, date};
-use jiff::tz::TimeZone;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-
-/// Months after the first that a cohort is watched.
-const MONTHS: usize = 12;
 
 pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> Value {
     #[derive(Clone, Default)]
@@ -61,75 +55,6 @@ pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Value {
         "converted": times.len(),
         "rate": share(times.len() as u64, log.cases() as u64),
         "first_goal": by_name(log, first, |n| (n > 0).then(|| n.into())),
-        "time_to_convert": statistics(&mut times),
+        "time_to_convert": timings(&mut times),
     })
-}
-
-pub(super) fn cohorts(log: &Log, goals: &Goals) -> Value {
-    #[derive(Default)]
-    struct Cohort {
-        size: u64,
-        converted: u64,
-        converted_in: [u64; MONTHS + 1],
-        active_in: [u64; MONTHS + 1],
-    }
-    let mut cohorts: BTreeMap<i64, Cohort> = BTreeMap::new();
-    let mut months = Months::default();
-    log.each(|case| {
-        let first = months.of(case.times[0]);
-        let cohort = cohorts.entry(first).or_default();
-        cohort.size += 1;
-        let mut last = None;
-        for time in case.times {
-            let month = months.of(*time);
-            if last.replace(month) != Some(month)
-                && let Some(active) = cohort.active_in.get_mut((month - first) as usize)
-            {
-                *active += 1;
-            }
-        }
-        if let Some(at) = goals.first(case.activities) {
-            cohort.converted += 1;
-            let month = months.of(case.times[at]) - first;
-            if let Some(converted) = cohort.converted_in.get_mut(month as usize) {
-                *converted += 1;
-            }
-        }
-    });
-    let rows = cohorts.into_iter().map(|(month, cohort)| {
-        json!({
-            "cohort": format!("{:04}-{:02}", month.div_euclid(12), month.rem_euclid(12) + 1),
-            "size": cohort.size,
-            "converted": cohort.converted,
-            "converted_in_month": cohort.converted_in,
-            "active_in_month": cohort.active_in,
-        })
-    });
-    rows.collect()
-}
-
-/// Months in UTC, counted from year 0. Remembers the last one: most events are in the month of the event before.
-#[derive(Default)]
-struct Months {
-    from: i64,
-    to: i64,
-    month: i64,
-}
-
-impl Months {
-    fn of(&mut self, time: i64) -> i64 {
-        if !(self.from..self.to).contains(&time) {
-            let day = jiff::Timestamp::from_microsecond(time)
-                .map_or(date(1970, 1, 1), |t| t.to_zoned(TimeZone::UTC).date());
-            self.month = i64::from(day.year()) * 12 + i64::from(day.month()) - 1;
-            self.from = begin(day.first_of_month());
-            self.to = day.last_of_month().tomorrow().map_or(i64::MAX, begin);
-        }
-        self.month
-    }
-}
-
-fn begin(day: Date) -> i64 {
-    day.to_zoned(TimeZone::UTC)
-        .map_or(i64::MIN, |day| day.timestamp().as_microsecond())
 }

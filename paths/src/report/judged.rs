@@ -57,6 +57,11 @@ pub(super) struct Judged {
 }
 
 impl Judged {
+    /// The number of tests for which there were enough cases.
+    pub fn tests(&self) -> usize {
+        self.tests.len()
+    }
+
     fn counts(&self, test: Option<usize>) -> bool {
         test.is_some_and(|test| self.counts[test])
     }

@@ -4,6 +4,11 @@ use serde_json::{Map, Value, json};
 
 /// A duration in microseconds as seconds, exact to the last digit that a double has.
 pub(super) fn seconds(micros: i128) -> Value {
+    decimal(micros)
+}
+
+/// A number of millionths as a decimal.
+pub(super) fn decimal(micros: i128) -> Value {
     let sign = if micros < 0 { "-" } else { "" };
     let (whole, rest) = (
         micros.unsigned_abs() / 1_000_000,
@@ -15,10 +20,15 @@ pub(super) fn seconds(micros: i128) -> Value {
 
 /// A part of a whole; a share of nothing does not exist.
 pub(super) fn share(part: u64, whole: u64) -> Value {
-    if whole == 0 {
-        return Value::Null;
+    mean(i128::from(part) * 1_000_000, whole)
+}
+
+/// The mean of `count` numbers that add up to this many millionths.
+pub(super) fn mean(sum: i128, count: u64) -> Value {
+    match count {
+        0 => Value::Null,
+        count => decimal(rounded(sum, count.into())),
     }
-    seconds(rounded(i128::from(part) * 1_000_000, i128::from(whole)))
 }
 
 /// The nearest whole number; `by` is above 0.
@@ -29,6 +39,32 @@ fn rounded(value: i128, by: i128) -> i128 {
 /// `n sum mean min max median p95 p50_nr p95_nr`. Puts the durations in order.
 pub(super) fn statistics(durations: &mut [i64]) -> Map<String, Value> {
     durations.sort_unstable();
+    describe(durations)
+}
+
+/// The same as [`statistics`] in linear time: it sorts only the ranks that are read into place.
+pub(super) fn timings(durations: &mut [i64]) -> Map<String, Value> {
+    if let Some(last) = durations.len().checked_sub(1) {
+        // The nearest rank is always one of the two that are interpolated.
+        let (median, p95) = (last / 2, last * 95 / 100);
+        let mut sorted = 0;
+        for rank in [0, median, median + 1, p95, p95 + 1, last] {
+            if (sorted..=last).contains(&rank) {
+                durations[sorted..].select_nth_unstable(rank - sorted);
+                sorted = rank + 1;
+            }
+        }
+    }
+    describe(durations)
+}
+
+/// The `median`, `mean` and `p95` of durations, which are null if there are none.
+pub(super) fn spread(durations: &mut [i64]) -> Value {
+    let found = timings(durations);
+    json!({ "median": found.get("median"), "mean": found.get("mean"), "p95": found.get("p95") })
+}
+
+fn describe(durations: &[i64]) -> Map<String, Value> {
     let n = durations.len();
     let mut fields = Map::new();
     fields.insert("n".to_owned(), n.into());
@@ -94,6 +130,14 @@ mod tests {
         assert_eq!(found["p50_nr"], 79_920.0);
         assert_eq!(found["p95_nr"], 578_640.0);
         assert_eq!(Value::Object(statistics(&mut [])), json!({ "n": 0 }));
+    }
+
+    #[test]
+    fn selecting_ranks_gives_the_same_as_sorting() {
+        for n in 0..300_i64 {
+            let mut waits: Vec<i64> = (0..n).map(|at| at * 7_919 % 1_009).collect();
+            assert_eq!(timings(&mut waits.clone()), statistics(&mut waits), "{n}");
+        }
     }
 
     #[test]

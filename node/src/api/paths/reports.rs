@@ -14,7 +14,7 @@ use crate::forward::context::CallContext;
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::catalog::JourneyView;
-use sojourn_paths::{Query, report};
+use sojourn_paths::{PathEnds, Query, report};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -174,6 +174,7 @@ async fn prepare(
         if query.goals.is_empty() {
             query.goals = goals(&journey);
         }
+        query.ends.get_or_insert_with(|| ends(&journey));
     }
     if !request.model.is_empty() {
         if definition.is_some() || is_stages {
@@ -229,4 +230,18 @@ fn goals(journey: &JourneyView) -> Vec<String> {
     let stages = compiled.iter().flat_map(|compiled| &compiled.stages);
     let converted = stages.filter(|stage| stage.end.as_deref() == Some("converted"));
     converted.map(|stage| stage.name.clone()).collect()
+}
+
+/// Returns the steps with which executions end: an end stage, or an exit from any other.
+fn ends(journey: &JourneyView) -> PathEnds {
+    let versions = journey.versions.values();
+    let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+    let stages = compiled.flat_map(|compiled| &compiled.stages);
+    let ends = stages.filter(|stage| stage.end.is_some());
+    let names = ends.map(|stage| stage.name.clone());
+    let exits = ["exited", "expired", "stopped"].map(|how| [how.to_owned(), format!("{how}: *")]);
+    PathEnds {
+        at: names.chain(exits.into_iter().flatten()).collect(),
+        after_s: None,
+    }
 }

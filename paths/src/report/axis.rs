@@ -1,0 +1,289 @@
+//! Groups events or cases by activity, variable, version or period. Reports and the filters that select their cells use
+//! the same code, so they cannot disagree.
+
+use super::statistics::instant;
+use super::{ReportError, Scope};
+use crate::calendar::Calendar;
+use crate::filter::Selector;
+use crate::log::{Activity, Case, Log};
+use crate::query::By;
+use jiff::tz::TimeZone;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+/// The most periods on an axis, which is enough for a year of days.
+pub(super) const MAX_PERIODS: usize = 400;
+
+/// Gives each event a *code*: the number of its activity, value, version or period.
+pub(crate) enum Axis {
+    Activity,
+    /// With the number of the end of a path.
+    Next(Activity),
+    First,
+    Last,
+    Version,
+    /// `None` if the variable is not defined, so that every value is unknown.
+    Variable(Option<usize>),
+    Time(Calendar),
+    Begun(Calendar),
+}
+
+/// Tests a code.
+pub(crate) type Matcher = Box<dyn Fn(i64) -> bool>;
+
+impl Axis {
+    pub fn new(log: &Log, by: &By, zone: &TimeZone) -> Axis {
+        match by {
+            By::Activity => Axis::Activity,
+            By::Next => Axis::Next(log.end()),
+            By::First => Axis::First,
+            By::Last => Axis::Last,
+            By::Version => Axis::Version,
+            By::Variable(name) => Axis::Variable(log.variable(name)),
+            By::Time(unit) => Axis::Time(Calendar::new(*unit, zone)),
+            By::Begun(unit) => Axis::Begun(Calendar::new(*unit, zone)),
+        }
+    }
+
+    /// Whether events of one case can have different codes.
+    pub fn is_per_event(&self) -> bool {
+        matches!(self, Axis::Activity | Axis::Next(_) | Axis::Time(_))
+    }
+
+    pub fn code(&self, case: &Case<'_>, at: usize) -> i64 {
+        let activities = case.activities;
+        i64::from(match self {
+            Axis::Activity => activities[at],
+            Axis::Next(end) => activities.get(at + 1).copied().unwrap_or(*end),
+            Axis::First => activities[0],
+            Axis::Last => activities[activities.len() - 1],
+            Axis::Version => case.whose.version,
+            Axis::Variable(variable) => {
+                let value = variable.and_then(|variable| case.whose.values.get(variable));
+                value.copied().unwrap_or_default()
+            }
+            Axis::Time(calendar) => return calendar.period(case.times[at]),
+            Axis::Begun(calendar) => return calendar.period(case.times[0]),
+        })
+    }
+
+    fn calendar(&self) -> Option<&Calendar> {
+        match self {
+            Axis::Time(calendar) | Axis::Begun(calendar) => Some(calendar),
+            _ => None,
+        }
+    }
+
+    /// Matches the codes of one row or column.
+    pub fn matcher(&self, log: &Log, selector: &Selector) -> Result<Matcher, ReportError> {
+        Ok(match selector {
+            Selector::Key(key) => {
+                let code = self.codes(log, std::slice::from_ref(key))?.pop();
+                Box::new(move |found| Some(found) == code)
+            }
+            Selector::Not { not } => {
+                let mut codes = self.codes(log, not)?;
+                codes.sort_unstable();
+                Box::new(move |found| codes.binary_search(&found).is_err())
+            }
+            Selector::Before { before } => {
+                let calendar = self.calendar();
+                let calendar = calendar.ok_or(ReportError::Filter("`before` needs a time axis"))?;
+                let end = period(calendar, before)?;
+                Box::new(move |found| found < end)
+            }
+        })
+    }
+
+    /// The codes of those keys that occur in the log.
+    fn codes(&self, log: &Log, keys: &[String]) -> Result<Vec<i64>, ReportError> {
+        let keys = keys.iter().map(String::as_str);
+        Ok(match self {
+            Axis::Time(calendar) | Axis::Begun(calendar) => {
+                return keys.map(|key| period(calendar, key)).collect();
+            }
+            Axis::Version => keys.filter_map(|key| key.parse().ok()).collect(),
+            Axis::Variable(_) => {
+                let keys: HashSet<&str> = keys.collect();
+                let values = (0..).zip(log.values());
+                let values = values.filter(|(_, text)| keys.contains(text));
+                values.map(|(code, _)| code).collect()
+            }
+            _ => keys
+                .filter_map(|key| log.number(key))
+                .map(i64::from)
+                .collect(),
+        })
+    }
+}
+
+fn period(calendar: &Calendar, key: &str) -> Result<i64, ReportError> {
+    calendar.parse(key).ok_or_else(|| {
+        let example = calendar.key(calendar.period(0));
+        ReportError::Invalid(format!(
+            "filter: {key:?} is not a valid period; expected a key such as {example}"
+        ))
+    })
+}
+
+/// Collects the codes that occur on an axis.
+pub(super) struct Tally<'a> {
+    axis: &'a Axis,
+    /// On a time axis, the first and last period.
+    range: Option<(i64, i64)>,
+    /// Otherwise, each code's number of cases and the last case that had it.
+    cases: Vec<(u32, u32)>,
+}
+
+impl<'a> Tally<'a> {
+    pub fn new(axis: &'a Axis) -> Tally<'a> {
+        Tally {
+            axis,
+            range: None,
+            cases: Vec::new(),
+        }
+    }
+
+    /// Cases are numbered from 1.
+    pub fn add(&mut self, code: i64, case: u32) {
+        if self.axis.calendar().is_some() {
+            let (first, last) = self.range.unwrap_or((code, code));
+            self.range = Some((first.min(code), last.max(code)));
+            return;
+        }
+        let code = code as usize;
+        if code >= self.cases.len() {
+            self.cases.resize(code + 1, (0, 0));
+        }
+        let (cases, last) = &mut self.cases[code];
+        *cases += u32::from(std::mem::replace(last, case) != case);
+    }
+
+    /// Adds the events of a case at these positions.
+    pub fn add_events(
+        &mut self,
+        case: &Case<'_>,
+        mut events: impl DoubleEndedIterator<Item = usize>,
+        number: u32,
+    ) {
+        let Some(first) = events.next() else {
+            return;
+        };
+        let axis = self.axis;
+        let mut add = |at: usize| self.add(axis.code(case, at), number);
+        add(first);
+        match axis {
+            Axis::Time(calendar) if !calendar.recurs() => events.rev().take(1).for_each(add),
+            axis if axis.is_per_event() => events.for_each(add),
+            _ => {}
+        }
+    }
+
+    /// Shows the newest periods, or else the `most` newest versions or most common keys. One more entry holds the rest.
+    pub fn layout(self, scope: Scope<'_>, most: usize) -> Layout {
+        match self.axis.calendar() {
+            Some(calendar) => Layout::of_periods(calendar, self.range, scope),
+            None => self.layout_of_keys(scope.log, most),
+        }
+    }
+
+    fn layout_of_keys(self, log: &Log, most: usize) -> Layout {
+        let texts: Vec<&str> = match self.axis {
+            Axis::Version => Vec::new(),
+            Axis::Variable(_) => log.values().collect(),
+            _ => log.names().iter().map(|name| &**name).collect(),
+        };
+        let by_version = matches!(self.axis, Axis::Version);
+        let rank = |code: &usize| match by_version {
+            true => (Reverse(*code), ""),
+            false => (Reverse(self.cases[*code].0 as usize), texts[*code]),
+        };
+        let codes = (0..self.cases.len()).filter(|code| self.cases[*code].0 > 0);
+        let mut codes: Vec<usize> = codes.collect();
+        let others = codes.len().saturating_sub(most);
+        if others > 0 {
+            codes.select_nth_unstable_by_key(most, rank);
+            codes.truncate(most);
+        }
+        codes.sort_unstable_by_key(rank);
+        if by_version {
+            codes.reverse();
+        }
+        let mut places = vec![codes.len() as u32; self.cases.len()];
+        let mut keys = Vec::with_capacity(codes.len());
+        for (place, code) in (0..).zip(codes) {
+            places[code] = place;
+            keys.push(match by_version {
+                true => code.to_string(),
+                false => texts[code].to_owned(),
+            });
+        }
+        let mut entries: Vec<Value> = keys.iter().map(|key| json!({ "key": key })).collect();
+        if others > 0 {
+            entries.push(json!({ "key": null, "others": others, "select": { "not": keys } }));
+        }
+        Layout {
+            entries,
+            first: 0,
+            places,
+        }
+    }
+}
+
+/// The rows or columns of a report, in order.
+#[derive(Default)]
+pub(super) struct Layout {
+    pub entries: Vec<Value>,
+    /// The code of `places[0]`.
+    first: i64,
+    places: Vec<u32>,
+}
+
+impl Layout {
+    /// Includes empty periods, both between events and up to the bounds of the query's `during`.
+    fn of_periods(calendar: &Calendar, range: Option<(i64, i64)>, scope: Scope<'_>) -> Layout {
+        let Some((oldest, mut last)) = range else {
+            return Layout::default();
+        };
+        let mut first = oldest;
+        if !calendar.recurs() {
+            let during = scope.query.during;
+            let times = during.resolve(&scope.query.zone());
+            if during.from.is_some() {
+                first = first.min(calendar.period(times.start));
+            }
+            if during.to.is_some() {
+                last = last.max(calendar.period(scope.as_of.min(times.end - 1)));
+            }
+        }
+        first = first.max(last + 1 - MAX_PERIODS as i64);
+        let entries = (first..=last).map(|period| period_entry(calendar, period));
+        let mut entries: Vec<Value> = entries.collect();
+        let places = (0..entries.len() as u32).collect();
+        if oldest < first {
+            let select = json!({ "before": calendar.key(first) });
+            entries.push(json!({ "key": null, "others": first - oldest, "select": select }));
+        }
+        Layout {
+            entries,
+            first,
+            places,
+        }
+    }
+
+    /// The index of a tallied code's entry.
+    pub fn place(&self, code: i64) -> usize {
+        let place = self.places.get((code - self.first) as usize);
+        place.map_or(self.entries.len() - 1, |place| *place as usize)
+    }
+}
+
+pub(super) fn period_entry(calendar: &Calendar, period: i64) -> Value {
+    let mut entry = json!({ "key": calendar.key(period) });
+    if !calendar.recurs() {
+        entry["from"] = instant(calendar.start(period));
+        entry["to"] = instant(calendar.start(period + 1));
+    }
+    entry
+}

@@ -1,0 +1,71 @@
+//! How many paths started, ended and converted in each period.
+
+use super::axis::{MAX_PERIODS, period_entry};
+use super::statistics::instant;
+use super::{ReportError, Scope};
+use crate::calendar::Calendar;
+use crate::query::Volume;
+use serde_json::{Value, json};
+use std::ops::Range;
+
+pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<Value, ReportError> {
+    let periods = periods(scope, asked)?;
+    // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
+    let bounds = periods
+        .iter()
+        .flat_map(|(_, range)| [range.start, range.end]);
+    let mut bounds: Vec<i64> = bounds.collect();
+    bounds.sort_unstable();
+    bounds.dedup();
+    let slot = |time: i64| bounds.partition_point(|bound| *bound <= time);
+    let mut counts = vec![[0_u64; 3]; bounds.len() + 1];
+    let (goals, exits) = (scope.goals(), scope.exits());
+    let mut open = 0_u64;
+    scope.log.each(|case| {
+        counts[slot(case.times[0])][0] += 1;
+        match exits.time(case) {
+            Some(time) => counts[slot(time)][1] += 1,
+            None => open += 1,
+        }
+        if let Some(at) = goals
+            .as_ref()
+            .and_then(|goals| goals.first(case.activities))
+        {
+            counts[slot(case.times[at])][2] += 1;
+        }
+    });
+    let rows = periods.into_iter().map(|(mut row, range)| {
+        let slots = slot(range.start)..slot(range.end);
+        let sum = |kind: usize| slots.clone().map(|slot| counts[slot][kind]).sum::<u64>();
+        row["entered"] = sum(0).into();
+        row["exited"] = sum(1).into();
+        if goals.is_some() {
+            row["converted"] = sum(2).into();
+        }
+        row
+    });
+    Ok(json!({ "open": open, "periods": rows.collect::<Value>() }))
+}
+
+fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<(Value, Range<i64>)>, ReportError> {
+    if asked.period.recurs() || asked.periods.max(asked.ranges.len()) > MAX_PERIODS {
+        return Err(ReportError::Invalid(format!(
+            "volume: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods` or \
+             `ranges`"
+        )));
+    }
+    let zone = scope.query.zone();
+    if !asked.ranges.is_empty() {
+        let ranges = asked.ranges.iter().map(|span| span.resolve(&zone));
+        let entry =
+            |range: &Range<i64>| json!({ "from": instant(range.start), "to": instant(range.end) });
+        return Ok(ranges.map(|range| (entry(&range), range)).collect());
+    }
+    let calendar = Calendar::new(asked.period, &zone);
+    let end = calendar.period(scope.as_of) + 1;
+    let periods = (end - asked.periods as i64..end).map(|period| {
+        let range = calendar.start(period)..calendar.start(period + 1);
+        (period_entry(&calendar, period), range)
+    });
+    Ok(periods.collect())
+}

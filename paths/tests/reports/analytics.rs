@@ -1,0 +1,459 @@
+//! Pivot tables, funnels, cohorts, attribution, totals and volume against naive references. Each number's filter must
+//! also select exactly the cases that the reference counted.
+
+use super::sample::{GOAL, Path, Sample, TICK, ZONES, assert_near, list, paths};
+use super::{NAMES, best};
+use jiff::ToSpan as _;
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const AXES: [&str; 16] = [
+    "activity",
+    "next",
+    "first",
+    "last",
+    "version",
+    "vars.plan",
+    "hour",
+    "weekday",
+    "day",
+    "week",
+    "month",
+    "quarter",
+    "year",
+    "begun_hour",
+    "begun_weekday",
+    "begun_week",
+];
+
+impl Sample {
+    /// `at` lists the cell's axes and keys, and `only` is the activity that counts, if any.
+    fn check_cell(&self, cell: &Value, at: &[(&str, &Value)], only: Option<usize>) {
+        let events = |path: &Path| -> Vec<usize> {
+            let events = (0..path.events.len())
+                .filter(|event| only.is_none_or(|only| path.events[*event].0 == only));
+            events
+                .filter(|event| {
+                    at.iter()
+                        .all(|(by, key)| **key == self.key(by, path, *event))
+                })
+                .collect()
+        };
+        let filter = |metric: &str| json!({ "cell": { "at": at, "metric": metric, "activities": only.map(|only| NAMES[only]) } });
+        let is_in = |path: &Path| !events(path).is_empty();
+        if cell.is_null() {
+            return assert!(!self.paths.iter().any(is_in), "{at:?}");
+        }
+        self.check(&cell["cases"], filter("cases"), is_in);
+        self.check(&cell["ended"], filter("ended"), |path| {
+            events(path).contains(&(path.events.len() - 1))
+        });
+        self.check(&cell["converted"], filter("converted"), |path| {
+            is_in(path) && path.goal().is_some()
+        });
+        self.check(&cell["value"]["n"], filter("value"), |path| {
+            is_in(path) && path.amount().is_some()
+        });
+        let counted = || self.paths.iter().filter(|path| is_in(path));
+        assert_eq!(
+            cell["times"],
+            counted().map(|path| events(path).len()).sum::<usize>()
+        );
+        assert_near(
+            &cell["value"]["sum"],
+            counted().filter_map(Path::amount).sum(),
+        );
+        let waits = |path: &Path| -> Vec<i64> {
+            let wait = |at: usize| Some(path.events.get(at + 1)?.1 - path.events[at].1);
+            events(path).into_iter().filter_map(wait).collect()
+        };
+        let waiting = counted().filter(|path| !waits(path).is_empty()).count();
+        self.check(&json!(waiting), filter("wait"), |path| {
+            !waits(path).is_empty()
+        });
+        assert_eq!(
+            cell["wait"]["median"].as_f64(),
+            median(counted().flat_map(waits))
+        );
+        let durations = counted().map(|path| path.last().1 - path.events[0].1);
+        assert_eq!(cell["duration"]["median"].as_f64(), median(durations));
+    }
+}
+
+fn median(values: impl Iterator<Item = i64>) -> Option<f64> {
+    let mut values: Vec<i64> = values.collect();
+    values.sort_unstable();
+    let high = *values.get(values.len() / 2)?;
+    Some((values[(values.len() - 1) / 2] + high) as f64 / 2.0)
+}
+
+fn check_pivot(paths: Vec<Path>, zone: &str, rows: &str, columns: &str, only: Option<usize>) {
+    let pivot =
+        json!({ "rows": rows, "columns": columns, "activities": only.map(|only| NAMES[only]) });
+    let sample = Sample::new(paths, zone, json!({ "pivot": pivot }));
+    let found = sample.report("pivot", Value::Null);
+    let row_keys = list(&found["rows"])
+        .iter()
+        .map(|row| Some((rows, &row["key"])));
+    let lines = list(&found["table"]).iter().chain([&found["all"]]);
+    for (row, line) in row_keys.chain([None]).zip(lines) {
+        sample.check_cell(&line["all"], row.as_slice(), only);
+        let times = list(&line["cells"])
+            .iter()
+            .filter_map(|cell| cell["times"].as_u64());
+        assert_eq!(
+            times.sum::<u64>(),
+            line["all"]["times"].as_u64().unwrap_or_default()
+        );
+        for (column, cell) in list(&found["columns"]).iter().zip(list(&line["cells"])) {
+            // Empty cells are covered by the sum above.
+            if !cell.is_null() {
+                let at: Vec<_> = row.into_iter().chain([(columns, &column["key"])]).collect();
+                sample.check_cell(cell, &at, only);
+            }
+        }
+    }
+    for two in list(&found["columns"]).windows(2) {
+        assert_eq!(two[0]["to"], two[1]["from"], "the axis has a gap");
+    }
+}
+
+fn check_funnel(
+    paths: Vec<Path>,
+    zone: &str,
+    steps: &[Vec<usize>],
+    window: i64,
+    limits: &[Option<i64>],
+) {
+    let names: Vec<Vec<&str>> = steps
+        .iter()
+        .map(|step| step.iter().map(|a| NAMES[*a]).collect())
+        .collect();
+    let asked = json!({ "steps": names, "window_s": window, "step_windows_s": limits });
+    let mut funnel = asked.clone();
+    (funnel["mode"], funnel["by"], funnel["over"]) =
+        (json!("window"), json!("vars.plan"), json!("month"));
+    let sample = Sample::new(paths, zone, json!({ "funnel": funnel }));
+    let fits = |events: &[(usize, i64)], places: &[usize]| {
+        let mut waits = places
+            .windows(2)
+            .map(|two| events[two[1]].1 - events[two[0]].1)
+            .zip(limits);
+        events[places[places.len() - 1]].1 - events[places[0]].1 <= window
+            && waits.all(|(wait, limit)| limit.is_none_or(|limit| wait <= limit))
+    };
+    let depth = |events: &[(usize, i64)]| best(events, steps, &|places| fits(events, places)).len();
+    // A path is in progress if taking the next step right now would count.
+    let in_progress = |path: &Path| {
+        let reached = depth(&path.events);
+        let next = steps.get(reached).map(|step| (step[0], sample.now()));
+        depth(&[path.events.as_slice(), next.as_slice()].concat()) > reached
+    };
+    let filter = |key: &str, step: usize, at: Value| {
+        let mut funnel = asked.clone();
+        (funnel[key], funnel["at"]) = (json!(step), at);
+        json!({ "funnel": funnel })
+    };
+    let found = &sample.report("funnel", Value::Null)[0];
+    for (at, row) in list(&found["steps"]).iter().enumerate() {
+        let step = at + 1;
+        let stopped = |path: &Path| depth(&path.events) == step;
+        sample.check(
+            &row["reached"],
+            filter("reached", step, json!([])),
+            |path| depth(&path.events) >= step,
+        );
+        if let (Some(dropped), Some(waiting)) =
+            (row["dropped"].as_u64(), row["in_progress"].as_u64())
+        {
+            let lost = json!(dropped - waiting);
+            sample.check(&lost, filter("lost", step, json!([])), |path| {
+                stopped(path) && !in_progress(path)
+            });
+        }
+        let mut over_time = 0;
+        for group in list(&found["groups"]) {
+            let filter_of = |key: &str| filter(key, step, json!([["vars.plan", group["key"]]]));
+            let is_in = |path: &Path| group["key"] == path.plan;
+            sample.check(&group["reached"][at], filter_of("reached"), |path| {
+                is_in(path) && depth(&path.events) >= step
+            });
+            let waits = |path: &Path| is_in(path) && stopped(path) && in_progress(path);
+            sample.check(&group["in_progress"][at], filter_of("in_progress"), waits);
+            for period in list(&group["periods"]) {
+                let both = json!([["vars.plan", group["key"]], ["month", period["key"]]]);
+                over_time += period["reached"][at].as_u64().expect("a count");
+                if !limits.is_empty() {
+                    // Several attempts may get equally far, so the reference cannot say which one dates the path.
+                    let selected = sample.report("cases", filter("reached", step, both));
+                    assert_eq!(selected["total"], period["reached"][at]);
+                    continue;
+                }
+                sample.check(
+                    &period["reached"][at],
+                    filter("reached", step, both),
+                    |path| {
+                        let places =
+                            best(&path.events, steps, &|places| fits(&path.events, places));
+                        is_in(path)
+                            && places.len() >= step
+                            && period["key"] == sample.key("month", path, places[0])
+                    },
+                );
+            }
+        }
+        assert_eq!(row["reached"], over_time);
+    }
+}
+
+fn check_cohorts(paths: Vec<Path>, zone: &str, unit: &str) {
+    let sample = Sample::new(
+        paths,
+        zone,
+        json!({ "cohorts": { "period": unit, "periods": 3 } }),
+    );
+    let found = sample.report("cohorts", Value::Null);
+    let sizes = list(&found).iter().filter_map(|row| row["size"].as_u64());
+    assert_eq!(sizes.sum::<u64>(), sample.paths.len() as u64);
+    for row in list(&found) {
+        let span = |at: usize| json!({ "from": row["bounds"][at], "to": row["bounds"][at + 1] });
+        let is_in = |path: &Path| row["cohort"] == sample.period(unit, path.events[0].1);
+        sample.check(&row["size"], json!({ "begun": span(0) }), is_in);
+        let converted = json!({ "begun": span(0), "converted": true });
+        sample.check(&row["converted"], converted, |path| {
+            is_in(path) && path.goal().is_some()
+        });
+        let member = sample
+            .paths
+            .iter()
+            .find(|path| is_in(path))
+            .expect("a member");
+        let now = sample.period(unit, sample.now());
+        for age in 0..=3 {
+            let later = if unit == "week" {
+                (age as i64).weeks()
+            } else {
+                (age as i64).months()
+            };
+            let key = sample.period(
+                unit,
+                (&sample.local(member.events[0].1) + later)
+                    .timestamp()
+                    .as_second(),
+            );
+            let is_then = |event: &(usize, i64)| sample.period(unit, event.1) == key;
+            let active = json!({ "begun": span(0), "touching": span(age) });
+            let found = &row[format!("active_in_{unit}")][age];
+            sample.check(found, active, |path| {
+                is_in(path) && path.events.iter().any(is_then)
+            });
+            let converted = json!({ "begun": span(0), "converted_at": span(age) });
+            let found = &row[format!("converted_in_{unit}")][age];
+            sample.check(found, converted, |path| {
+                is_in(path) && path.goal().is_some_and(|at| is_then(&path.events[at]))
+            });
+            assert_eq!(Some(age as u64) < row["complete"].as_u64(), key < now);
+            assert_eq!(Some(age as u64) < row["started"].as_u64(), key <= now);
+        }
+    }
+}
+
+fn check_attribution(paths: Vec<Path>, window: i64) {
+    let channels = ["ask", "call", "é"];
+    let asked = json!({ "channels": ["ask", "ca*", "é"], "window_s": window });
+    let sample = Sample::new(paths, "UTC", json!({ "attribution": asked }));
+    // `None` for a path that did not convert.
+    let touches = |path: &Path| -> Option<Vec<&str>> {
+        let goal = path.goal()?;
+        let recent = path.events[..goal]
+            .iter()
+            .filter(|event| path.events[goal].1 - event.1 <= window);
+        Some(
+            recent
+                .map(|event| NAMES[event.0])
+                .filter(|name| channels.contains(name))
+                .collect(),
+        )
+    };
+    let filter = |channel: Option<&str>, model: &str| {
+        let mut credited = asked.clone();
+        (credited["channel"], credited["model"]) = (json!(channel), json!(model));
+        json!({ "credited": credited })
+    };
+    let found = sample.report("attribution", Value::Null);
+    sample.check(&found["unattributed"], filter(None, "linear"), |path| {
+        touches(path).is_some_and(|all| all.is_empty())
+    });
+    for channel in channels {
+        for model in ["first_touch", "last_touch", "linear"] {
+            let credit = |path: &Path| {
+                let all = touches(path).unwrap_or_default();
+                let credited = match model {
+                    "first_touch" => &all[..all.len().min(1)],
+                    "last_touch" => &all[all.len().saturating_sub(1)..],
+                    _ => &all[..],
+                };
+                credited.iter().filter(|touch| **touch == channel).count() as f64
+                    / credited.len().max(1) as f64
+            };
+            let paths = || sample.paths.iter();
+            assert_near(&found["models"][model][channel], paths().map(credit).sum());
+            let value = paths().map(|path| credit(path) * path.amount().unwrap_or_default());
+            assert_near(&found["value"]["models"][model][channel], value.sum());
+            let count = paths().filter(|path| credit(path) > 0.0).count();
+            sample.check(&json!(count), filter(Some(channel), model), |path| {
+                credit(path) > 0.0
+            });
+        }
+    }
+    for shares in found["value"]["models"]
+        .as_object()
+        .expect("models")
+        .values()
+    {
+        let shares = shares.as_object().expect("channels").values();
+        assert_near(
+            &found["value"]["total"],
+            shares.filter_map(Value::as_f64).sum(),
+        );
+    }
+}
+
+fn check_volume(paths: Vec<Path>, zone: &str, after: i64) {
+    let config = json!({ "volume": { "period": "week", "periods": 30 }, "ends": { "at": "drop", "after_s": after } });
+    let sample = Sample::new(paths, zone, config);
+    let exit = |path: &Path| match path.last() {
+        (activity, time) if NAMES[activity] == "drop" => Some(time),
+        (_, time) => Some(time + after).filter(|end| *end < sample.now()),
+    };
+    let found = sample.report("volume", Value::Null);
+    sample.check(&found["open"], json!({ "open": true }), |path| {
+        exit(path).is_none()
+    });
+    assert_eq!(
+        found["periods"][29]["key"],
+        sample.period("week", sample.now())
+    );
+    for row in list(&found["periods"]) {
+        let span = json!({ "from": row["from"], "to": row["to"] });
+        let is_then = |time: i64| row["key"] == sample.period("week", time);
+        sample.check(&row["entered"], json!({ "begun": span }), |path| {
+            is_then(path.events[0].1)
+        });
+        sample.check(&row["exited"], json!({ "exited": span }), |path| {
+            exit(path).is_some_and(is_then)
+        });
+        let converted = |path: &Path| path.goal().is_some_and(|at| is_then(path.events[at].1));
+        sample.check(
+            &row["converted"],
+            json!({ "converted_at": span }),
+            converted,
+        );
+    }
+}
+
+/// Totals of the events between two days, which are written without an offset.
+fn check_totals(paths: Vec<Path>, zone: &str) {
+    let (from, to) = ("2026-01-10", "2026-03-01");
+    let sample = Sample::new(paths, zone, json!({ "during": { "from": from, "to": to } }));
+    let events = |path: &Path| -> BTreeMap<usize, usize> {
+        let events = path.events.iter().enumerate();
+        let events = events
+            .filter(|(_, event)| (from..to).contains(&sample.period("day", event.1).as_str()));
+        events.map(|(at, event)| (at, event.0)).collect()
+    };
+    let is_in = |path: &Path| !events(path).is_empty();
+    let found = sample.report("totals", Value::Null);
+    sample.check(&found["cases"], json!({}), is_in);
+    assert_eq!(found["customers"], found["cases"]);
+    assert_eq!(
+        found["events"],
+        sample
+            .paths
+            .iter()
+            .map(|path| events(path).len())
+            .sum::<usize>()
+    );
+    let converted = |path: &Path| events(path).values().any(|activity| *activity == GOAL);
+    sample.check(&found["converted"], json!({ "converted": true }), converted);
+    let valued = json!({ "vars": { "amount": {} } });
+    sample.check(&found["value"]["n"], valued, |path| {
+        is_in(path) && path.amount().is_some()
+    });
+    let amounts: Vec<f64> = sample
+        .paths
+        .iter()
+        .filter(|path| is_in(path))
+        .filter_map(Path::amount)
+        .collect();
+    assert_near(&found["value"]["sum"], amounts.iter().sum());
+    assert_near(
+        &found["value"]["mean"],
+        amounts.iter().sum::<f64>() / amounts.len().max(1) as f64,
+    );
+    assert_eq!(
+        found["value"]["max"].as_f64(),
+        amounts.into_iter().reduce(f64::max)
+    );
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    #[test]
+    fn pivot_cells_count_and_select_the_same_paths(
+        paths in paths(),
+        zone in select(&ZONES[..]),
+        rows in select(&AXES[..]),
+        columns in select(&AXES[..]),
+        only in prop::option::weighted(0.3, 0..NAMES.len()),
+    ) {
+        check_pivot(paths, zone, rows, columns, only);
+    }
+
+    #[test]
+    fn split_funnels_respect_every_window(
+        paths in paths(),
+        zone in select(&ZONES[..]),
+        steps in vec(vec(0..NAMES.len(), 1..4), 2..5),
+        window in 0..16_i64,
+        limits in prop::option::of(vec(prop::option::of((0..6_i64).prop_map(|ticks| ticks * TICK)), 3)),
+    ) {
+        let limits = limits.map(|limits| limits[..steps.len() - 1].to_vec());
+        check_funnel(paths, zone, &steps, window * TICK, &limits.unwrap_or_default());
+    }
+
+    #[test]
+    fn cohorts_follow_the_calendar(paths in paths(), zone in select(&ZONES[..]), unit in select(vec!["week", "month"])) {
+        check_cohorts(paths, zone, unit);
+    }
+
+    #[test]
+    fn attribution_credits_the_touches_before_the_first_goal(paths in paths(), window in 0..12_i64) {
+        check_attribution(paths, window * TICK);
+    }
+
+    #[test]
+    fn volume_counts_paths_when_they_start_and_end(paths in paths(), zone in select(&ZONES[..]), after in 1..20_i64) {
+        check_volume(paths, zone, after * TICK);
+    }
+
+    #[test]
+    fn totals_count_only_the_events_in_range(paths in paths(), zone in select(&ZONES[..])) {
+        check_totals(paths, zone);
+    }
+
+    #[test]
+    fn periods_are_named_correctly_in_any_century(
+        seconds in -9_000_000_000..9_000_000_000_i64,
+        zone in select(&ZONES[..]),
+    ) {
+        let path = Path { events: vec![(0, seconds)], plan: "", amount: "" };
+        for unit in &AXES[6..13] {
+            check_pivot(vec![path.clone()], zone, unit, "activity", None);
+        }
+    }
+}
