@@ -153,9 +153,11 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   await steps.nth(2).getByText("ordered").waitFor();
   await user.click(user.button("Move ordered up"));
   await steps.nth(2).getByText("53", { exact: true }).waitFor();
-  await steps.nth(1).getByText("30 customers dropped off, 36 %.").waitFor();
+  // They started 20 days ago, and the window is 30 days.
+  await steps.nth(1).getByText("30 customers still within the window, 36 %.").waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.page.getByLabel("Conversion window").selectOption({ label: "1 d" });
+  await steps.nth(1).getByText("83 customers dropped off, 100 %.").waitFor();
   await steps.nth(2).getByText("0", { exact: true }).waitFor();
   await user.click(user.button("Consecutive"));
   await steps.nth(2).getByText("40", { exact: true }).waitFor();
@@ -212,6 +214,8 @@ test("every number opens the customers that it counted", async () => {
   await user.open(`${here}#view=paths`);
   await opens(user.page.locator("tbody tr").nth(1).getByRole("link", { name: "30" }), "30 customers");
   await user.open(`${here}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid`);
+  await opens(user.link("30 customers still within the window"), "30 customers");
+  await user.open(`${here}#view=funnel&step=shop.seen&step=shop.ordered&step=shop.paid&within=7d`);
   await opens(user.link("30 customers dropped off"), "30 customers");
   await user.open(`${here}#view=flow&as=table&from=shop.ordered`);
   await opens(user.page.getByRole("row", { name: "1 ordered path ends" }).getByRole("link"), "30 customers");

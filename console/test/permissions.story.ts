@@ -84,6 +84,8 @@ const routes = (): Route[] => [
   { page: "home" },
   ...pathViews.map((view): Route => ({ page: "paths", view })),
   { page: "paths", stages: "welcome", view: "funnel" },
+  { page: "definitions" },
+  { page: "definition", name: "trial" },
   { page: "dashboard" },
   { page: "journeys" },
   { page: "journey", name: "welcome", at: "new" },

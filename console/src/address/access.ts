@@ -11,6 +11,8 @@ export const useCan = (permission: string | undefined) => usePermissions()(permi
 
 const pageNeeds: Partial<Record<Route["page"], string>> = {
   paths: "paths.read",
+  definitions: "paths.read",
+  definition: "paths.read",
   dashboard: "reports.read",
   journeys: "journeys.read",
   journey: "journeys.read",

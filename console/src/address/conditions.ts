@@ -4,6 +4,17 @@ import { parseDay } from "../words/times";
 /** Names of activities, or one of them. */
 type Names = string | readonly string[];
 
+interface TimeRange {
+  from?: string;
+  to?: string;
+}
+
+/** A row or column of a report: its axis, and its key or else the remainder of the axis. */
+export type Place = readonly [axis: string, key: string | { not?: readonly string[]; before?: string }];
+
+/** The number of a funnel step, under the key that says what happened there. */
+export type Depth = Partial<Record<"reached" | "stopped" | "in_progress" | "lost", number>>;
+
 /** The conditions that the console makes itself; others come from addresses that people write. */
 export interface Condition {
   has?: Names;
@@ -13,9 +24,16 @@ export interface Condition {
   directly?: readonly [from: string, to: string];
   path?: readonly string[];
   flow?: { report: string; anchor?: string; link: readonly [step: number, from: string, to: string] };
-  funnel?: { steps: readonly Names[]; window_s?: number; strict?: boolean; reached?: number; stopped?: number };
-  begun?: { from?: string; to?: string };
-  event?: { is?: string; next?: string; at?: { from?: string; to?: string } };
+  funnel?: { steps: readonly Names[]; window_s?: number; strict?: boolean; at?: readonly Place[] } & Depth;
+  cell?: { at?: readonly Place[]; metric?: string; activities?: Names };
+  credited?: { channel?: string | null; model?: string };
+  converted?: boolean;
+  converted_at?: TimeRange;
+  exited?: TimeRange;
+  open?: boolean;
+  touching?: TimeRange;
+  begun?: TimeRange;
+  event?: { is?: string; next?: string; at?: TimeRange };
   /** Of the journey in which a path began. */
   version?: number;
   /** Values of variables; `null`: it is unknown. */
@@ -34,12 +52,12 @@ const hour = 3_600_000;
 
 const dayOf = (text: string, later = 0) => parseDay(text, later)?.toISOString();
 
+/** The start of the current hour, which lets a request stay the same for a while. */
+export const thisHour = (now = Date.now()) => Math.floor(now / hour) * hour;
+
 function sinceOf(text: string, now: number): string | undefined {
   const days = /^(\d{1,4})d$/.exec(text)?.[1];
-  // to the hour, so that the question stays the same for a while
-  return days === undefined
-    ? dayOf(text)
-    : new Date(Math.floor(now / hour) * hour - Number(days) * 24 * hour).toISOString();
+  return days === undefined ? dayOf(text) : new Date(thisHour(now) - Number(days) * 24 * hour).toISOString();
 }
 
 /** A condition of an address; what is no JSON is given back as it is, and the server says what is wrong. */
@@ -62,6 +80,12 @@ export const groupOf = (texts: readonly string[] = [], now = Date.now()): (Condi
 export function othersOf(group: readonly Condition[]): Condition {
   const [first = {}, ...more] = group;
   return more.length === 0 ? { not: first } : { any: group.map((not) => ({ not })) };
+}
+
+/** The time range of an address's `during`. */
+export function rangeOf(during: string, now = Date.now()): TimeRange {
+  const [since = "", until = ""] = during.split("..");
+  return { from: sinceOf(since, now), to: dayOf(until, 1) };
 }
 
 export function conditionsOf({ only = [], since = "", until = "" }: Asked, now = Date.now()): (Condition | string)[] {

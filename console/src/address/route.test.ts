@@ -5,6 +5,9 @@ const workspace = "default";
 const places: WorkspaceRoute[] = [
   { page: "home", workspace },
   { page: "paths", workspace },
+  { page: "paths", workspace, during: "2026-12-01..2026-12-24" },
+  { page: "definitions", workspace },
+  { page: "definition", workspace, name: "trial", title: "Trial & more" },
   {
     page: "paths",
     of: "loan",

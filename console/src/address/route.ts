@@ -67,6 +67,8 @@ export interface PathsPlace {
   /** Only paths that begin in this time: from a day, or so many days ago (`30d`), and until a day that still counts. */
   since?: string;
   until?: string;
+  /** Only events in this time: the last days (`30d`), or two days and all between them (`2026-12-01..2026-12-24`). */
+  during?: string;
   view?: PathView;
   as?: "drawing" | "table";
   measure?: PathMeasure;
@@ -106,6 +108,9 @@ export type Route =
   | { page: "home" }
   | PathsPlace
   | RecordsPlace
+  | { page: "definitions" }
+  // `title`: of a definition that is being created
+  | { page: "definition"; name: string; title?: string }
   | { page: "export"; journey?: string }
   // figures that somebody saved, of paths that began in a time
   | { page: "dashboard"; since?: string; until?: string }
@@ -162,6 +167,10 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return ["/", []];
     case "export":
       return ["/records/export", pairsOf({ journey: place.journey })];
+    case "definitions":
+      return ["/paths/definitions", []];
+    case "definition":
+      return [`/paths/definitions/${name(place.name)}`, pairsOf({ title: place.title })];
     case "records":
     case "paths": {
       // what it may have, in the order in which it is read
@@ -282,6 +291,7 @@ const readPaths = (taker: Taker): PathsPlace => ({
   only: taker.all("only"),
   since: taker.text("since"),
   until: taker.text("until"),
+  during: taker.text("during"),
   view: taker.one("view", pathViews),
   as: taker.one("as", ["drawing", "table"]),
   measure: taker.one("measure", pathMeasures),
@@ -315,6 +325,10 @@ function known(path: string[], taker: Taker): Route | undefined {
       try: taker.whole("try"),
       template: taker.text("template"),
     };
+  }
+  if (first === "paths" && second === "definitions" && more.length <= 1) {
+    const [name] = more;
+    return name === undefined ? { page: "definitions" } : { page: "definition", name, title: taker.text("title") };
   }
   if (more.length > 0) return undefined;
   if (first === "draw" && second === undefined)

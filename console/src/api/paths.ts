@@ -1,5 +1,5 @@
 // The reports of Path Finder, which come as JSON. docs/paths.md says what each figure means.
-import { conditionsOf } from "../address/conditions";
+import { conditionsOf, rangeOf, thisHour } from "../address/conditions";
 import { call } from "./client";
 import { Paths } from "./generated/sojourn/v1/paths_pb";
 import { type AskOptions, type Read, keyOf, useAnswer, useRead } from "./read";
@@ -33,6 +33,8 @@ export interface FunnelStep {
   step: string[];
   reached: number;
   dropped: number | null;
+  /** With a window, how many of `dropped` still have time for the next step. */
+  in_progress?: number | null;
   from_prev: Times | null;
   from_first: Times | null;
 }
@@ -143,6 +145,8 @@ export interface Reports {
     first_event: string | null;
     last_event: string | null;
   };
+  totals: { cases: number; customers: number; events: number; converted?: number };
+  warnings: { message: string }[];
   activities: Record<string, { cases: number; events: number }>;
   start_activities: Record<string, number>;
   end_activities: Record<string, number>;
@@ -178,6 +182,7 @@ interface Request {
   report: string;
   config: string;
   definition: string;
+  definitionText: string;
   journey: string;
   version: number;
   model: string;
@@ -198,6 +203,8 @@ async function ask(request: Request, signal: AbortSignal) {
 export interface Whose {
   workspace: string;
   of?: string;
+  /** The text of an unpublished definition. */
+  text?: string;
   /** The stages of a journey, instead of signals. */
   stages?: string;
   version?: number;
@@ -211,12 +218,17 @@ export interface Whose {
   only?: readonly string[];
   since?: string;
   until?: string;
+  /** Only the events in this time: see `rangeOf`. */
+  during?: string;
 }
 
 function configOf(whose: Whose, config: object): string {
   const filter = conditionsOf(whose);
-  const { hide = [], details } = whose;
+  const { hide = [], details, during } = whose;
   return JSON.stringify({
+    // A number and the list behind it must agree on who still has time.
+    as_of: new Date(thisHour()).toISOString(),
+    ...(during && { during: rangeOf(during) }),
     ...config,
     ...(details && { details }),
     ...(hide.length > 0 && { hide }),
@@ -231,6 +243,7 @@ export function reportRequest(whose: Whose, names: readonly string[], config: ob
     report: names.join(),
     config: configOf(whose, config),
     definition: of,
+    definitionText: whose.text ?? "",
     journey: stages,
     version: stages === "" ? 0 : version,
     model,

@@ -25,6 +25,7 @@ export interface Known {
 const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
   ["Home", { page: "home" }, "home"],
   ["Path Finder", { page: "paths" }, "paths"],
+  ["Path definitions", { page: "definitions" }, "paths"],
   ["Analytics", { page: "paths", view: "figures" }, "figures"],
   ["Dashboard", { page: "dashboard" }, "figures"],
   ["Journeys", { page: "journeys" }, "journeys"],

@@ -34,7 +34,7 @@ const entries: Entry[] = [
     to: { page: "paths" },
     words: "Path Finder",
     icon: "paths",
-    pages: ["paths"],
+    pages: ["paths", "definitions", "definition"],
     has: (place) => !isAnalytics(place),
   },
   {

@@ -8,6 +8,8 @@ export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 const load = {
   home: () => import("../pages/home/home"),
   paths: () => import("../pages/paths/paths"),
+  definitions: () => import("../pages/paths/definitions/list"),
+  definition: () => import("../pages/paths/definitions/editor"),
   dashboard: () => import("../pages/paths/dashboard"),
   journeys: () => import("../pages/journeys/list"),
   journey: () => import("../pages/journeys/journey"),
@@ -57,6 +59,8 @@ function page<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P>
 export const pages: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
   home: page<"home">(load.home),
   paths: page<"paths">(load.paths),
+  definitions: page<"definitions">(load.definitions),
+  definition: page<"definition">(load.definition),
   dashboard: page<"dashboard">(load.dashboard),
   journeys: page<"journeys">(load.journeys),
   journey: page<"journey">(load.journey),

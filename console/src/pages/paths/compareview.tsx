@@ -171,7 +171,7 @@ function Differences({ compared, ...props }: ViewProps & { compared: Compared })
     ),
     saved: [
       [title, ({ figures }) => figures[index] ?? undefined],
-      [`${title}: customers`, ({ cases }) => cases?.[index]],
+      [`${title}: ${names.unit.toLowerCase()}`, ({ cases }) => cases?.[index]],
     ],
   });
   const columns: Column<Difference>[] = [

@@ -2,7 +2,8 @@
 import type { ReactNode } from "react";
 import { type Condition, conditionOf, type PathsPlace } from "../../address";
 import { Chip, Spoken } from "../../components";
-import { dayKey, micros, moment, now } from "../../words/times";
+import { dayKey, now } from "../../words/times";
+import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
 import { END, type Names, START } from "./names";
 import { Pair, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
@@ -31,17 +32,6 @@ function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Na
   );
 }
 
-/** From when until when, in words. */
-function Time({ span = {} }: { span?: { from?: string; to?: string } }) {
-  const words = (text: string) => moment(micros(Date.parse(text)));
-  return (
-    <>
-      {span.from !== undefined && `since ${words(span.from)} `}
-      {span.to !== undefined && `before ${words(span.to)} `}
-    </>
-  );
-}
-
 /** One condition in words; those that nobody wrote a text for are shown as they are. */
 export function Worded({ text, names }: { text: string; names: Names }): ReactNode {
   const span = spans.find(([value]) => value !== "" && value === text);
@@ -50,10 +40,10 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
   if (typeof condition !== "object") return <code>{text}</code>;
   const { directly, path, flow, funnel, begun, event, version, vars, any, not, ...rest } = condition;
   const others = Object.keys(rest);
+  const isKnown = (key: string) => simple.includes(key as Simple) || cellKeys.includes(key);
   const given =
     [directly, path, flow, funnel, begun, event, version, vars, any, not].filter(Boolean).length + others.length;
-  if (given === 0 || others.some((key) => !simple.includes(key as Simple))) return <code>{text}</code>;
-  const step = funnel && (funnel.reached ?? funnel.stopped ?? 0);
+  if (given === 0 || !others.every(isKnown)) return <code>{text}</code>;
   return (
     <>
       {simple.map((key) => {
@@ -102,12 +92,8 @@ export function Worded({ text, names }: { text: string; names: Names }): ReactNo
         </>
       )}
       {flow && <Flow flow={flow} names={names} />}
-      {funnel && step !== undefined && (
-        <>
-          {funnel.reached === undefined ? "dropped off after" : "reached"}{" "}
-          <Step name={listOf(funnel.steps[step - 1]).join(", ")} names={names} />
-        </>
-      )}
+      {funnel && <FunnelWords funnel={funnel} names={names} />}
+      <CellWords condition={condition} names={names} />
     </>
   );
 }
@@ -127,15 +113,42 @@ const today = () => dayKey(now());
 
 type Times = Pick<PathsPlace, "since" | "until">;
 
+const entryLabels = { name: "Entry date", spans, since: "First day", until: "Last day" };
+
+const eventLabels = {
+  name: "Event date",
+  spans: spans.map(
+    ([value, text]) => [value, value === "" ? "All events" : text.replace("Entered", "Events")] as const,
+  ),
+  since: "Events from",
+  until: "Events until",
+};
+
+interface BegunProps {
+  place: Times;
+  change: (next: Times) => void;
+  labels?: typeof eventLabels | typeof entryLabels;
+}
+
+/** When the events happened. */
+function During({ place: { during = "" }, change }: Pick<ViewProps, "place" | "change">) {
+  const [since, until] = during.split("..");
+  const set = (next: Times) => {
+    const days = { since, until, ...next };
+    change({ during: days.until === undefined ? days.since : `${days.since ?? ""}..${days.until}` });
+  };
+  return <Begun place={{ since, until }} change={set} labels={eventLabels} />;
+}
+
 /** When the paths began: a span that ends now, or two days and all between them. */
-export function Begun({ place, change }: { place: Times; change: (next: Times) => void }) {
+export function Begun({ place, change, labels = entryLabels }: BegunProps) {
   const { since = "", until } = place;
   const known = spans.some(([value]) => value === since) && until === undefined;
   const days = known ? undefined : { since, until: until ?? "" };
   return (
     <>
       <select
-        aria-label="Entry date"
+        aria-label={labels.name}
         value={known ? since : "days"}
         onChange={({ target: { value } }) =>
           change(
@@ -143,7 +156,7 @@ export function Begun({ place, change }: { place: Times; change: (next: Times) =
           )
         }
       >
-        {spans.map(([value, text]) => (
+        {labels.spans.map(([value, text]) => (
           <option key={value} value={value}>
             {text}
           </option>
@@ -155,7 +168,7 @@ export function Begun({ place, change }: { place: Times; change: (next: Times) =
           <input
             key={key}
             type="date"
-            aria-label={key === "since" ? "First day" : "Last day"}
+            aria-label={labels[key]}
             value={days[key]}
             // a day that is being typed is none for a moment
             onChange={({ target: { value } }) => value !== "" && change({ [key]: value })}
@@ -270,6 +283,7 @@ export function Conditions({
         add={(text) => set("only", [...only, text])}
       />
       <Begun place={place} change={change} />
+      <During place={place} change={change} />
     </>
   );
 }

@@ -1,11 +1,12 @@
 // Lists paths with their customers, most recently active first.
-import { conditionsOf, Link } from "../../address";
+import { conditionsOf, Link, rangeOf } from "../../address";
 import { AsCommand, Button, type Column, Empty, Panel, savedCells, SaveTable, Shown, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { micros, moment, span } from "../../words/times";
 import { allCases } from "../../api/path-records";
 import { type Case, type Reports, usePathReports } from "../../api/paths";
+import { pathsOf } from "./names";
 import style from "./paths.module.css";
 import { Step } from "./steps";
 import type { ViewProps } from "./view";
@@ -14,17 +15,21 @@ const some = 100;
 const most = 5_000;
 
 function command(
-  { only, hide = [], since, until, of, stages, version, details, model }: ViewProps["place"],
+  { only, hide = [], since, until, during, of, stages, version, details, model }: ViewProps["place"],
   top: number,
 ): string {
   const conditions = conditionsOf({ only, since, until });
   const filters = conditions.map((one) => ` --filter ${quoted(typeof one === "string" ? one : JSON.stringify(one))}`);
+  const events = rangeOf(during ?? "");
   const source = [
     of && ` --definition ${quoted(of)}`,
     stages && ` --stages-of ${quoted(stages)}`,
     stages && version && ` --journey-version ${version}`,
     stages && details && " --details",
     model && ` --model ${quoted(model)}`,
+    events.from && ` --events-since ${events.from}`,
+    events.to && ` --events-until ${events.to}`,
+    conditions.some((one) => /"(in_progress|lost|exited|open)":/.test(JSON.stringify(one))) && " --as-of now",
     ...hide.map((name) => ` --hide ${quoted(name)}`),
   ];
   return `sojourn path customers${source.filter(Boolean).join("")}${filters.join("")} --top ${top}`;
@@ -34,9 +39,9 @@ const time = (text: string) => moment(micros(Date.parse(text)));
 
 /** Counts paths as customers only if each customer has one. */
 function count({ total, customers }: Reports["cases"], isJourney: boolean): string {
-  const paths = isJourney ? many(total, "entry", "entries") : many(total, "path");
-  if (total !== customers) return `${paths} of ${many(customers, "customer")}`;
-  return isJourney ? paths : many(total, "customer");
+  if (!isJourney) return pathsOf({ cases: total, customers });
+  const entries = many(total, "entry", "entries");
+  return total === customers ? entries : `${entries} of ${many(customers, "customer")}`;
 }
 
 function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {

@@ -1,6 +1,6 @@
 // The funnel: who gets from step to step, and how soon.
 import type { CSSProperties } from "react";
-import { type FunnelMode, Link, type WorkspaceRoute } from "../../address";
+import { type Depth, type FunnelMode, Link, type WorkspaceRoute } from "../../address";
 import { Choice, IconButton, Panel, Quiet, Shown } from "../../components";
 import { number } from "../../words/numbers";
 import { span } from "../../words/times";
@@ -34,13 +34,15 @@ interface RowProps {
   move: (to: number) => void;
   remove: () => void;
   /** The condition of those who reached this step, or who stopped at it. */
-  behind: (far: { reached: number } | { stopped: number }) => WorkspaceRoute;
+  behind: (far: Depth) => WorkspaceRoute;
 }
 
 function Row({ row, number: at, first, names, last, move, remove, behind }: RowProps) {
   const name = row.step[0] ?? "";
   const title = names.title(name);
   const { reached, dropped, from_prev: before, from_first: begun } = row;
+  const waiting = row.in_progress ?? 0;
+  const lost = (dropped ?? 0) - waiting;
   const times = [
     before?.median !== undefined && `median ${span(before.median)}`,
     at > 2 && begun?.median !== undefined && `${span(begun.median)} after the first step`,
@@ -69,14 +71,21 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
       />
       {dropped !== null && !last && (
         <p className={own.lost}>
-          {dropped === 0 ? (
-            "No drop-off."
-          ) : (
+          {dropped === 0 && "No drop-off."}
+          {lost > 0 && (
             <>
-              <Link to={behind({ stopped: at })} title="View customers">
-                {names.count(dropped)} dropped off
+              <Link to={behind({ lost: at })} title="View customers">
+                {names.count(lost)} dropped off
               </Link>
-              , {portion(dropped, reached)}.
+              , {portion(lost, reached)}.{" "}
+            </>
+          )}
+          {waiting > 0 && (
+            <>
+              <Link to={behind({ in_progress: at })} title="View customers">
+                {names.count(waiting)} still within the window
+              </Link>
+              , {portion(waiting, reached)}.
             </>
           )}
         </p>
@@ -89,8 +98,7 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
   const { mode = "window", within = usual } = place;
   const steps = place.step ?? suggested(ranked);
   const seconds = secondsOf(within) ?? secondsOf(usual);
-  // with a time there is an answer for each mode
-  const read = usePathReports(place, ["funnel"], { funnel: { steps, window_s: seconds } }, { keep: 2 });
+  const read = usePathReports(place, ["funnel"], { funnel: { steps, window_s: seconds, mode } }, { keep: 2 });
   const asked = { steps, ...(mode === "window" && { window_s: seconds }), ...(mode === "strict" && { strict: true }) };
   const set = (next: string[]) => change({ step: next.length > 0 ? next : undefined });
   return (
@@ -125,7 +133,7 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
       <Panel>
         <Shown read={read}>
           {({ reports }) => {
-            const rows = reports.funnel.find((one) => one.mode === mode)?.steps ?? [];
+            const rows = reports.funnel[0]?.steps ?? [];
             return (
               <ol className={own.funnel}>
                 {rows.map((row, at) => (

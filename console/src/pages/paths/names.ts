@@ -12,7 +12,7 @@ export interface Names {
   title: (name: string) => string;
   /** A colour, as in styles; the same one everywhere. */
   colour: (name: string) => string;
-  /** What a path stands for: "Customers", or "Entries" for a journey, which one customer can enter several times. */
+  /** What is counted: "Customers", "Paths" if some customers have several, or a journey's "Entries". */
   unit: string;
   /** "5 customers", "6 entries". */
   count: (paths: number) => string;
@@ -22,7 +22,11 @@ export interface Names {
 const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
 
 /** `activities`: in the order in which colours are given. `stages`: their titles, if they are the stages of a journey. */
-export function namesOf(activities: readonly string[], stages?: ReadonlyMap<string, string>): Names {
+export function namesOf(
+  activities: readonly string[],
+  stages?: ReadonlyMap<string, string>,
+  severalPaths = false,
+): Names {
   const [first = "", ...others] = activities;
   const parts = first.split(".").slice(0, -1);
   while (parts.length > 0 && !others.every((name) => name.startsWith(`${parts.join(".")}.`))) parts.pop();
@@ -31,8 +35,8 @@ export function namesOf(activities: readonly string[], stages?: ReadonlyMap<stri
   return {
     prefix,
     title: (name) => stages?.get(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
-    unit: stages ? "Entries" : "Customers",
-    count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, "customer")),
+    unit: stages ? "Entries" : severalPaths ? "Paths" : "Customers",
+    count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, severalPaths ? "path" : "customer")),
     colour: (name) => {
       const index = at.get(name) ?? 0;
       const hue = hues[index % hues.length];
@@ -43,6 +47,10 @@ export function namesOf(activities: readonly string[], stages?: ReadonlyMap<stri
     },
   };
 }
+
+/** "5 customers", or "8 paths of 5 customers" if the two differ. */
+export const pathsOf = ({ cases, customers }: { cases: number; customers: number }): string =>
+  cases === customers ? many(cases, "customer") : `${many(cases, "path")} of ${many(customers, "customer")}`;
 
 /** A short name of a path, for its address: the same for the same steps. */
 export function shortName(path: readonly string[]): string {

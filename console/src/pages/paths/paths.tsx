@@ -1,7 +1,7 @@
 // Path Finder: the paths that customers really take.
 import { type ComponentType, useMemo } from "react";
 import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../address";
-import { Button, buttonClass, Choice, Empty, Page, Panel, Shown } from "../../components";
+import { Button, buttonClass, Choice, Empty, Notice, Page, Panel, Shown } from "../../components";
 import { many } from "../../words/numbers";
 import { date, micros, span } from "../../words/times";
 import { type Answered, usePathReports } from "../../api/paths";
@@ -14,7 +14,7 @@ import { FiguresView } from "./figuresview";
 import { FlowView } from "./flowview";
 import { FunnelView } from "./funnelview";
 import { MapView } from "./map";
-
+import { pathsOf } from "./names";
 import style from "./paths.module.css";
 import { Source } from "./source";
 import { useNames } from "./use-names";
@@ -22,7 +22,17 @@ import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
 import { WaitsView } from "./waits";
 
-const base = ["summary", "activities", "start_activities", "end_activities", "dfg", "variants", "throughput"] as const;
+const base = [
+  "summary",
+  "totals",
+  "warnings",
+  "activities",
+  "start_activities",
+  "end_activities",
+  "dfg",
+  "variants",
+  "throughput",
+] as const;
 
 const views: readonly (readonly [PathView, string])[] = [
   ["map", "Map"],
@@ -42,43 +52,26 @@ const rare = 5_000;
 /** Shares of fewer customers say little. */
 const few = 30;
 
-/** Up to this many entries, the page also counts the distinct customers behind them. */
-const mostCounted = 5_000;
-
-function Entries({ place, entries }: { place: ViewProps["place"]; entries: number }) {
-  const listed = usePathReports(
-    place,
-    ["cases"],
-    { cases_top: entries },
-    { when: entries <= mostCounted, every: false },
-  ).data?.reports.cases;
-  const customers = new Set(listed?.cases.map((one) => `${one.identifier}=${one.case}`)).size;
-  return (
-    <>
-      {many(entries, "entry", "entries")}
-      {listed?.total === entries && `, ${many(customers, "customer")}`}
-    </>
-  );
-}
-
 function Summary({
   place,
   summary,
+  totals,
   throughput,
 }: Answered<(typeof base)[number]>["reports"] & Pick<ViewProps, "place">) {
+  const entries = `${many(totals.cases, "entry", "entries")}, ${many(totals.customers, "customer")}`;
   const days = [summary.first_event, summary.last_event].map((at) => (at ? date(micros(Date.parse(at))) : ""));
   const median = throughput.median;
   return (
     <>
-      {place.stages === undefined ? many(summary.cases, "customer") : <Entries place={place} entries={summary.cases} />}{" "}
-      · {many(summary.events, "event")} · {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
+      {place.stages === undefined ? pathsOf(totals) : entries} · {many(summary.events, "event")} ·{" "}
+      {days[0] === days[1] ? days[0] : `${days[0]} to ${days[1]}`}
       {median !== undefined && ` · median duration ${span(median)}`}
     </>
   );
 }
 
 /** What is not in the figures. */
-function Missing({ missingShards, dropped, reports }: Answered<"summary">) {
+function Missing({ missingShards, dropped, reports }: Answered<"summary" | "totals">) {
   const notes = [
     missingShards > 0 && (
       <>
@@ -86,7 +79,8 @@ function Missing({ missingShards, dropped, reports }: Answered<"summary">) {
       </>
     ),
     dropped > 0n && `Excludes ${many(dropped, "older event")}: only the latest 4,096 per customer are kept.`,
-    reports.summary.cases < few && `Small sample: fewer than ${few} customers.`,
+    reports.summary.cases < few &&
+      `Small sample: fewer than ${few} ${reports.totals.cases === reports.totals.customers ? "customers" : "paths"}.`,
   ].filter((note) => note !== false);
   return notes.map((note, at) => (
     // they have no names
@@ -144,14 +138,24 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   const read = usePathReports(place, base, place.all ? { variants_top: rare } : {}, { keep: 2 });
   const log: Log | undefined = read.data?.reports;
   const ranked = useMemo(() => log && rank(log), [log]);
-  const names = useNames(place, ranked?.activities ?? []);
+  const totals = read.data?.reports.totals;
+  const names = useNames(place, ranked?.activities ?? [], totals?.cases !== totals?.customers);
   const change = (next: Partial<PathsPlace>, replace = true) => go({ ...place, ...next }, replace);
   const View = shows[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
-  const narrowed = [place.only, place.hide, place.since, place.until].some((part) => part !== undefined);
+  const narrowed = [place.only, place.hide, place.since, place.until, place.during].some((part) => part !== undefined);
   return (
-    <Page title={title} named={title} beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}>
+    <Page
+      title={title}
+      named={title}
+      actions={
+        <Link to={{ page: "definitions" }} className={buttonClass()}>
+          Definitions
+        </Link>
+      }
+      beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}
+    >
       <div className={style.bar}>
         {log && !empty && (
           <Choice
@@ -169,6 +173,11 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
           <Conditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
         )}
       </div>
+      {read.data?.reports.warnings.map(({ message }) => (
+        <Notice key={message} tone="warn">
+          Check the filters: {message}
+        </Notice>
+      ))}
       <Shown read={read} lines={8}>
         {(data) =>
           empty && narrowed ? (
@@ -179,7 +188,10 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
                   <Button
                     look="primary"
                     onClick={() =>
-                      change({ only: undefined, hide: undefined, since: undefined, until: undefined }, false)
+                      change(
+                        { only: undefined, hide: undefined, since: undefined, until: undefined, during: undefined },
+                        false,
+                      )
                     }
                   >
                     Show all customers

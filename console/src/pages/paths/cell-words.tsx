@@ -1,0 +1,99 @@
+// Describes the conditions that select the paths behind a number in a table, funnel, cohort or attribution report.
+import type { Condition, Place } from "../../address";
+import { micros, moment } from "../../words/times";
+import { END, type Names } from "./names";
+import { Step } from "./steps";
+
+/** The keys that `CellWords` describes. */
+export const cellKeys = ["cell", "credited", "converted", "converted_at", "exited", "open", "touching"];
+
+/** A time range in words. */
+export function Time({ span = {} }: { span?: { from?: string; to?: string } }) {
+  const words = (text: string) => moment(micros(Date.parse(text)));
+  return (
+    <>
+      {span.from !== undefined && `since ${words(span.from)} `}
+      {span.to !== undefined && `before ${words(span.to)} `}
+    </>
+  );
+}
+
+const weekdays = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+
+const activityAxes = new Map([
+  ["activity", "activity"],
+  ["next", "next activity"],
+  ["first", "first activity"],
+  ["last", "last activity"],
+]);
+
+function placeWords([axis, key]: Place, names: Names): string {
+  const label = activityAxes.get(axis) ?? axis.replace(/^vars\./, "").replace(/^begun_/, "entry ");
+  if (typeof key !== "string") return key.before === undefined ? `${label}: other` : `${label} before ${key.before}`;
+  if (key === "") return `${label} is not set`;
+  if (activityAxes.has(axis)) return `${label}: ${key === END ? "none" : names.title(key)}`;
+  return `${label}: ${/^(begun_)?weekday$/.test(axis) ? (weekdays[Number(key) - 1] ?? key) : key}`;
+}
+
+const metrics = new Map([
+  ["ended", "path ends there"],
+  ["converted", "converted"],
+  ["conversion", "converted"],
+  ["wait", "has a next step"],
+  ["value", "has an amount"],
+]);
+
+const depths = [
+  ["reached", "reached"],
+  ["stopped", "got no further than"],
+  ["lost", "dropped off after"],
+  ["in_progress", "still within the window after"],
+] as const;
+
+export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["funnel"]>; names: Names }) {
+  const [key, words] = depths.find(([key]) => funnel[key] !== undefined) ?? depths[0];
+  const step = funnel.steps[(funnel[key] ?? 0) - 1] ?? [];
+  return (
+    <>
+      {words} <Step name={[step].flat().join(", ")} names={names} />
+      {funnel.at?.map((place) => `, ${placeWords(place, names)}`)}
+    </>
+  );
+}
+
+function cellWords({ at = [], activities = [], metric = "" }: NonNullable<Condition["cell"]>, names: Names): string {
+  const counted = [activities].flat().map(names.title).join(" or ");
+  const parts = [counted && `with ${counted}`, ...at.map((place) => placeWords(place, names)), metrics.get(metric)];
+  return parts.filter(Boolean).join(", ") || "all paths";
+}
+
+function creditWords({ channel, model }: NonNullable<Condition["credited"]>, names: Names): string {
+  if (channel === undefined || channel === null) return "converted without a touch";
+  const touch = model === "first_touch" ? "first touch" : model === "last_touch" ? "last touch" : "touch";
+  return `converted with ${touch} ${names.title(channel)}`;
+}
+
+export function CellWords({ condition, names }: { condition: Condition; names: Names }) {
+  const { cell, credited, converted, converted_at: convertedAt, exited, open, touching } = condition;
+  const ranges = [
+    ["active", touching],
+    ["converted", convertedAt],
+    ["ended", exited],
+  ] as const;
+  return (
+    <>
+      {cell && `${cellWords(cell, names)} `}
+      {credited && `${creditWords(credited, names)} `}
+      {converted !== undefined && (converted ? "converted " : "not converted ")}
+      {open !== undefined && (open ? "still open " : "ended ")}
+      {ranges.map(
+        ([words, span]) =>
+          span && (
+            <span key={words}>
+              {words} <Time span={span} />
+            </span>
+          ),
+      )}
+    </>
+  );
+}

@@ -1,0 +1,212 @@
+// The editor of a path definition, as a form or as YAML, with a preview beside it.
+import { useId, useMemo, useState } from "react";
+import { Link, useCan, type WorkspaceRoute } from "../../../address";
+import { call, change, refreshAll, useAnswer } from "../../../api";
+import { Paths } from "../../../api/generated/sojourn/v1/paths_pb";
+import { usePathDefinitions } from "../../../api/paths";
+import {
+  Button,
+  buttonClass,
+  Choice,
+  Decision,
+  Notice,
+  Page,
+  Panel,
+  Shown,
+  TroubleBox,
+  useWho,
+} from "../../../components";
+import { Editor } from "../../../components/editor";
+import { Failed, refusal } from "../../../words/api-error";
+import style from "./definitions.module.css";
+import { DefinitionForm } from "./form";
+import * as model from "./model";
+import { Preview } from "./preview";
+import { type Draft, type Start, useDraft } from "./use-draft";
+
+const views = [
+  ["form", "Form"],
+  ["yaml", "YAML"],
+] as const;
+
+const noRemarks = [] as const;
+
+interface PublishProps {
+  start: Start;
+  text: string;
+  draft: Draft;
+  close: () => void;
+}
+
+function Publish({ start: { workspace, name }, text, draft, close }: PublishProps) {
+  const who = useWho({ why: "What changed", optional: true });
+  const publish = async () => {
+    // The server takes the name from the text, so a different one would replace another definition.
+    if (model.nameIn(text) !== name) {
+      const advice = `Correct any syntax errors in the YAML, and make sure that it says “paths: ${name}”.`;
+      throw new Failed(refusal(`The text does not define ${name}`, advice));
+    }
+    await change(Paths.method.publishDefinition, { workspace, text, note: who.reason, actor: who.actor() });
+    await draft.published(text);
+    void refreshAll();
+  };
+  return (
+    <Decision
+      title={`Publish ${name}`}
+      verb="Publish"
+      needs={who.needs}
+      close={close}
+      act={publish}
+      done={`Published ${name}`}
+    >
+      <p>
+        Reports will use this version for past paths too. Publishing also turns on recording of the definition’s
+        signals.
+      </p>
+      {who.fields}
+    </Decision>
+  );
+}
+
+function Conflict({ actor, draft }: { actor: string | undefined; draft: Draft }) {
+  return (
+    <Notice tone="warn">
+      <p>
+        <b>{actor === undefined ? "Someone published or discarded" : `${actor || "Someone"} changed`} this draft.</b>{" "}
+        Your changes are not saved.
+      </p>
+      <div className={style.chips}>
+        <Button small onClick={() => draft.resolve("theirs")}>
+          Use their version
+        </Button>
+        <Button small onClick={() => draft.resolve("mine")}>
+          Keep mine
+        </Button>
+      </div>
+    </Notice>
+  );
+}
+
+function Workbench({ start }: { start: Start }) {
+  const { workspace, name, maySave } = start;
+  const [{ text, base, saved, conflict, trouble, generation }, draft] = useDraft(start);
+  const live = usePathDefinitions(workspace).data?.definitions.find((one) => one.name === name);
+  const definition = useMemo(() => model.read(text), [text]);
+  const [view, setView] = useState<"form" | "yaml">(definition ? "form" : "yaml");
+  const [dialog, setDialog] = useState<"publish" | "discard">();
+  const close = () => setDialog(undefined);
+  const isChanged = text !== base;
+  const title = definition?.title || name;
+  let status = isChanged ? "Draft saved" : "No changes";
+  if (text !== saved) status = maySave && !conflict && !trouble ? "Saving…" : "Not saved";
+  return (
+    <Page
+      title={title}
+      named={title}
+      beside={`${live ? `Version ${live.version} is live` : "Not published"} · ${status}`}
+      actions={
+        <>
+          <Link to={{ page: "definitions" }} className={buttonClass()}>
+            All definitions
+          </Link>
+          {live && (
+            <Link to={{ page: "paths", of: name }} className={buttonClass()}>
+              View paths
+            </Link>
+          )}
+          {isChanged && <Button onClick={() => setDialog("discard")}>Discard draft…</Button>}
+          <Button
+            needs="paths.publish"
+            look="primary"
+            disabled={!isChanged || conflict !== undefined}
+            onClick={() => setDialog("publish")}
+          >
+            Publish…
+          </Button>
+        </>
+      }
+    >
+      {!maySave && <Notice tone="warn">You can try changes in the preview, but you can’t save them.</Notice>}
+      {conflict && <Conflict actor={conflict.theirs?.actor} draft={draft} />}
+      {trouble && <TroubleBox trouble={trouble} again={() => void draft.save(true)} />}
+      <div>
+        <Choice label="Editor" value={view} options={views} choose={setView} />
+      </div>
+      <div className={style.columns}>
+        <div className={style.stack}>
+          {view === "yaml" ? (
+            <Panel flush>
+              <div className={style.yaml}>
+                <Editor
+                  key={generation}
+                  ref={null}
+                  initial={text}
+                  label="Definition as YAML"
+                  remarks={noRemarks}
+                  onText={(current) => draft.edit(current.text)}
+                  onCursor={() => undefined}
+                  complete={() => Promise.resolve(undefined)}
+                />
+              </div>
+            </Panel>
+          ) : definition ? (
+            <DefinitionForm
+              workspace={workspace}
+              definition={definition}
+              edit={(edit) => draft.edit(model.apply(draft.state.text, edit))}
+            />
+          ) : (
+            <Notice tone="warn">
+              The form cannot show this text, because it has errors or aliases. Edit it as YAML.
+            </Notice>
+          )}
+        </div>
+        <Preview workspace={workspace} text={text} definition={definition} />
+      </div>
+      {dialog === "publish" && <Publish start={start} text={text} draft={draft} close={close} />}
+      {dialog === "discard" && (
+        <Decision
+          title="Discard the draft"
+          verb="Discard draft"
+          danger
+          close={close}
+          act={() => draft.discard()}
+          done="Discarded the draft"
+        >
+          <p>The draft is shared, so this also discards other people’s unpublished changes.</p>
+        </Decision>
+      )}
+    </Page>
+  );
+}
+
+async function load(workspace: string, name: string, signal: AbortSignal) {
+  const [{ definitions }, { drafts }] = await Promise.all([
+    call(Paths.method.listDefinitions, { workspace }, signal),
+    call(Paths.method.listDefinitionDrafts, { workspace, name }, signal),
+  ]);
+  const isPublished = definitions.some((one) => one.name === name);
+  const live = isPublished ? await call(Paths.method.getDefinition, { workspace, name }, signal) : undefined;
+  return { live: live?.definition?.text, draft: drafts[0] };
+}
+
+export default function DefinitionPage({ place }: { place: Extract<WorkspaceRoute, { page: "definition" }> }) {
+  const { workspace, name, title } = place;
+  const maySave = useCan("paths.draft");
+  // Each visit reads afresh, since editing a cached draft would end in a conflict.
+  const read = useAnswer(["definition", workspace, name, useId()], (signal) => load(workspace, name, signal), {
+    every: false,
+  });
+  if (!read.data) {
+    return (
+      <Page title={name} named={name}>
+        <Shown read={read} lines={8}>
+          {() => null}
+        </Shown>
+      </Page>
+    );
+  }
+  const { live, draft } = read.data;
+  const base = live ?? model.starter(name, title);
+  return <Workbench key={`${workspace}/${name}`} start={{ workspace, name, base, draft, maySave }} />;
+}

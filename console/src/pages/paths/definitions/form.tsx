@@ -1,0 +1,298 @@
+// The form for a path definition: its stages, touchpoints, goal, ends and variables.
+import { useId, useState } from "react";
+import { fieldExpression, useCatalogue } from "../../../api/catalogue";
+import { Button, Check, Chip, IconButton, Panel, Quiet, SelectField, TextField } from "../../../components";
+import style from "./definitions.module.css";
+import * as model from "./model";
+
+interface Props {
+  definition: model.Definition;
+  edit: (edit: model.Edit) => void;
+}
+
+interface SignalsProps {
+  label: string;
+  hint?: string;
+  signals: readonly string[];
+  /** The ID of a list of known signal types. */
+  known: string;
+  /** A sequence may name a type more than once. */
+  repeatable?: boolean;
+  set: (signals: string[]) => void;
+}
+
+function Signals({ label, hint, signals, known, repeatable, set }: SignalsProps) {
+  const [typed, setTyped] = useState("");
+  const add = () => {
+    const all = [...signals, ...typed.split(/[\s,]+/).filter((type) => type !== "")];
+    if (all.length > signals.length) set(repeatable ? all : [...new Set(all)]);
+    setTyped("");
+  };
+  return (
+    <div className={style.signals}>
+      <TextField
+        label={label}
+        hint={hint}
+        code
+        list={known}
+        placeholder="Type or choose a signal, then press Enter"
+        value={typed}
+        onChange={({ target }) => setTyped(target.value)}
+        onKeyDown={({ key }) => key === "Enter" && add()}
+        onBlur={add}
+      />
+      {signals.length > 0 && (
+        <div className={style.chips}>
+          {signals.map((type, at) => (
+            // oxlint-disable-next-line react/no-array-index-key
+            <Chip key={at} description={type} remove={() => set(signals.filter((_, other) => other !== at))}>
+              <code>{type}</code>
+            </Chip>
+          ))}
+        </div>
+      )}
+    </div>
+  );
+}
+
+const triggerLabels: Record<model.Trigger, string> = {
+  on: "Any of the signals",
+  all: "All of the signals, in any order",
+  sequence: "All of the signals, in order",
+};
+
+function StageFields({
+  definition,
+  edit,
+  stage,
+  index,
+  known,
+}: Props & { stage: model.Stage; index: number; known: string }) {
+  const title = stage.name || `stage ${index + 1}`;
+  const isLast = index === definition.stages.length - 1;
+  const move = (to: number) => edit(model.moveStage(index, to));
+  return (
+    <fieldset className={style.stage} aria-label={`Stage ${index + 1}`}>
+      <div className={style.row}>
+        <TextField
+          label="Stage name"
+          value={stage.name}
+          onChange={({ target }) => edit(model.renameStage(definition, index, target.value))}
+        />
+        <SelectField
+          label="Reached by"
+          value={stage.trigger}
+          onChange={({ target }) => edit(model.setTrigger(index, stage, target.value as model.Trigger))}
+        >
+          {model.triggers.map((trigger) => (
+            <option key={trigger} value={trigger}>
+              {triggerLabels[trigger]}
+            </option>
+          ))}
+        </SelectField>
+        <span className={style.tools}>
+          <IconButton
+            small
+            icon="up"
+            label={`Move ${title} up`}
+            disabled={index === 0}
+            onClick={() => move(index - 1)}
+          />
+          <IconButton
+            small
+            icon="down"
+            label={`Move ${title} down`}
+            disabled={isLast}
+            onClick={() => move(index + 1)}
+          />
+          <IconButton
+            small
+            icon="close"
+            label={`Remove ${title}`}
+            onClick={() => edit(model.removeStage(definition, index))}
+          />
+        </span>
+      </div>
+      <Signals
+        label="Signals"
+        signals={stage.signals}
+        known={known}
+        repeatable={stage.trigger === "sequence"}
+        set={(signals) => edit(model.setSignals(index, stage, signals))}
+      />
+      <div className={style.pair}>
+        <TextField
+          label="Condition (optional)"
+          code
+          placeholder="signal.data.amount > 1000"
+          value={stage.where}
+          onChange={({ target }) => edit(model.set(["stages", index, "where"], target.value))}
+        />
+        {stage.trigger !== "on" && (
+          <TextField
+            label="Within (optional)"
+            placeholder="30d"
+            value={stage.within}
+            onChange={({ target }) => edit(model.set(["stages", index, "within"], target.value))}
+          />
+        )}
+      </div>
+    </fieldset>
+  );
+}
+
+function Outcome({ definition, edit }: Props) {
+  const { stages, touchpoints, goal, endsAfter, endsAt, keepsRepeats } = definition;
+  const exact = touchpoints.filter((type) => !type.endsWith("*"));
+  const named = [...stages.map(({ name }) => name), ...exact, ...endsAt, goal ?? ""];
+  const steps = [...new Set(named)].filter((name) => name !== "");
+  const setEnd = (name: string, ends: boolean) =>
+    edit(model.set(["ends", "at"], ends ? [...endsAt, name] : endsAt.filter((other) => other !== name)));
+  return (
+    <div className={style.fields}>
+      <div className={style.pair}>
+        <SelectField
+          label="Goal"
+          hint="Reaching it counts as a conversion."
+          value={goal ?? ""}
+          onChange={({ target }) => edit(model.set(["goal"], target.value))}
+        >
+          <option value="">No goal</option>
+          {steps.map((name) => (
+            <option key={name} value={name}>
+              {name}
+            </option>
+          ))}
+        </SelectField>
+        <TextField
+          label="End after inactivity"
+          hint="A duration such as 2h or 60d, or never."
+          placeholder="30d"
+          value={endsAfter}
+          onChange={({ target }) => edit(model.set(["ends", "after"], target.value))}
+        />
+      </div>
+      {steps.length > 0 && (
+        <fieldset className={style.ends}>
+          <legend>End the path at</legend>
+          {steps.map((name) => (
+            <Check
+              key={name}
+              label={name}
+              checked={endsAt.includes(name)}
+              onChange={({ target }) => setEnd(name, target.checked)}
+            />
+          ))}
+        </fieldset>
+      )}
+      <Check
+        label="Count repeats"
+        hint="Otherwise, the same step several times in a row counts once."
+        checked={keepsRepeats}
+        onChange={({ target }) => edit(model.set(["repeats"], target.checked ? "keep" : ""))}
+      />
+    </div>
+  );
+}
+
+function Variables({ definition: { variables }, edit, known }: Props & { known: string }) {
+  const [typed, setTyped] = useState("");
+  const name = typed.trim();
+  const isTaken = variables.some((variable) => variable.name === name);
+  return (
+    <div className={style.fields}>
+      <Quiet>Reports can split paths by a variable, such as a plan, or sum it, such as revenue.</Quiet>
+      {variables.map((variable) => (
+        <div key={variable.name} className={style.variable}>
+          <TextField
+            label={variable.name}
+            code
+            list={known}
+            value={variable.from}
+            onChange={({ target }) => edit(model.setVariable(variable.name, target.value))}
+          />
+          <IconButton
+            icon="close"
+            label={`Remove variable ${variable.name}`}
+            onClick={() => edit(model.remove(["variables", variable.name]))}
+          />
+        </div>
+      ))}
+      <form
+        className={style.variable}
+        onSubmit={(event) => {
+          event.preventDefault();
+          edit(model.setVariable(name, `signal.data.${name}`));
+          setTyped("");
+        }}
+      >
+        <TextField
+          label="New variable"
+          placeholder="amount"
+          value={typed}
+          onChange={({ target }) => setTyped(target.value)}
+        />
+        <Button type="submit" disabled={name === "" || isTaken}>
+          Add variable
+        </Button>
+      </form>
+    </div>
+  );
+}
+
+function unusedName(stages: readonly model.Stage[]): string {
+  let number = stages.length + 1;
+  while (stages.some(({ name }) => name === `Stage ${number}`)) number += 1;
+  return `Stage ${number}`;
+}
+
+export function DefinitionForm({ workspace, definition, edit }: Props & { workspace: string }) {
+  const types = useCatalogue(workspace).data?.types ?? [];
+  const fields = new Set(types.flatMap(({ data }) => data.map(({ path }) => fieldExpression("signal.data", path))));
+  const [typeList, fieldList] = [useId(), useId()];
+  return (
+    <>
+      <Panel title="Stages">
+        <div className={style.fields}>
+          <TextField
+            label="Title"
+            value={definition.title}
+            onChange={({ target }) => edit(model.set(["title"], target.value))}
+          />
+          <Quiet>A stage gives one name to several signals. If a signal matches several stages, the first wins.</Quiet>
+          {definition.stages.map((stage, index) => (
+            // Names change with each keystroke, so they cannot be keys.
+            // oxlint-disable-next-line react/no-array-index-key
+            <StageFields key={index} definition={definition} edit={edit} stage={stage} index={index} known={typeList} />
+          ))}
+          <div>
+            <Button onClick={() => edit(model.addStage(unusedName(definition.stages)))}>Add stage</Button>
+          </div>
+          <Signals
+            label="Other touchpoints"
+            hint="These signals appear under their own names. shop.* matches a prefix."
+            signals={definition.touchpoints}
+            known={typeList}
+            set={(signals) => edit(model.set(["touchpoints"], signals))}
+          />
+        </div>
+      </Panel>
+      <Panel title="Goal and end">
+        <Outcome definition={definition} edit={edit} />
+      </Panel>
+      <Panel title="Variables">
+        <Variables definition={definition} edit={edit} known={fieldList} />
+      </Panel>
+      <datalist id={typeList}>
+        {types.map(({ type }) => (
+          <option key={type} value={type} />
+        ))}
+      </datalist>
+      <datalist id={fieldList}>
+        {[...fields].map((field) => (
+          <option key={field} value={field} />
+        ))}
+      </datalist>
+    </>
+  );
+}

@@ -1,0 +1,284 @@
+// The path definitions of a workspace, including those that are only drafts.
+import { useState } from "react";
+import { go, Link, useCan, type WorkspaceRoute } from "../../../address";
+import { recordsOf } from "../../../address/records";
+import { change, refreshAll, useRead } from "../../../api";
+import {
+  DefinitionChange,
+  type DefinitionDraft,
+  type PathDefinition,
+  Paths,
+} from "../../../api/generated/sojourn/v1/paths_pb";
+import { usePathDefinitions, usePathReports } from "../../../api/paths";
+import {
+  AsCommand,
+  Button,
+  buttonClass,
+  Check,
+  type Column,
+  Decision,
+  Dialog,
+  Empty,
+  Page,
+  Panel,
+  Quiet,
+  Shown,
+  Spoken,
+  Table,
+  Tag,
+  TextField,
+  Time,
+  useWho,
+} from "../../../components";
+import { slug } from "../../../document/ids";
+import { Failed, refusal } from "../../../words/api-error";
+import { many } from "../../../words/numbers";
+import { pathsOf } from "../names";
+import style from "./definitions.module.css";
+
+interface Row {
+  name: string;
+  live: PathDefinition | undefined;
+  draft: DefinitionDraft | undefined;
+}
+
+interface RowDialogProps {
+  workspace: string;
+  row: Row;
+  close: () => void;
+}
+
+function Records({ workspace, name }: { workspace: string; name: string }) {
+  const { data, trouble } = usePathReports({ workspace, of: name }, ["totals"], {}, { every: false });
+  if (!data) return <Quiet>{trouble ? "Unavailable" : "Counting…"}</Quiet>;
+  const { totals } = data.reports;
+  return (
+    <>
+      <Link to={recordsOf({ of: name })}>{pathsOf(totals)}</Link>
+      {data.missingShards > 0 && <Quiet> (incomplete)</Quiet>}
+    </>
+  );
+}
+
+function LastChange({ live, draft }: Row) {
+  const isDraft = draft !== undefined && draft.savedAt > (live?.publishedAt ?? 0n);
+  const actor = isDraft ? draft.actor : live?.actor;
+  return (
+    <>
+      <Time at={isDraft ? draft.savedAt : (live?.publishedAt ?? 0n)} />
+      {actor && ` by ${actor}`}
+    </>
+  );
+}
+
+function Switch({ workspace, row: { name, live }, close }: RowDialogProps) {
+  const who = useWho({ why: false });
+  const word = live?.active ? "off" : "on";
+  const act = async () => {
+    const wanted = live?.active ? DefinitionChange.DEACTIVATE : DefinitionChange.ACTIVATE;
+    await change(Paths.method.changeDefinition, { workspace, name, change: wanted, actor: who.actor() });
+    void refreshAll();
+  };
+  return (
+    <Decision
+      title={`Turn ${word} ${name}`}
+      verb={`Turn ${word}`}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`Turned ${word} ${name}`}
+    >
+      <p>
+        {live?.active
+          ? "Its signals will no longer be recorded, unless a journey or another definition uses them. Existing paths stay available."
+          : "Its signals will be recorded from now on, even for customers who are in no journey."}
+      </p>
+      {who.fields}
+    </Decision>
+  );
+}
+
+function Delete({ workspace, row: { name, live, draft }, close }: RowDialogProps) {
+  const who = useWho({ why: false });
+  const act = async () => {
+    const request = { workspace, name, actor: who.actor() };
+    try {
+      if (draft) {
+        const { saved } = await change(Paths.method.putDefinitionDraft, {
+          ...request,
+          expectedRevision: draft.revision,
+        });
+        if (!saved)
+          throw new Failed(
+            refusal(
+              "Someone has just changed the draft",
+              "Nothing was deleted. Close this dialog and check their changes.",
+            ),
+          );
+      }
+      if (live) await change(Paths.method.changeDefinition, { ...request, change: DefinitionChange.DELETE });
+    } finally {
+      void refreshAll();
+    }
+  };
+  return (
+    <Decision
+      title={`Delete ${name}`}
+      verb={live ? "Delete definition" : "Delete draft"}
+      danger
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`Deleted ${name}`}
+    >
+      <p>
+        {live
+          ? "This deletes all of its versions and its draft, and dashboard cards that use it will stop working. Recorded signals are kept."
+          : "This draft was never published, so no report uses it."}
+      </p>
+      {who.fields}
+    </Decision>
+  );
+}
+
+function New({ rows, close }: { rows: readonly Row[]; close: () => void }) {
+  const [typed, setTyped] = useState("");
+  const title = typed.trim();
+  const name = title === "" ? "" : slug(title, "paths");
+  const exists = rows.some((row) => row.name === name);
+  return (
+    <Dialog title="New path definition" close={close}>
+      <form
+        className={style.new}
+        onSubmit={(event) => {
+          event.preventDefault();
+          go({ page: "definition", name, title: exists ? undefined : title });
+        }}
+      >
+        <TextField
+          label="Title"
+          data-first
+          placeholder="Trial to subscription"
+          value={typed}
+          hint={exists ? `A definition with the ID ${name} already exists.` : name && `ID: ${name}`}
+          onChange={({ target }) => setTyped(target.value)}
+        />
+        <div>
+          <Button type="submit" look="primary" disabled={name === ""}>
+            {exists ? "Open definition" : "Create definition"}
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRoute, { page: "definitions" }> }) {
+  const { workspace } = place;
+  const read = usePathDefinitions(workspace);
+  const definitions = read.data?.definitions ?? [];
+  const drafts = useRead(Paths.method.listDefinitionDrafts, { workspace }).data?.drafts ?? [];
+  const mayPublish = useCan("paths.publish");
+  const [creating, setCreating] = useState(false);
+  const [switching, setSwitching] = useState<Row>();
+  const [deleting, setDeleting] = useState<Row>();
+  const names = new Set([...definitions, ...drafts].map(({ name }) => name));
+  const rows = [...names].toSorted().map((name) => ({
+    name,
+    live: definitions.find((one) => one.name === name),
+    draft: drafts.find((one) => one.name === name),
+  }));
+  const columns: Column<Row>[] = [
+    {
+      key: "name",
+      title: "Definition",
+      main: true,
+      render: ({ name, live }) => <Link to={{ page: "definition", name }}>{live?.title || name}</Link>,
+    },
+    {
+      key: "version",
+      title: "Live version",
+      render: ({ live, draft }) => (
+        <>
+          {live?.version} {draft && <Tag tone="quiet">{live ? "Unpublished changes" : "Draft"}</Tag>}
+        </>
+      ),
+    },
+    {
+      key: "records",
+      title: "Records",
+      render: ({ name, live }) => live && <Records workspace={workspace} name={name} />,
+    },
+    { key: "changed", title: "Last change", render: (row) => <LastChange {...row} /> },
+    {
+      key: "active",
+      title: "Recording",
+      render: (row) =>
+        row.live && (
+          <Check
+            role="switch"
+            aria-checked={row.live.active}
+            label={
+              <>
+                <Spoken>Recording of {row.name}: </Spoken>
+                {row.live.active ? "On" : "Off"}
+              </>
+            }
+            checked={row.live.active}
+            disabled={!mayPublish}
+            onChange={() => setSwitching(row)}
+          />
+        ),
+    },
+    {
+      key: "actions",
+      title: "Actions",
+      silent: true,
+      render: (row) => (
+        <span className={style.actions}>
+          {row.live && (
+            <Link to={{ page: "paths", of: row.name }} className={buttonClass({ small: true })}>
+              View paths<Spoken> of {row.name}</Spoken>
+            </Link>
+          )}
+          <Button small needs={row.live ? "paths.publish" : "paths.draft"} onClick={() => setDeleting(row)}>
+            Delete<Spoken> {row.name}</Spoken>…
+          </Button>
+        </span>
+      ),
+    },
+  ];
+  return (
+    <Page
+      title="Path definitions"
+      named="Path definitions"
+      beside={rows.length > 0 && many(rows.length, "definition")}
+      actions={
+        <>
+          <Button needs="paths.draft" look="primary" onClick={() => setCreating(true)}>
+            New definition…
+          </Button>
+        </>
+      }
+    >
+      <Panel flush>
+        <Shown read={read}>
+          {() =>
+            rows.length === 0 ? (
+              <Empty title="No path definitions yet">
+                A path definition chooses the signals to analyse, groups them into stages and sets a goal. It applies to
+                past signals too, and needs no journey.
+              </Empty>
+            ) : (
+              <Table caption="Path definitions" columns={columns} rows={rows} keyOf={({ name }) => name} />
+            )
+          }
+        </Shown>
+      </Panel>
+      <AsCommand>sojourn path list</AsCommand>
+      {creating && <New rows={rows} close={() => setCreating(false)} />}
+      {switching && <Switch workspace={workspace} row={switching} close={() => setSwitching(undefined)} />}
+      {deleting && <Delete workspace={workspace} row={deleting} close={() => setDeleting(undefined)} />}
+    </Page>
+  );
+}

@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import * as model from "./model";
+
+const text = `# Kept by the form
+paths: loan
+goal: paid
+stages:
+  - { stage: applied, on: web.form } # the first step
+  - { stage: paid, all: [bank.sent, bank.received], within: 3d }
+variables:
+  amount: { type: number, from: signal.data.amount }
+ends: { at: [paid] }
+`;
+
+function edited(from: string, ...edits: ((definition: model.Definition) => model.Edit)[]): string {
+  return edits.reduce((now, edit) => {
+    const definition = model.read(now);
+    if (!definition) throw new Error(`The form cannot read:\n${now}`);
+    return model.apply(now, edit(definition));
+  }, from);
+}
+
+test("a definition can be built from nothing", () => {
+  const stage = { name: "2024", trigger: "on", signals: [], within: "", where: "" } satisfies model.Stage;
+  const built = edited(
+    model.starter("shop", "Shop: EU"),
+    () => model.addStage("2024"),
+    () => model.setSignals(0, stage, ["shop.*"]),
+    () => model.set(["ends", "after"], "never"),
+    () => model.setVariable("plan", "signal.data.plan"),
+  );
+  expect(parse(built)).toEqual({
+    paths: "shop",
+    title: "Shop: EU",
+    stages: [{ stage: "2024", on: ["shop.*"] }],
+    ends: { after: "never" },
+    variables: { plan: "signal.data.plan" },
+  });
+});
+
+test("renaming a stage keeps its references and the comments", () => {
+  const names = ["", "w", "won"].map((name) => (now: model.Definition) => model.renameStage(now, 1, name));
+  const renamed = edited(text, ...names, () => model.setVariable("amount", "signal.data.total"));
+  expect(parse(renamed)).toMatchObject({
+    goal: "won",
+    ends: { at: ["won"] },
+    variables: { amount: { type: "number", from: "signal.data.total" } },
+  });
+  expect(renamed).toContain("# Kept by the form");
+  expect(renamed).toContain("# the first step");
+});
+
+test("typing past another stage's name does not take its references", () => {
+  const names = ["paid", "paid late"].map((name) => (now: model.Definition) => model.renameStage(now, 0, name));
+  expect(parse(edited(text, ...names))).toMatchObject({ goal: "paid", ends: { at: ["paid"] } });
+});
+
+test("removing a stage removes its references", () => {
+  const left = parse(edited(text, (now) => model.removeStage(now, 1))) as object;
+  expect(Object.keys(left)).toEqual(["paths", "stages", "variables"]);
+});
+
+test("the form declines what it cannot show", () => {
+  for (const other of ["paths: [", "- a", "stages: applied", "title: { a: b }", "goal: &a b\ntitle: *a"]) {
+    expect(model.read(other), other).toBeUndefined();
+  }
+});

@@ -1,0 +1,185 @@
+// A path definition as the form sees it. The YAML text is the source of truth: edits keep its comments and key order.
+import { type Document, isCollection, isMap, isSeq, parseDocument } from "yaml";
+
+export const triggers = ["on", "all", "sequence"] as const;
+export type Trigger = (typeof triggers)[number];
+
+export interface Stage {
+  name: string;
+  trigger: Trigger;
+  signals: string[];
+  within: string;
+  where: string;
+}
+
+export interface Definition {
+  title: string;
+  stages: Stage[];
+  touchpoints: string[];
+  variables: { name: string; from: string }[];
+  goal: string | undefined;
+  endsAfter: string;
+  endsAt: string[];
+  keepsRepeats: boolean;
+}
+
+type Key = string | number;
+export type Edit = (document: Document) => void;
+
+class Unsupported extends Error {}
+
+function textOf(value: unknown): string {
+  if (value === undefined || value === null) return "";
+  if (typeof value === "string") return value;
+  if (typeof value === "number" || typeof value === "boolean") return String(value);
+  throw new Unsupported();
+}
+
+function fieldsOf(value: unknown): Record<string, unknown> {
+  if (value === undefined || value === null) return {};
+  if (typeof value !== "object" || Array.isArray(value)) throw new Unsupported();
+  return value as Record<string, unknown>;
+}
+
+const itemsOf = (value: unknown): unknown[] =>
+  Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
+const textsOf = (value: unknown) => itemsOf(value).map(textOf);
+
+function stageOf(value: unknown): Stage {
+  const fields = fieldsOf(value);
+  const trigger = triggers.find((key) => key in fields) ?? "on";
+  return {
+    name: textOf(fields.stage),
+    trigger,
+    signals: textsOf(fields[trigger]),
+    within: textOf(fields.within),
+    where: textOf(fields.where),
+  };
+}
+
+/** Returns nothing if the text has a syntax error, an alias or a shape that the form cannot show. */
+export function read(text: string): Definition | undefined {
+  const document = parseDocument(text);
+  if (document.errors.length > 0 || !isMap(document.contents)) return undefined;
+  try {
+    const fields = fieldsOf(document.toJS({ maxAliasCount: 0 }));
+    if (fields.stages !== undefined && fields.stages !== null && !Array.isArray(fields.stages)) return undefined;
+    const ends = fieldsOf(fields.ends);
+    return {
+      title: textOf(fields.title),
+      stages: itemsOf(fields.stages).map(stageOf),
+      touchpoints: textsOf(fields.touchpoints),
+      variables: Object.entries(fieldsOf(fields.variables)).map(([name, source]) => ({
+        name,
+        from: textOf(typeof source === "object" ? fieldsOf(source).from : source),
+      })),
+      goal: fields.goal === undefined || fields.goal === null ? undefined : textOf(fields.goal),
+      endsAfter: textOf(ends.after),
+      endsAt: textsOf(ends.at),
+      keepsRepeats: fields.repeats === "keep",
+    };
+  } catch (error) {
+    // The parser reports an alias as a ReferenceError.
+    if (error instanceof Unsupported || error instanceof ReferenceError) return undefined;
+    throw error;
+  }
+}
+
+export function apply(text: string, edit: Edit): string {
+  const document = parseDocument(text);
+  edit(document);
+  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}
+
+export const starter = (name: string, title: string | undefined) =>
+  apply(`paths: ${JSON.stringify(name)}\n`, (document) => {
+    document.set("paths", document.createNode(name));
+    if (title) document.set("title", title);
+  });
+
+/** Sets a value, even an empty one. */
+const put =
+  (path: readonly Key[], value: string | readonly string[]): Edit =>
+  (document) => {
+    const parent = path.slice(0, -1);
+    if (parent.length > 0 && !isCollection(document.getIn(parent))) document.setIn(parent, document.createNode({}));
+    document.setIn(path, typeof value === "string" ? value : document.createNode(value, { flow: true }));
+  };
+
+/** Removes a key or a list item, and its parent if nothing is left in it. */
+export const remove =
+  (path: readonly Key[]): Edit =>
+  (document) => {
+    const parent = document.getIn(path.slice(0, -1));
+    if (!isCollection(parent)) return;
+    parent.delete(path.at(-1));
+    if (path.length > 1 && parent.items.length === 0) document.deleteIn(path.slice(0, -1));
+  };
+
+/** Sets an optional value, or removes it if it is empty. */
+export const set = (path: readonly Key[], value: string | readonly string[]): Edit =>
+  value.length === 0 ? remove(path) : put(path, value);
+
+export const addStage =
+  (name: string): Edit =>
+  (document) => {
+    if (!isSeq(document.get("stages"))) document.set("stages", document.createNode([]));
+    document.addIn(["stages"], document.createNode({ stage: name, on: [] }));
+  };
+
+export const setSignals = (index: number, stage: Stage, signals: readonly string[]) =>
+  put(["stages", index, stage.trigger], signals);
+
+export const setTrigger =
+  (index: number, stage: Stage, trigger: Trigger): Edit =>
+  (document) => {
+    put(["stages", index, trigger], stage.signals)(document);
+    for (const key of triggers) if (key !== trigger) remove(["stages", index, key])(document);
+    if (trigger === "on") remove(["stages", index, "within"])(document);
+  };
+
+export const moveStage =
+  (from: number, to: number): Edit =>
+  (document) => {
+    const stages = document.get("stages");
+    if (isSeq(stages)) stages.items.splice(to, 0, ...stages.items.splice(from, 1));
+  };
+
+/** Points the goal and the ends at a stage's new name, or drops them from it if `name` is missing. */
+function updateReferences(document: Document, { stages, goal, endsAt }: Definition, index: number, name?: string) {
+  const old = stages[index]?.name;
+  // While a name is being typed, it may briefly equal that of another stage, which keeps its references.
+  if (old === undefined || stages.some((other, at) => at !== index && other.name === old)) return;
+  if (goal === old) (name === undefined ? remove(["goal"]) : put(["goal"], name))(document);
+  if (endsAt.includes(old)) {
+    const ends = endsAt.flatMap((end) => (end === old ? (name ?? []) : end));
+    set(["ends", "at"], ends)(document);
+  }
+}
+
+export const renameStage =
+  (definition: Definition, index: number, name: string): Edit =>
+  (document) => {
+    put(["stages", index, "stage"], name)(document);
+    updateReferences(document, definition, index, name);
+  };
+
+export const removeStage =
+  (definition: Definition, index: number): Edit =>
+  (document) => {
+    remove(["stages", index])(document);
+    updateReferences(document, definition, index);
+  };
+
+export const setVariable =
+  (name: string, from: string): Edit =>
+  (document) => {
+    const path = ["variables", name];
+    put(isMap(document.getIn(path)) ? [...path, "from"] : path, from)(document);
+  };
+
+/** The name under which the server would publish a text. */
+export function nameIn(text: string): unknown {
+  const document = parseDocument(text);
+  return document.errors.length === 0 ? document.get("paths") : undefined;
+}

@@ -1,0 +1,100 @@
+// Applies the definition being edited to the recorded signals.
+import { useEffect, useState } from "react";
+import { type Reports, usePathReports, type Variant } from "../../../api/paths";
+import { type Column, Empty, Notice, Panel, Quiet, Shown, Table } from "../../../components";
+import { many, number } from "../../../words/numbers";
+import { namesOf, pathsOf, portion } from "../names";
+import { Step, Steps } from "../steps";
+import style from "./definitions.module.css";
+import type { Definition } from "./model";
+
+const reports = ["totals", "activities", "variants"] as const;
+const pause = 500;
+
+/** Follows `text` once typing pauses. */
+function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), pause);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}
+
+function Result({
+  totals,
+  activities,
+  variants,
+  stages,
+}: Pick<Reports, (typeof reports)[number]> & { stages: string[] }) {
+  if (totals.cases === 0) {
+    return (
+      <Empty title="No recorded signals match">
+        Signals that no journey or definition uses yet are recorded once you publish.
+      </Empty>
+    );
+  }
+  const counts = new Map(Object.entries(activities));
+  // Stages that no path reaches are listed too, because that is usually a mistake.
+  const steps = [...new Set([...stages, ...counts.keys()])];
+  const names = namesOf(steps);
+  const share = (count: number) => `${number(count)} (${portion(count, totals.cases)})`;
+  const stepColumns: Column<string>[] = [
+    { key: "step", title: "Step", main: true, render: (name) => <Step name={name} names={names} /> },
+    { key: "paths", title: "Paths", number: true, render: (name) => share(counts.get(name)?.cases ?? 0) },
+  ];
+  const pathColumns: Column<Variant>[] = [
+    {
+      key: "path",
+      title: "Most frequent paths",
+      main: true,
+      render: ({ path }) => <Steps path={path} names={names} />,
+    },
+    { key: "paths", title: "Paths", number: true, render: ({ count }) => share(count) },
+  ];
+  return (
+    <div className={style.fields}>
+      <p role="status">
+        {pathsOf(totals)} · {many(totals.events, "event")}
+        {totals.converted !== undefined && ` · ${portion(totals.converted, totals.cases)} converted`}
+      </p>
+      <Table caption="Steps" columns={stepColumns} rows={steps} keyOf={(name) => name} />
+      <Table
+        caption="Most frequent paths"
+        columns={pathColumns}
+        rows={variants.top}
+        keyOf={({ path }) => path.join("\n")}
+      />
+    </div>
+  );
+}
+
+interface Props {
+  workspace: string;
+  text: string;
+  /** Missing if the form cannot read the text. */
+  definition: Definition | undefined;
+}
+
+export function Preview({ workspace, text, definition }: Props) {
+  const settled = useSettled(text);
+  const isBlank = text.trim() === "" || (definition?.stages.length === 0 && definition.touchpoints.length === 0);
+  const options = { keep: 2, when: !isBlank && settled === text };
+  const read = usePathReports({ workspace, text: settled }, reports, { variants_top: 5 }, options);
+  const problem = read.trouble?.fields[0]?.description;
+  const stages = definition?.stages.map(({ name }) => name) ?? [];
+  return (
+    <Panel title="Preview" beside={<Quiet>From recorded signals</Quiet>}>
+      {isBlank ? (
+        <Empty title="Nothing to preview yet">Add a stage or a touchpoint to see the paths that it produces.</Empty>
+      ) : problem === undefined ? (
+        <Shown read={read}>{(data) => <Result {...data.reports} stages={stages} />}</Shown>
+      ) : (
+        <Notice tone="warn">
+          <b>The definition is not valid yet</b>
+          <p className={style.problem}>{problem}</p>
+        </Notice>
+      )}
+    </Panel>
+  );
+}

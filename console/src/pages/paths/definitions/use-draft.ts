@@ -1,0 +1,121 @@
+// The text being edited, saved as the definition's shared draft shortly after each change.
+import { useEffect, useState, useSyncExternalStore } from "react";
+import { change } from "../../../api/client";
+import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
+import { type ApiError, Failed } from "../../../words/api-error";
+import { myName } from "../../../words/me";
+
+const pause = 800;
+
+export interface Start {
+  workspace: string;
+  name: string;
+  /** The live text or, for a new definition, the starter. A draft that equals it is deleted. */
+  base: string;
+  draft: DefinitionDraft | undefined;
+  maySave: boolean;
+}
+
+interface State {
+  text: string;
+  base: string;
+  /** The text that the server has, as a draft or as the base. */
+  saved: string;
+  /** Someone else saved or deleted the draft first. */
+  conflict?: { theirs: DefinitionDraft | undefined };
+  trouble?: ApiError;
+  /** Counts the times that the text was replaced rather than edited. */
+  generation: number;
+}
+
+export class Draft {
+  state: State;
+  private revision: bigint;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private saving = Promise.resolve();
+  private readonly listeners = new Set<() => void>();
+
+  constructor(private readonly start: Start) {
+    const text = start.draft?.text ?? start.base;
+    this.state = { text, base: start.base, saved: text, generation: 0 };
+    this.revision = start.draft?.revision ?? 0n;
+  }
+
+  subscribe = (listener: () => void) => {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
+  };
+
+  private update(next: Partial<State>) {
+    this.state = { ...this.state, ...next };
+    for (const listener of this.listeners) listener();
+  }
+
+  edit(text: string) {
+    this.update({ text });
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => void this.save(), pause);
+  }
+
+  /** Saves one after another, because each save needs the revision of the one before. */
+  save(force = false): Promise<void> {
+    clearTimeout(this.timer);
+    this.saving = this.saving.then(() => this.send(force));
+    return this.saving;
+  }
+
+  private async send(force: boolean) {
+    const { workspace, name, maySave } = this.start;
+    const { text, base, saved, conflict } = this.state;
+    if (!maySave || conflict || (text === saved && !force)) return;
+    const sent = text === base ? "" : text;
+    try {
+      const request = { workspace, name, text: sent, expectedRevision: this.revision, actor: myName() };
+      const { saved: isSaved, draft } = await change(Paths.method.putDefinitionDraft, request);
+      // After a save whose outcome was unknown, the other draft may be our own.
+      if (isSaved || draft?.text === sent) {
+        this.revision = draft?.revision ?? 0n;
+        this.update({ saved: text, trouble: undefined });
+      } else {
+        this.update({ conflict: { theirs: draft }, trouble: undefined });
+      }
+    } catch (error) {
+      if (!(error instanceof Failed)) throw error;
+      this.update({ trouble: error.trouble });
+    }
+  }
+
+  /** Settles a conflict by overwriting the other draft, or by taking it. */
+  resolve(keep: "mine" | "theirs") {
+    const { conflict, base, generation } = this.state;
+    this.revision = conflict?.theirs?.revision ?? 0n;
+    const saved = conflict?.theirs?.text ?? base;
+    this.update({ conflict: undefined, saved, ...(keep === "theirs" && { text: saved, generation: generation + 1 }) });
+    void this.save();
+  }
+
+  discard(): Promise<void> {
+    this.update({ text: this.state.base, generation: this.state.generation + 1 });
+    return this.save();
+  }
+
+  /** Records that this text is live, which makes a draft of it unnecessary. */
+  published(text: string): Promise<void> {
+    this.update({ base: text });
+    return this.save(true);
+  }
+}
+
+export function useDraft(start: Start): [State, Draft] {
+  const [draft] = useState(() => new Draft(start));
+  const state = useSyncExternalStore(draft.subscribe, () => draft.state);
+  const isUnsaved = start.maySave && state.text !== state.saved;
+  useEffect(() => () => void draft.save(), [draft]);
+  useEffect(() => {
+    if (!isUnsaved) return undefined;
+    const warn = (event: BeforeUnloadEvent) => event.preventDefault();
+    window.addEventListener("beforeunload", warn);
+    return () => window.removeEventListener("beforeunload", warn);
+  }, [isUnsaved]);
+  return [state, draft];
+}
