@@ -2,6 +2,7 @@
 
 mod filter;
 mod text;
+mod weekly;
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -19,6 +20,8 @@ pub enum ExecutionCommand {
     List(ListArgs),
     /// Count executions
     Count(CountArgs),
+    /// Count entries, exits, conversions and deadlines by week
+    Weekly(weekly::WeeklyArgs),
     /// Show an execution
     Show(RefArgs),
     /// Show the history of an execution or, with only --customer, of a customer
@@ -260,6 +263,7 @@ pub(super) async fn run(
     match command {
         ExecutionCommand::List(args) => return list(&client, args, output).await,
         ExecutionCommand::Count(args) => return count(&client, args, output).await,
+        ExecutionCommand::Weekly(args) => return weekly::run(&client, args, output).await,
         ExecutionCommand::Watch(args) => return watch(&client, args, output).await,
         ExecutionCommand::Show(args) => {
             let answer = client

@@ -19,6 +19,7 @@
 //! Every command uses only the public services, like any other client.
 
 mod access;
+mod alert;
 mod args;
 mod audit;
 mod bench;
@@ -198,6 +199,11 @@ pub enum Command {
     /// List and complete the tasks that journeys assign to people
     #[command(subcommand)]
     Task(task::TaskCommand),
+    /// List alerts about live journeys, and choose when they fire and who is notified
+    ///
+    /// See docs/alerts.md.
+    #[command(subcommand)]
+    Alert(alert::AlertCommand),
     /// Run a worker that handles `call` actions
     Worker(worker::WorkerArgs),
     /// Manage, preview and test email templates
@@ -323,6 +329,7 @@ async fn dispatch(
         Command::Integration(command) => integration::run(command, global, output).await,
         Command::Hook(command) => hook::run(command, global, output).await,
         Command::Task(command) => task::run(command, global, output).await,
+        Command::Alert(command) => alert::run(command, global, output).await,
         Command::Worker(args) => worker::run(args, global, output).await,
         Command::Contact(command) => contact::run(command, global, output).await,
         Command::Suppression(command) => suppression::run(command, global, output).await,

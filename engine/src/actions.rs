@@ -26,3 +26,5 @@ pub mod signature;
 mod tokens;
 mod webhook;
 pub mod work_board;
+
+pub use webhook::Notice;

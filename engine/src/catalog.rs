@@ -1,6 +1,7 @@
 //! The catalog: definitions, versions, endpoints, nodes and the layout. It is one Raft group with a replica on every
 //! node, and is read locally.
 
+pub mod alerts;
 pub mod change;
 pub mod cluster;
 pub mod entry_caps;

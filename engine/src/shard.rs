@@ -8,6 +8,7 @@
 
 pub mod apply;
 pub mod buckets;
+pub mod census;
 pub mod checkpoint;
 pub mod confirm;
 pub mod customer;

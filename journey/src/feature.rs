@@ -67,6 +67,8 @@ pub enum Feature {
     Workspaces,
     /// The audit trail.
     Audit,
+    /// Alerts and their settings.
+    Alerts,
     /// Transitions without `to`, which act and stay.
     StayTransitions,
     /// Split stages, and the groups that customer records keep.
@@ -159,6 +161,7 @@ impl Feature {
             Feature::Erasure => (8, "erasure"),
             Feature::Workspaces => (8, "workspace settings and quotas"),
             Feature::Audit => (8, "the audit trail"),
+            Feature::Alerts => (8, "alerts"),
             Feature::StayTransitions => (8, "a transition without `to`"),
             Feature::Splits => (8, "`split`"),
             Feature::Rollouts => (8, "gradual rollouts"),

@@ -1,6 +1,7 @@
 //! The gRPC services. Each validates and converts a request, calls the engine, and converts the result.
 
 mod access;
+mod alerts;
 mod audiences;
 mod audit;
 pub mod backups;

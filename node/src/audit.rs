@@ -43,7 +43,8 @@ impl Recording {
                 Some(Recording::Required)
             }
             (
-                "Audiences.Enrol"
+                "Alerts.SendTest"
+                | "Audiences.Enrol"
                 | "Cluster.Transfer"
                 | "Linking.Backfill"
                 | "Suppressions.SetConsent"
@@ -51,7 +52,7 @@ impl Recording {
                 _,
             ) => Some(Recording::Immediate),
             ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(Recording::Batched),
-            ("Executions.Count", _) => None,
+            ("Executions.Count" | "Executions.CountByWeek", _) => None,
             (
                 "Paths.Report"
                 | "Paths.Reports"

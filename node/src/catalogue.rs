@@ -105,6 +105,11 @@ impl Catalogue {
         store.list(space, clock::wall().0)
     }
 
+    /// When a signal of this type last arrived.
+    pub fn last_seen(&self, space: &str, kind: &str) -> Option<i64> {
+        self.store.lock().last_seen(space, kind)
+    }
+
     /// The names against which lint checks a workspace's journeys.
     pub fn names(&self, space: &str) -> Seen {
         let listed = self.types(space);

@@ -1,6 +1,7 @@
 //! The Sojourn server, which combines the rules, replication and the network API.
 
 pub mod access;
+mod alerts;
 pub mod api;
 pub mod audit;
 mod backup;

@@ -124,6 +124,18 @@ pub const SUPPRESSIONS: usize = 500_000;
 pub const SUPPRESSIONS_AT_ONCE: usize = 1_000;
 /// Bytes of a suppression file that is uploaded to the server.
 pub const SUPPRESSION_FILE_BYTES: usize = 8 << 20;
+/// Alerts that can fire at once in a workspace. Further ones wait for room.
+pub const ALERTS_FIRING: usize = 200;
+/// Resolved alerts that a workspace keeps.
+pub const ALERTS_RESOLVED: usize = 100;
+/// Alert rules in a workspace.
+pub const ALERT_RULES: usize = 500;
+/// Recipients of a workspace's alerts.
+pub const ALERT_RECIPIENTS: usize = 10;
+/// Bytes of an alert rule's subject, of a recipient, and of a notification's error.
+pub const ALERT_TEXT_BYTES: usize = 500;
+/// Weeks that one request can count.
+pub const WEEKS: u32 = 106;
 /// Bytes of an audience file.
 pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
 /// Bytes of the data that an enrolment adds to every member's signal.

@@ -1,5 +1,6 @@
 //! Prometheus metrics. Receipts and rejections are counted here, and everything else is read at scrape time.
 
+mod alerts;
 mod cluster;
 mod deprecated;
 mod health;
@@ -18,6 +19,7 @@ pub struct Metrics {
     registry: Registry,
     receipts: IntCounterVec,
     refused: IntCounterVec,
+    alert_checks: IntCounterVec,
 }
 
 impl Metrics {
@@ -38,18 +40,30 @@ impl Metrics {
             ),
             &["cause"],
         )?;
+        let alert_checks = IntCounterVec::new(
+            Opts::new("sojourn_alert_checks_total", "Checks for alerts, by result"),
+            &["result"],
+        )?;
+        registry.register(Box::new(alert_checks.clone()))?;
         registry.register(Box::new(receipts.clone()))?;
         registry.register(Box::new(refused.clone()))?;
         Ok(Metrics {
             registry,
             receipts,
             refused,
+            alert_checks,
         })
     }
 
     /// Counts a signal with an invalid field.
     pub fn invalid(&self) {
         self.refused.with_label_values(&["invalid"]).inc();
+    }
+
+    /// Counts a check for alerts, which is skipped if any data is missing.
+    pub fn alert_check(&self, is_complete: bool) {
+        let result = if is_complete { "complete" } else { "skipped" };
+        self.alert_checks.with_label_values(&[result]).inc();
     }
 
     /// Counts a reply.
@@ -97,6 +111,7 @@ impl Metrics {
     pub fn render(&self, api: &ApiContext, host: &Host) -> String {
         let stats = host.stats();
         let mut current = scrape::Scrape::default();
+        alerts::collect(&mut current, api);
         cluster::collect(&mut current, api, &stats);
         health::collect(&mut current, api);
         listeners::collect(&mut current, api);

@@ -1,6 +1,8 @@
 //! Sends messages to a workspace's staff, outside any journey. Callers remember what has been sent, and retry.
+//! The messages of a sandbox are captured in its inbox instead.
 
 use crate::context::ApiContext;
+use sojourn_engine::actions::Notice;
 use sojourn_engine::actions::email::{notice, preview};
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -38,7 +40,10 @@ pub async fn email(
     to: &str,
     message: &Message,
 ) -> Result<(), String> {
-    let relay = api.actions.relay.as_ref();
+    let relay = match is_sandbox(api, workspace) {
+        true => Some(&api.actions.sandbox),
+        false => api.actions.relay.as_ref(),
+    };
     let relay = relay.ok_or("the server has no email relay; set `email.relay`")?;
     let email = v1::Email {
         to: to.to_owned(),
@@ -50,4 +55,47 @@ pub async fn email(
     let sending = Box::pin(notice::send(relay, workspace, id, email));
     let sent = tokio::time::timeout(EMAIL_TIMEOUT, sending).await;
     sent.map_err(|_| format!("the email relay did not respond within {EMAIL_TIMEOUT:?}"))?
+}
+
+/// Sends a request to one of the workspace's endpoints.
+///
+/// # Errors
+/// The endpoint does not exist, is disabled, or did not accept the request.
+pub async fn endpoint(
+    api: &ApiContext,
+    workspace: &str,
+    name: &str,
+    notice: &Notice,
+) -> Result<(), String> {
+    let view = api.catalog.newest();
+    let endpoint = view
+        .workspace(workspace)
+        .and_then(|w| w.endpoints.get(name));
+    let endpoint = endpoint.ok_or_else(|| no_endpoint(name))?;
+    let sender = api.endpoints.sender(workspace, endpoint);
+    if is_sandbox(api, workspace) {
+        let request = v1::CapturedRequest {
+            kind: "webhook".to_owned(),
+            to: name.to_owned(),
+            ..notice.preview(&sender)?
+        };
+        api.actions.capture(workspace, &notice.id, request);
+        return Ok(());
+    }
+    if endpoint.disabled.is_some() {
+        return Err(format!(
+            "endpoint {name} is disabled; enable it with `sojourn endpoint put {name}`"
+        ));
+    }
+    Box::pin(notice.send(sender)).await
+}
+
+pub(crate) fn no_endpoint(name: &str) -> String {
+    format!("there is no endpoint {name:?}; create it with `sojourn endpoint put`")
+}
+
+/// Reads the catalog's state, as callers do, because its view may be behind.
+fn is_sandbox(api: &ApiContext, workspace: &str) -> bool {
+    let state = api.catalog.state();
+    state.workspaces.get(workspace).is_some_and(|w| w.sandbox)
 }

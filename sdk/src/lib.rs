@@ -1,6 +1,7 @@
 //! The Sojourn SDK. Applications use it through `sojourn-client`, which has an example.
 
 mod access;
+mod alerts;
 mod audiences;
 mod audit;
 mod backups;
@@ -37,6 +38,7 @@ mod transport;
 mod unmatched;
 mod upgrade;
 mod views;
+mod weeks;
 mod worker;
 mod workspaces;
 

@@ -6,6 +6,7 @@ mod access_rules;
 mod access_tokens;
 mod actions;
 mod after_commit;
+mod alerts;
 mod audiences;
 
 mod audit;
@@ -87,6 +88,7 @@ mod task_outcomes;
 mod timers;
 mod tls;
 mod upgrade;
+mod weeks;
 mod why;
 mod work;
 mod workspaces;

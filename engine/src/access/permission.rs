@@ -49,7 +49,7 @@ permissions! {
     ExecutionsOverride = "executions.override", "Move executions to another stage, and merge or unlink customers";
     JourneysRead = "journeys.read", "View journeys, drafts and templates";
     JourneysDraft = "journeys.draft", "Edit, validate and test journey drafts";
-    JourneysPublish = "journeys.publish", "Publish, activate, deactivate and delete journeys, and edit templates";
+    JourneysPublish = "journeys.publish", "Publish, activate, deactivate and delete journeys, and edit templates and alert settings";
     ReportsRead = "reports.read", "View journey reports and saved views";
     ReportsWrite = "reports.write", "Save and delete views";
     PathsRead = "paths.read", "View Path Finder reports and definitions";

@@ -114,7 +114,7 @@ fn to_endpoint(
 }
 
 /// The parts of a request that anyone who can read executions may see. The endpoint's URL and headers are left out.
-fn describe(request: Request) -> CapturedRequest {
+pub(super) fn describe(request: Request) -> CapturedRequest {
     let encode = |fields: &[(String, String)]| {
         let fields = fields.iter();
         let fields =

@@ -2,8 +2,11 @@
 
 mod auth;
 mod exchange;
+mod notice;
 mod outcome;
 mod redact;
+
+pub use notice::Notice;
 
 use super::attempt::{ActionContext, Attempt, defer, retry};
 use super::backoff::{Backoff, LASTS};

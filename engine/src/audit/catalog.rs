@@ -171,6 +171,11 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             let workspace = change.titles.first().map_or("", |t| t.workspace.as_str());
             row.object(workspace, "signal type", &types.join(", "))
         }
+        Change::Alerts(change) => {
+            let old = state.alerts.of(&change.workspace).settings.clone();
+            row.object(&change.workspace, "alert settings", "")
+                .compare(Some(&old.unwrap_or_default()), change.settings.as_ref())
+        }
         Change::Identity(new) => {
             let old = state.identities.get(&new.workspace);
             let old = old.and_then(|old| old.settings.as_ref());

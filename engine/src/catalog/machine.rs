@@ -2,6 +2,7 @@
 
 mod replica;
 
+use super::alerts::Alerts;
 use super::cluster::ClusterState;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
@@ -65,6 +66,8 @@ pub struct CatalogState {
     pub suppressions: Suppressions,
     /// Workspace records and quota usage.
     pub workspaces: Workspaces,
+    /// Alerts and their settings.
+    pub alerts: Alerts,
     /// The receipts of erasures.
     pub erasures: Erasures,
     /// Identity settings by workspace.
@@ -144,6 +147,7 @@ impl CatalogState {
                 Arc::make_mut(&mut self.access).apply(index, change);
                 return None;
             }
+            Some(Change::Alerts(change)) => return self.alerts.change(index, change).err(),
             Some(Change::Erasure(change)) => {
                 self.erasures.change(change, &mut self.suppressions);
                 return None;
@@ -313,6 +317,7 @@ impl CatalogState {
             level: self.cluster.level,
             access: self.access.to_stored(),
             suppressions: self.suppressions.to_stored(),
+            alerts: self.alerts.all().cloned().collect(),
             erasures: self.erasures.to_stored(),
             workspaces: self.workspaces.all().cloned().collect(),
             quota_usage: self.workspaces.usage().workspaces,
@@ -369,6 +374,7 @@ impl CatalogState {
             },
             access: Arc::new(AccessState::from_stored(from.access)),
             suppressions: Suppressions::from_stored(from.suppressions),
+            alerts: Alerts::from_stored(from.alerts),
             erasures: Erasures::from_stored(from.erasures),
             entry_caps: EntryCaps::from_stored(from.entry_caps),
             workspaces: Workspaces::from_stored(from.workspaces, from.quota_usage),

@@ -6,6 +6,7 @@
 use super::RecordId;
 use crate::convert::{Unreadable, need};
 use crate::history::Record;
+use crate::shard::census::findings;
 use crate::shard::customer::{Bucket, CustomerState, Slot, chain, customer_of};
 use crate::shard::decision::Decision;
 use crate::shard::state::{ShardState, Verdict};
@@ -171,9 +172,14 @@ pub(crate) fn replace(
     tombstone.erased_at = Some(Time(step.at));
     tombstone.linking.revision = step.revision.unwrap_or(0) + 1;
     let bucket = state.bucket_mut(id.hash)?;
+    let before = findings(bucket);
     match bucket.iter_mut().find(|record| record.id() == id) {
         Some(record) => *record = tombstone,
         None => bucket.push(tombstone),
+    }
+    let after = findings(bucket);
+    if state.census.covers(id.hash) {
+        state.census.replace(before, after);
     }
     Ok(())
 }

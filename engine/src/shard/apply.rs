@@ -3,6 +3,7 @@
 //! Apply never fails. A decision that was made on a different state is ignored and counted, and an execution whose
 //! events cannot be applied is quarantined, identically on every replica.
 
+use super::census::findings;
 use super::customer::{CustomerState, Quarantine, Recent, Slot, idle_since, unpack};
 use super::decision::{Decision, DecisionPart};
 use super::state::{ShardState, Verdict};
@@ -55,6 +56,7 @@ pub fn apply(
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
+    let is_in_census = state.census.covers(decision.hash);
     // moved out and back, so that the bucket and the counters can be changed together
     let mut counters = std::mem::take(&mut state.counters);
     let mut traces = std::mem::take(&mut state.traces);
@@ -80,6 +82,7 @@ pub fn apply(
         }
         return Ok(Verdict::Ignored);
     }
+    let found_before = is_in_census.then(|| findings(bucket));
     let place = place.unwrap_or_else(|| {
         let fresh = Customer::new(decision.customer.clone());
         // there is hardly ever a second, and a vector would make room for four
@@ -112,6 +115,10 @@ pub fn apply(
         customer.remember(Recent { hash, index });
     }
     let leaves = matches!(decision.cause, Cause::Leave(_)) && idle_since(bucket).is_some();
+    if let Some(before) = found_before {
+        let after = findings(bucket);
+        state.census.replace(before, after);
+    }
     (state.counters, state.traces) = (counters, traces);
     state.customers += u64::from(new);
     if let Some(customers) = step {

@@ -2,6 +2,7 @@
 //! microseconds.
 
 use super::buckets::Buckets;
+use super::census::Census;
 use super::customer::{Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack};
 use super::journal::Journals;
 use super::traces::Traces;
@@ -35,6 +36,8 @@ pub struct ShardState {
     pub catalog: u64,
     /// Tally.
     pub counters: Tally,
+    /// Stalled executions and unfinished actions, once alerts have asked for them.
+    pub census: Census,
     /// What the traces of its customers share.
     pub traces: Traces,
     /// Recent changes, for reports. Local to this replica.

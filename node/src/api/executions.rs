@@ -10,6 +10,7 @@ mod refusal;
 mod target;
 pub mod timeline;
 pub mod watch;
+mod weeks;
 
 pub use target::{Found, unreadable};
 pub(crate) use target::{Target, find, find_customer, read_target, reading, target};

@@ -14,6 +14,7 @@
 //! | `CatalogOwner` | The catalog's owner. It may run again after a change of owner. | References to both |
 
 use super::access::{self, AccessService};
+use super::alerts::AlertsService;
 use super::audiences::AudiencesService;
 use super::audit::{AUDIT_QUERY_BYTES, AuditService};
 use super::backups::BackupsService;
@@ -71,6 +72,13 @@ rpcs! {
         RecordUse => usage::record, CatalogOwner, NodesOnly, needs AccessControl;
         GetNodeState => AccessService::node_state, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
     }
+    alerts: AlertsService {
+        List => AlertsService::list, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
+        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, needs Alerts, limit SMALL_MESSAGE_BYTES;
+        PutSettings => AlertsService::put_settings, CatalogOwner, JourneysPublish, needs Alerts;
+        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, needs Alerts, limit SMALL_MESSAGE_BYTES;
+        GetShardCounts => AlertsService::get_shard_counts, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+    }
     audiences: AudiencesService {
         Read => AudiencesService::read, Receiver, ExecutionsRead;
         Enrol => AudiencesService::enrol, Receiver, ExecutionsAct;
@@ -106,6 +114,7 @@ rpcs! {
         Get => ExecutionsService::get, Receiver, ExecutionsRead;
         List => ExecutionsService::list, Receiver, ExecutionsRead;
         Count => ExecutionsService::count, Receiver, ExecutionsRead;
+        CountByWeek => ExecutionsService::count_by_week, Receiver, ExecutionsRead;
         Timeline => ExecutionsService::timeline, Receiver, ExecutionsRead;
         Why => ExecutionsService::why, Receiver, ExecutionsRead;
         Watch => ExecutionsService::watch, Receiver, ExecutionsRead;

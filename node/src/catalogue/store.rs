@@ -62,6 +62,10 @@ impl Store {
         self.workspaces.keys().cloned().collect()
     }
 
+    pub fn last_seen(&self, space: &str, kind: &str) -> Option<i64> {
+        self.workspaces.get(space)?.types.get(kind)?.seen.last_seen
+    }
+
     pub fn merge(&mut self, other: stored::SeenSignals) {
         for theirs in other.workspaces {
             for seen in theirs.types {

@@ -563,6 +563,7 @@ impl Startup<'_> {
             .spawn(disk::watch(membership.clone(), api.disk_full.clone()));
         self.tasks
             .spawn(crate::health::log_changes(membership.clone()));
+        self.tasks.spawn(crate::alerts::run(api.clone()));
         self.tasks.spawn(crate::audit::run(api.clone()));
         self.tasks.spawn(crate::privacy::run(api.clone()));
         self.tasks.spawn(crate::api::backups::expire(api.clone()));

@@ -143,7 +143,7 @@ pub(super) async fn interpret(
     })
 }
 
-fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
+pub(super) fn header_map(headers: &HeaderMap, redactor: &Redactor) -> Value {
     let visible = headers.iter().filter(|(name, _)| **name != SET_COOKIE);
     let entries = visible.map(|(name, value)| {
         let value = String::from_utf8_lossy(value.as_bytes()).into_owned();

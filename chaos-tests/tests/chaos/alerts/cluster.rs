@@ -1,0 +1,76 @@
+//! Alerts outlive their owner, and stay as they are while a shard cannot be counted.
+
+use super::{TRIAL, alert, is_resolved, next_check, paged, pager, run, tell};
+use crate::support::publish;
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+
+async fn catalog_owner(cluster: &Cluster) -> Result<usize> {
+    until("the catalog has an owner", WHOLE, async || {
+        let owner = cluster.place_of(cluster.view().await?.catalog_owner).ok();
+        Ok(owner.filter(|place| cluster.running().contains(place)))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_owner_resolves_the_alert_without_firing_it_again() -> Result<()> {
+    let mut cluster = Cluster::start(3, Setup::default()).await?;
+    let client = cluster.client()?;
+    publish(&client, TRIAL).await?;
+    let api = pager(&cluster.commands()).await?;
+    tell(&client, "trial.started", 0..8).await?;
+    let fired = alert(&client, 1, |a| a.count == 8).await?;
+
+    let old = catalog_owner(&cluster).await?;
+    cluster.kill(old)?;
+    let new = catalog_owner(&cluster).await?;
+    next_check(cluster.node(new), "complete").await?;
+    ensure!(client.alerts(true).await? == [fired]);
+    tell(&client, "trial.paid", 0..8).await?;
+    alert(&client, 1, is_resolved).await?;
+    ensure!(paged(&api, 2).await? == ["alert.fired 1", "alert.resolved 1"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Result<()> {
+    // With five nodes, the catalog survives the loss of the only shard's majority.
+    let setup = Setup {
+        shards: 1,
+        ..Setup::default()
+    };
+    let mut cluster = Cluster::start(5, setup).await?;
+    let status = until("the catalog has five voters", WHOLE, async || {
+        let status = cluster.view().await?;
+        Ok(Some(status).filter(|status| status.catalog_voters.len() == 5))
+    });
+    let status = status.await?;
+    let client = cluster.client()?;
+    publish(&client, TRIAL).await?;
+    let api = pager(&cluster.commands()).await?;
+    tell(&client, "trial.started", 0..5).await?;
+    let fired = alert(&client, 1, |a| a.count == 5).await?;
+
+    let owner = catalog_owner(&cluster).await?;
+    let voters = &status.shards.first().context("the shard")?.voters;
+    let voters = voters.iter().filter_map(|id| cluster.place_of(*id).ok());
+    let lost: Vec<_> = voters.filter(|place| *place != owner).take(2).collect();
+    for place in &lost {
+        cluster.kill(*place)?;
+    }
+    let survivor = cluster.node(catalog_owner(&cluster).await?);
+    next_check(survivor, "skipped").await?;
+    let rule = "alert set silence trial.started --period 1s";
+    run(&survivor.commands(), 0, rule).await?;
+    next_check(survivor, "skipped").await?;
+    ensure!(survivor.client()?.alerts(true).await? == [fired]);
+
+    // One node stays away. Once it has been gone for the whole period, it cannot be hiding a signal.
+    cluster.again(lost[0]).await?;
+    ensure!(alert(&client, 2, |_| true).await?.subject == "trial.started");
+    ensure!(paged(&api, 2).await? == ["alert.fired 1", "alert.fired 2"]);
+    Ok(())
+}

@@ -1,0 +1,208 @@
+//! Prints alerts and their settings.
+
+use crate::table::{Align, Table};
+use crate::{Output, json, show};
+use serde_json::{Value, json};
+use sojourn_journey::time::Span;
+use sojourn_proto::v1::{
+    Alert, AlertKind, AlertNotification, AlertRecipient, AlertRule, AlertSettingsResponse,
+};
+
+/// Turns `ALERT_KIND_STALLED` into `stalled`.
+fn last_word(name: &str) -> String {
+    name.rsplit('_').next().unwrap_or(name).to_lowercase()
+}
+
+fn state(alert: &Alert) -> &'static str {
+    match (alert.resolved_at, alert.recovering) {
+        (Some(_), _) => "resolved",
+        (None, true) => "recovering",
+        (None, false) => "firing",
+    }
+}
+
+fn span(seconds: u64) -> String {
+    Span::from_seconds(seconds.cast_signed()).to_string()
+}
+
+fn set(number: u64) -> Option<u64> {
+    (number > 0).then_some(number)
+}
+
+fn table<const N: usize>(titles: [&str; N]) -> Table {
+    Table::new(&titles.map(|title| (title, Align::Left)))
+}
+
+fn recipient(to: &AlertRecipient) -> String {
+    if to.endpoint.is_empty() {
+        return to.email.clone();
+    }
+    let inputs = to
+        .inputs
+        .iter()
+        .map(|(name, value)| format!(" {name}={value:?}"));
+    let inputs: String = inputs.collect();
+    let text = format!("endpoint {} {}{inputs}", to.endpoint, to.operation);
+    text.trim_end().to_owned()
+}
+
+fn recipient_json(to: &AlertRecipient) -> Value {
+    match to.endpoint.is_empty() {
+        true => json!({ "email": to.email }),
+        false => json!({ "endpoint": to.endpoint, "operation": to.operation, "inputs": to.inputs }),
+    }
+}
+
+fn notification_json(one: &AlertNotification) -> Value {
+    json!({
+        "recipient": one.recipient.as_ref().map(recipient_json), "resolved": one.resolved,
+        "state": last_word(one.state().as_str_name()), "attempts": one.attempts, "at": json::time(Some(one.at)),
+        "error": one.error,
+    })
+}
+
+fn alert_json(alert: &Alert) -> Value {
+    json!({
+        "id": alert.id, "kind": last_word(alert.kind().as_str_name()), "subject": alert.subject, "state": state(alert),
+        "title": alert.title, "description": alert.description, "count": alert.count, "peak": alert.peak,
+        "threshold": set(alert.threshold), "period_seconds": set(alert.period_seconds),
+        "last_signal": json::time(alert.last_signal), "fired_at": json::time(Some(alert.fired_at)),
+        "resolved_at": json::time(alert.resolved_at),
+        "notifications": alert.notifications.iter().map(notification_json).collect::<Value>(),
+    })
+}
+
+fn rule_json(rule: &AlertRule) -> Value {
+    json!({
+        "kind": last_word(rule.kind().as_str_name()), "subject": rule.subject, "disabled": rule.disabled,
+        "threshold": set(rule.threshold), "period_seconds": set(rule.period_seconds),
+    })
+}
+
+pub(super) fn list(alerts: &[Alert], output: &mut Output) {
+    if output.json() {
+        return output.value(&alerts.iter().map(alert_json).collect());
+    }
+    if alerts.is_empty() {
+        return output.talk("no alerts");
+    }
+    let mut rows = table(["id", "state", "kind", "subject", "fired", "description"]);
+    for alert in alerts {
+        rows.row([
+            alert.id.to_string(),
+            state(alert).to_owned(),
+            last_word(alert.kind().as_str_name()),
+            alert.subject.clone(),
+            show::time(Some(alert.fired_at)),
+            alert.description.clone(),
+        ]);
+    }
+    output.data(rows);
+}
+
+pub(super) fn alert(alert: &Alert, output: &mut Output) {
+    if output.json() {
+        return output.value(&alert_json(alert));
+    }
+    output.data(format_args!(
+        "{}\n{}\n\nstate     {}\nfired     {}\nresolved  {}",
+        alert.title,
+        alert.description,
+        state(alert),
+        show::time(Some(alert.fired_at)),
+        show::time(alert.resolved_at),
+    ));
+    let mut rows = table(["notification", "recipient", "state", "attempts", "error"]);
+    for one in &alert.notifications {
+        rows.row([
+            (if one.resolved { "resolved" } else { "fired" }).to_owned(),
+            one.recipient.as_ref().map(recipient).unwrap_or_default(),
+            last_word(one.state().as_str_name()),
+            one.attempts.to_string(),
+            one.error.clone(),
+        ]);
+    }
+    if !rows.is_empty() {
+        output.data(format_args!("\n{rows}"));
+    }
+}
+
+pub(super) fn notifications(all: &[AlertNotification], output: &mut Output) {
+    if output.json() {
+        return output.value(&all.iter().map(notification_json).collect());
+    }
+    let mut rows = table(["recipient", "result", "error"]);
+    for one in all {
+        rows.row([
+            one.recipient.as_ref().map(recipient).unwrap_or_default(),
+            last_word(one.state().as_str_name()),
+            one.error.clone(),
+        ]);
+    }
+    output.data(rows);
+}
+
+pub(super) fn settings(response: &AlertSettingsResponse, output: &mut Output) {
+    let own = response.settings.clone().unwrap_or_default();
+    let defaults = response.defaults.clone().unwrap_or_default();
+    let fire = own.fire_after_seconds.or(defaults.fire_after_seconds);
+    let resolve = own.resolve_after_seconds.or(defaults.resolve_after_seconds);
+    if output.json() {
+        let signals = response.signals.iter().map(|signal| {
+            json!({
+                "type": signal.r#type, "last_seen": json::time(signal.last_seen),
+                "period_seconds": set(signal.period_seconds), "learned": signal.learned,
+            })
+        });
+        return output.value(&json!({
+            "rules": own.rules.iter().map(rule_json).collect::<Value>(),
+            "default_rules": defaults.rules.iter().map(rule_json).collect::<Value>(),
+            "recipients": own.recipients.iter().map(recipient_json).collect::<Value>(),
+            "fire_after_seconds": fire, "resolve_after_seconds": resolve,
+            "signals": signals.collect::<Value>(), "revision": own.revision,
+        }));
+    }
+    let mut rules = table(["kind", "subject", "threshold", "period", "state"]);
+    for default in &defaults.rules {
+        let of_kind = own.rules.iter().filter(|rule| rule.kind == default.kind);
+        let (general, specific): (Vec<_>, Vec<_>) = of_kind.partition(|r| r.subject.is_empty());
+        let mut all = general.first().map_or(default, |rule| *rule).clone();
+        all.threshold = set(all.threshold).unwrap_or(default.threshold);
+        all.period_seconds = set(all.period_seconds).unwrap_or(default.period_seconds);
+        for rule in [&all].into_iter().chain(specific) {
+            let is_general = rule.subject.is_empty();
+            let is_learned = is_general && rule.kind() == AlertKind::Silence;
+            let no_period = if is_learned { "learned" } else { "-" };
+            rules.row([
+                last_word(rule.kind().as_str_name()),
+                (if is_general { "(all)" } else { &rule.subject }).to_owned(),
+                set(rule.threshold).map_or("-".to_owned(), show::count),
+                set(rule.period_seconds).map_or(no_period.to_owned(), span),
+                (if rule.disabled { "off" } else { "on" }).to_owned(),
+            ]);
+        }
+    }
+    let recipients: Vec<_> = own.recipients.iter().map(recipient).collect();
+    output.data(format_args!(
+        "{rules}\n\nAlerts fire after {} and resolve after {}.\nRecipients: {}",
+        span(fire.unwrap_or(0).into()),
+        span(resolve.unwrap_or(0).into()),
+        if recipients.is_empty() {
+            "none".to_owned()
+        } else {
+            recipients.join(", ")
+        },
+    ));
+    let mut signals = table(["signal type", "last seen", "allowed silence"]);
+    for signal in &response.signals {
+        let period = match (signal.period_seconds, signal.learned) {
+            (0, _) => "not expected yet".to_owned(),
+            (seconds, true) => format!("{} (learned)", span(seconds)),
+            (seconds, false) => span(seconds),
+        };
+        signals.row([signal.r#type.clone(), show::time(signal.last_seen), period]);
+    }
+    if !signals.is_empty() {
+        output.data(format_args!("\n{signals}"));
+    }
+}

@@ -1,0 +1,79 @@
+//! Sends a request that belongs to no journey, such as an alert, with an endpoint's signature and credentials.
+
+use super::exchange::{self, Exchange};
+use super::outcome::header_map;
+use crate::actions::endpoints::Sender;
+use crate::actions::sandbox;
+use crate::limits::WEBHOOK_ANSWER_BYTES;
+use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::endpoint::{Response, Verdict};
+use sojourn_journey::event::Action;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1::CapturedRequest;
+
+/// What to send.
+pub struct Notice {
+    /// The idempotency key.
+    pub id: String,
+    /// The JSON body for an endpoint without operations.
+    pub body: Vec<u8>,
+    /// For an endpoint with operations, a JSON object with the key `operation` and the inputs.
+    pub call: Vec<u8>,
+}
+
+impl Notice {
+    fn action(&self) -> Action {
+        Action {
+            place: String::new(),
+            kind: ActionKind::Webhook,
+            to: String::new(),
+            body: self.call.clone(),
+            awaited: None,
+            fingerprint: None,
+        }
+    }
+
+    /// Builds the request as a sandbox shows it, without sending it.
+    ///
+    /// # Errors
+    /// The operation or its inputs do not fit the endpoint's definition.
+    pub fn preview(&self, sender: &Sender<'_>) -> Result<CapturedRequest, String> {
+        let definition = sender.definition()?;
+        let call = definition.call(&self.action())?;
+        let request = call.request(&self.id, self.body.clone())?;
+        Ok(sandbox::describe(request))
+    }
+
+    /// Makes one attempt. It bypasses the endpoint's queue, which may be what the notice is about.
+    ///
+    /// # Errors
+    /// The endpoint cannot be reached or did not accept the request. The message contains no secrets.
+    pub async fn send(&self, sender: Sender<'_>) -> Result<(), String> {
+        let (definition, timeout) = (sender.definition()?, sender.timeout());
+        let call = definition.call(&self.action())?;
+        let request = call.request(&self.id, self.body.clone())?;
+        let mut exchange = Exchange::new(sender).map_err(|failed| failed.error)?;
+        let sent = exchange.send(&self.id, request, definition.auth.as_ref());
+        let response = sent.await.map_err(|failed| failed.error)?;
+        let status = response.status();
+        if status.is_success() && !call.has_success_rule() {
+            return Ok(());
+        }
+        let headers = header_map(response.headers(), &exchange.redactor);
+        let (bytes, _) = exchange::read(response, WEBHOOK_ANSWER_BYTES, timeout).await;
+        let text = |_| Value::String(String::from_utf8_lossy(&bytes).into_owned());
+        let body = Value::from_json(&bytes).unwrap_or_else(text);
+        match call.judge(&Response {
+            status: status.as_u16(),
+            headers,
+            body: exchange.redactor.value(body),
+        }) {
+            Verdict::Done(_) => Ok(()),
+            Verdict::Retry(why) | Verdict::Failed(why) => {
+                let why = exchange.redactor.quote(&why);
+                let error = format!("{} answered {status}: {why}", exchange.origin);
+                Err(error.trim_end_matches([':', ' ']).to_owned())
+            }
+        }
+    }
+}

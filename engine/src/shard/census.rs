@@ -1,0 +1,181 @@
+//! Counts a shard's stalled executions and unfinished actions, for alerts.
+//!
+//! The census is derived from the state and is neither replicated nor stored. The first [`take`] scans the customers, and
+//! apply then keeps the counts current, so later calls cost nothing per customer.
+
+use super::customer::{Bucket, HEAD, Slot};
+use super::state::{ShardState, Shared};
+use crate::convert::Unreadable;
+use parking_lot::MutexGuard;
+use prost::Message;
+use sojourn_journey::action_kind::Destination as D;
+use sojourn_journey::event::Action;
+use sojourn_journey::execution::Status;
+use sojourn_proto::stored;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::Bound;
+use std::time::Instant;
+
+/// The number of failed attempts after which an action that is still being retried counts as failing.
+const FAILED_ATTEMPTS: u32 = 3;
+/// Buckets scanned under one lock.
+const SCAN: usize = 128;
+
+/// Something that is counted.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Finding {
+    /// An active execution that is past its stage's `stalled_after`.
+    Stalled {
+        /// The journey.
+        journey: String,
+        /// The stage.
+        stage: String,
+    },
+    /// An action that has been given up, or has failed repeatedly.
+    Failing(Target),
+    /// Any other action that the server has yet to deliver.
+    Waiting(Target),
+}
+
+/// Where an action goes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target {
+    /// The endpoint with this name.
+    Endpoint(String),
+    /// The email relay.
+    Relay,
+    /// Elsewhere, by the name of the action's kind.
+    Other(&'static str),
+}
+
+impl Target {
+    fn of(action: &Action) -> Target {
+        match action.kind.destination() {
+            D::Endpoint => Target::Endpoint(action.to.clone()),
+            D::Relay => Target::Relay,
+            D::Person | D::Worker | D::Journeys | D::Log => Target::Other(action.kind.word()),
+        }
+    }
+}
+
+/// A finding and its workspace.
+pub type Key = (String, Finding);
+
+/// The counts of one replica.
+#[derive(Debug, Default)]
+pub struct Census {
+    /// The highest customer hash that has been scanned.
+    scanned: Option<u64>,
+    counts: BTreeMap<Key, u64>,
+}
+
+impl Census {
+    /// Whether the counts include the customers with this hash, so that changes to them must be reported.
+    pub(crate) fn covers(&self, hash: u64) -> bool {
+        Some(hash) <= self.scanned
+    }
+
+    /// Reports the change of a covered bucket, as its [`findings`] before and after.
+    pub(crate) fn replace(&mut self, before: Vec<Key>, after: Vec<Key>) {
+        if before == after {
+            return;
+        }
+        for key in after {
+            *self.counts.entry(key).or_default() += 1;
+        }
+        for key in before {
+            if let Entry::Occupied(mut count) = self.counts.entry(key) {
+                *count.get_mut() -= 1;
+                if *count.get() == 0 {
+                    count.remove();
+                }
+            }
+        }
+    }
+}
+
+/// What a bucket contributes to the counts.
+pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
+    let mut found = Vec::new();
+    for customer in bucket {
+        let mut add = |finding| found.push((customer.workspace.clone(), finding));
+        for execution in &customer.executions {
+            if execution.stalled && execution.status == Status::Active {
+                add(Finding::Stalled {
+                    journey: execution.journey.clone(),
+                    stage: execution.visit.stage.clone(),
+                });
+            }
+            for failed in &execution.failed {
+                match Target::of(&failed.action) {
+                    // Bounces fail at once, and every mailing has some.
+                    Target::Relay if failed.attempts < FAILED_ATTEMPTS => {}
+                    target => add(Finding::Failing(target)),
+                }
+            }
+            for owed in &execution.owed {
+                match Target::of(&owed.action) {
+                    target if owed.attempts >= FAILED_ATTEMPTS => add(Finding::Failing(target)),
+                    Target::Other(_) => {}
+                    target => add(Finding::Waiting(target)),
+                }
+            }
+        }
+    }
+    found
+}
+
+/// Returns the counts, or `None` if the scan has not finished by `until`. The next call continues it.
+///
+/// # Errors
+/// A customer cannot be read.
+pub fn take(state: &Shared, until: Instant) -> Result<Option<BTreeMap<Key, u64>>, Unreadable> {
+    loop {
+        let mut state = state.lock();
+        if state.census.covers(u64::MAX) {
+            return Ok(Some(state.census.counts.clone()));
+        }
+        if Instant::now() >= until {
+            return Ok(None);
+        }
+        scan_more(&mut state)?;
+        // Otherwise this loop could take the lock back before apply gets it.
+        MutexGuard::unlock_fair(state);
+    }
+}
+
+fn scan_more(state: &mut ShardState) -> Result<(), Unreadable> {
+    let scanned = state.census.scanned;
+    let from = scanned.map_or(Bound::Unbounded, Bound::Excluded);
+    let (mut found, mut last) = (Vec::new(), None);
+    for (hash, slot) in state.buckets.iter_from(from).take(SCAN) {
+        if may_have_findings(slot)
+            && let Some(bucket) = slot.open()?
+        {
+            found.extend(findings(&bucket));
+        }
+        last = Some(*hash);
+    }
+    state.census.replace(Vec::new(), found);
+    state.census.scanned = Some(last.unwrap_or(u64::MAX));
+    Ok(())
+}
+
+/// Rules out most packed customers at a fraction of the cost of unpacking them.
+fn may_have_findings(slot: &Slot) -> bool {
+    let Slot::Packed(packed) = slot else {
+        return true;
+    };
+    let mut rest = packed.get(HEAD..).unwrap_or_default();
+    while !rest.is_empty() {
+        let Ok(customer) = stored::CustomerFlags::decode_length_delimited(&mut rest) else {
+            return true;
+        };
+        let mut executions = customer.executions.iter();
+        if executions.any(|e| e.stalled || !e.owed.is_empty() || !e.failed.is_empty()) {
+            return true;
+        }
+    }
+    false
+}

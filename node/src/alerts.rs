@@ -1,0 +1,172 @@
+//! Watches journeys for stalled customers, silent signal types, failing actions and frequent overrides.
+//!
+//! The catalog's owner collects [`counts`] from every shard, turns them into [`readings`], and stores the resulting
+//! [`transitions`] in the catalog together with their notifications, which it then [`deliver`]s. An alert therefore fires
+//! once, whichever node owns the catalog later.
+
+mod baselines;
+pub(crate) mod counts;
+pub(crate) mod deliver;
+pub(crate) mod readings;
+pub(crate) mod rules;
+pub(crate) mod text;
+mod transitions;
+
+use crate::catalogue;
+use crate::context::ApiContext;
+use crate::errors;
+use crate::limits;
+use readings::Observation;
+use sojourn_cluster::NodeId;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::workspaces::is_closed;
+use sojourn_engine::clock;
+use sojourn_journey::feature::Feature;
+use sojourn_proto::stored::AlertsChange;
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::v1::WorkspaceState;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+use tonic::Status;
+use transitions::Streaks;
+
+/// How often a node looks whether a check or a notification is due.
+const TICK: Duration = Duration::from_secs(1);
+/// The time between checks, unless a workspace's settings ask for a faster reaction.
+const INTERVAL: Duration = Duration::from_secs(15);
+/// How long other nodes have to say which signals they have received.
+const PULL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The actor of these changes.
+const ACTOR: &str = "sojourn";
+/// One second, in microseconds.
+const SECOND: i64 = 1_000_000;
+
+/// What an unbroken run of complete checks has seen. Losing it only delays the next transition.
+#[derive(Default)]
+struct Checker {
+    streaks: BTreeMap<String, Streaks>,
+    /// When each unreachable node was first missed.
+    away: BTreeMap<NodeId, i64>,
+}
+
+/// Whether this node checks for alerts and sends their notifications.
+fn is_responsible(api: &ApiContext) -> bool {
+    api.membership.owns_catalog()
+        && !api.topology.is_suspended()
+        && api.catalog.level().has(Feature::Alerts)
+}
+
+fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
+    state.workspaces.get(workspace).is_some_and(is_closed)
+}
+
+/// Checks for alerts and sends their notifications until the node stops.
+pub(crate) async fn run(api: Arc<ApiContext>) {
+    tokio::join!(Box::pin(watch(api.clone())), Box::pin(deliver::run(api)));
+}
+
+async fn watch(api: Arc<ApiContext>) {
+    let mut checker = Checker::default();
+    let mut last: Option<Instant> = None;
+    loop {
+        tokio::time::sleep(TICK).await;
+        if !is_responsible(&api) {
+            (checker, last) = (Checker::default(), None);
+            continue;
+        }
+        if last.is_some_and(|at| at.elapsed() < interval(&api.catalog.state())) {
+            continue;
+        }
+        last = Some(Instant::now());
+        let checked = checker.check(&api).await;
+        api.metrics.alert_check(checked.is_ok());
+        if let Err(status) = checked {
+            tracing::debug!(error = status.message(), "an alert check was skipped");
+            checker = Checker::default();
+        }
+    }
+}
+
+/// At least two checks fit into the shortest delay of any workspace.
+fn interval(state: &CatalogState) -> Duration {
+    let all = state.alerts.all().filter_map(|r| r.settings.as_ref());
+    let delays = all.flat_map(|s| [s.fire_after_seconds, s.resolve_after_seconds]);
+    let halves = delays.flatten().map(|s| Duration::from_secs(s.into()) / 2);
+    halves.fold(INTERVAL, Duration::min)
+}
+
+impl Checker {
+    async fn check(&mut self, api: &ApiContext) -> Result<(), Status> {
+        let mut counts = counts::of_cluster(api).await?;
+        // A signal that arrives during the exchange must not count as silence.
+        let now = clock::wall().0;
+        let missing = catalogue::sync::pull(&api.membership, PULL_TIMEOUT).await;
+        let since = |node| (node, self.away.get(&node).copied().unwrap_or(now));
+        self.away = missing.into_iter().map(since).collect();
+
+        let state = api.catalog.state();
+        let journeys = state.journeys.keys().map(|(workspace, _)| workspace);
+        let stored = state.alerts.all().map(|record| &record.workspace);
+        let workspaces: BTreeSet<&String> = journeys.chain(stored).collect();
+        for workspace in workspaces {
+            let last_seen = |kind: &str| api.shards.catalogue.last_seen(workspace, kind);
+            let observation = Observation {
+                now,
+                counts: counts.remove(workspace).unwrap_or_default(),
+                last_seen: &last_seen,
+                blind_until: self.away.values().max().copied(),
+            };
+            let earlier = self.streaks.remove(workspace).unwrap_or_default();
+            let decide =
+                |state: &CatalogState| decide(api, state, workspace, &observation, &earlier);
+            let (change, streaks) = decide(&state);
+            if change.is_some() {
+                // This node's copy may be behind, so decide again on the committed state.
+                let prepare = |state: &CatalogState| Ok(decide(state).0.map(Change::Alerts));
+                let changed = api
+                    .catalog
+                    .change_unviewed(ACTOR, limits::DEADLINE, prepare);
+                changed.await.map_err(errors::not_changed)?;
+            }
+            self.streaks.insert(workspace.clone(), streaks);
+        }
+        Ok(())
+    }
+}
+
+fn decide(
+    api: &ApiContext,
+    state: &CatalogState,
+    workspace: &str,
+    observation: &Observation<'_>,
+    streaks: &Streaks,
+) -> (Option<AlertsChange>, Streaks) {
+    let record = state.alerts.of(workspace);
+    let mut change = AlertsChange {
+        workspace: workspace.to_owned(),
+        expected: record.revision,
+        ..Default::default()
+    };
+    if let Some(deleted) = state.workspaces.get(workspace).filter(|w| is_closed(w)) {
+        change.erase = deleted.state() == WorkspaceState::Erased && record.revision > 0;
+        return (change.erase.then_some(change), Streaks::default());
+    }
+    let view = api.catalog.newest();
+    if view.position != state.position {
+        // A journey that the view still lacks would look as if it had been deleted.
+        return (None, streaks.clone());
+    }
+    let (readings, baselines) = readings::take(&record, view.workspace(workspace), observation);
+    let outcome = transitions::advance(&record, &readings, streaks, observation.now);
+    let is_same = record.baselines.clone().unwrap_or_default() == baselines;
+    change.baselines = (!is_same).then_some(baselines);
+    (change.put, change.remove) = (outcome.put, outcome.remove);
+    let is_empty = is_same && change.put.is_empty() && change.remove.is_empty();
+    ((!is_empty).then_some(change), outcome.streaks)
+}
+
+fn micros(seconds: u64) -> i64 {
+    i64::try_from(seconds).map_or(i64::MAX, |seconds| seconds.saturating_mul(SECOND))
+}

@@ -1,0 +1,142 @@
+//! Collects the counts of stalled customers, failing actions and overrides from the shards' owners.
+
+use crate::api::common::every_shard::every_shard;
+use crate::api::executions::{reading, unreadable};
+use crate::context::ApiContext;
+use crate::forward::context::CallContext;
+use sojourn_engine::shard::census::{self, Finding, Target};
+use sojourn_engine::shard::owner::Shard;
+use sojourn_proto::rpc;
+use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest, GetAlertCountsResponse};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+use tonic::Status;
+
+/// What an alert is about.
+pub(super) type Subject = (AlertKind, String);
+
+/// The cluster's count for one subject.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Count {
+    pub count: u64,
+    /// Actions are waiting for a destination whose health is unknown.
+    pub unverified: bool,
+}
+
+/// The counts of each workspace.
+pub(super) async fn of_cluster(
+    api: &ApiContext,
+) -> Result<BTreeMap<String, BTreeMap<Subject, Count>>, Status> {
+    let all = of_shards(api, &CallContext::internal()).await?;
+    if all.incomplete {
+        return Err(Status::unavailable("some shards have not been counted"));
+    }
+    let mut workspaces: BTreeMap<String, BTreeMap<Subject, Count>> = BTreeMap::new();
+    for part in all.counts {
+        let subject = (part.kind(), part.subject);
+        let workspace = workspaces.entry(part.workspace).or_default();
+        let sum = workspace.entry(subject).or_default();
+        sum.count += part.count;
+        sum.unverified |= part.unverified;
+    }
+    Ok(workspaces)
+}
+
+/// The counts of the shards that a call concerns.
+///
+/// # Errors
+/// A shard cannot be read.
+pub(crate) async fn of_shards(
+    api: &ApiContext,
+    call: &CallContext,
+) -> Result<GetAlertCountsResponse, Status> {
+    let here = |shard, until| of_shard(api, shard, until);
+    let (request, method) = (GetAlertCountsRequest {}, rpc::alerts::GetShardCounts);
+    let (parts, missing) = every_shard(api, call, &request, here, method).await?;
+    Ok(GetAlertCountsResponse {
+        incomplete: !missing.is_empty() || parts.iter().any(|part| part.incomplete),
+        counts: parts.into_iter().flat_map(|part| part.counts).collect(),
+    })
+}
+
+async fn of_shard(
+    api: &ApiContext,
+    shard: Arc<Shard>,
+    until: Instant,
+) -> Result<GetAlertCountsResponse, Status> {
+    let state = shard.context.state.clone();
+    let take = move || census::take(&state, until).map_err(|e| unreadable(&e.into()));
+    let census = reading(take).await?;
+    let incomplete = census.is_none();
+    let mut counts = Vec::new();
+    for ((workspace, finding), count) in census.unwrap_or_default() {
+        let (kind, subject, health) = match finding {
+            Finding::Stalled { journey, stage } => {
+                (AlertKind::Stalled, format!("{journey}/{stage}"), None)
+            }
+            Finding::Failing(target) => (AlertKind::Failures, subject_of(&target), None),
+            Finding::Waiting(target) => {
+                let health = health(api, &workspace, &target);
+                (AlertKind::Failures, subject_of(&target), Some(health))
+            }
+        };
+        let is_counted = health.is_none_or(|health| health == Health::Failing);
+        counts.push(AlertCount {
+            workspace,
+            kind: kind.into(),
+            subject,
+            count: if is_counted { count } else { 0 },
+            unverified: health == Some(Health::Untried),
+        });
+    }
+    let state = shard.context.state.lock();
+    let overridden = state.counters.0.iter().filter(|(_, t)| t.overrides > 0);
+    counts.extend(
+        overridden.map(|((workspace, journey, _), tally)| AlertCount {
+            workspace: workspace.clone(),
+            kind: AlertKind::Overrides.into(),
+            subject: journey.clone(),
+            count: tally.overrides,
+            unverified: false,
+        }),
+    );
+    Ok(GetAlertCountsResponse { counts, incomplete })
+}
+
+fn subject_of(target: &Target) -> String {
+    match target {
+        Target::Endpoint(name) => format!("endpoint/{name}"),
+        Target::Relay => "email".to_owned(),
+        Target::Other(kind) => (*kind).to_owned(),
+    }
+}
+
+/// What this node knows about a destination. Actions that wait behind an open breaker, or were deferred by a 503, have no
+/// failed attempts to show for it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Health {
+    Working,
+    Failing,
+    Untried,
+}
+
+fn health(api: &ApiContext, workspace: &str, target: &Target) -> Health {
+    let known = match target {
+        Target::Endpoint(name) => {
+            let mut states = api.endpoints.states(workspace).into_iter();
+            let state = states.find(|state| state.name == *name);
+            state.map(|s| (s.disabled || s.failing_since.is_some(), s.done))
+        }
+        Target::Relay => {
+            let state = api.actions.relay.as_ref().map(|relay| relay.state());
+            state.map(|s| (s.failing_since.is_some(), s.sent))
+        }
+        Target::Other(_) => None,
+    };
+    match known {
+        Some((true, _)) => Health::Failing,
+        Some((false, 0)) => Health::Untried,
+        Some(_) | None => Health::Working,
+    }
+}

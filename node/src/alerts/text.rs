@@ -1,0 +1,73 @@
+//! Puts alerts into words.
+
+use super::micros;
+use sojourn_journey::time::{Span, Time};
+use sojourn_proto::v1::{Alert, AlertKind};
+
+/// The kind's name in commands, metrics and notifications.
+pub(crate) fn kind_name(kind: AlertKind) -> String {
+    let name = kind.as_str_name().trim_start_matches("ALERT_KIND_");
+    name.to_lowercase()
+}
+
+/// Fills in the title and description.
+pub(crate) fn describe(alert: &Alert) -> Alert {
+    let subject = alert.subject.as_str();
+    let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
+    let is_over = alert.recovering || alert.resolved_at.is_some();
+    let period = Span(micros(alert.period_seconds));
+    let count = if is_over { alert.peak } else { alert.count };
+    let counted = |noun: &str| {
+        let (plural, verb) = match (count == 1, is_over) {
+            (true, false) => ("", "is"),
+            (true, true) => ("", "was"),
+            (false, false) => ("s", "are"),
+            (false, true) => ("s", "were"),
+        };
+        let prefix = if is_over { "At the peak, " } else { "" };
+        format!("{prefix}{count} {noun}{plural} {verb}")
+    };
+    let (title, description) = match alert.kind() {
+        AlertKind::Stalled => (
+            format!("Customers are stalled in stage {name} of {group}"),
+            format!("{} past the stage's expected time.", counted("customer")),
+        ),
+        AlertKind::Silence => (
+            format!("{subject} signals are not arriving"),
+            match (alert.last_signal, is_over) {
+                (_, true) => format!("None arrived for more than {period}."),
+                (None, false) => {
+                    format!("One is expected at least every {period}, but none has ever arrived.")
+                }
+                (Some(at), false) => format!(
+                    "One is expected at least every {period}, but the last arrived at {}.",
+                    Time(at - at % micros(1))
+                ),
+            },
+        ),
+        AlertKind::Failures => (
+            match (group, name) {
+                ("email", _) => "Emails are failing".to_owned(),
+                (kind, "") => format!("Actions of type {kind} are failing"),
+                _ => format!("Requests to endpoint {name} are failing"),
+            },
+            match count {
+                0 => "Actions are waiting for their next attempt.".to_owned(),
+                _ => format!("{} failing or blocked.", counted("action")),
+            },
+        ),
+        AlertKind::Overrides | AlertKind::Unspecified => (
+            format!("Customers in {subject} are often moved manually"),
+            format!(
+                "There {} {count} {} within {period}, so the journey may be missing a transition.",
+                if count == 1 { "was" } else { "were" },
+                if count == 1 { "override" } else { "overrides" },
+            ),
+        ),
+    };
+    Alert {
+        title,
+        description,
+        ..alert.clone()
+    }
+}

@@ -1,0 +1,170 @@
+//! Decides which alerts fire and resolve, and queues their notifications.
+
+use super::counts::Subject;
+use super::micros;
+use super::readings::{Condition, Reading, Readings};
+use super::rules::{FIRE_AFTER_SECONDS, RESOLVE_AFTER_SECONDS};
+use crate::limits;
+use sojourn_proto::stored::WorkspaceAlerts;
+use sojourn_proto::v1::{Alert, AlertNotification, AlertRecipient, NotificationState};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Since when each subject has had a problem without an alert, or has been healthy with one.
+pub(super) type Streaks = BTreeMap<Subject, i64>;
+
+/// The changes that follow from one check.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub put: Vec<Alert>,
+    pub remove: Vec<u64>,
+    pub streaks: Streaks,
+}
+
+pub(super) fn advance(
+    record: &WorkspaceAlerts,
+    readings: &Readings,
+    earlier: &Streaks,
+    now: i64,
+) -> Outcome {
+    let settings = record.settings.clone().unwrap_or_default();
+    let fire_after = settings.fire_after_seconds.unwrap_or(FIRE_AFTER_SECONDS);
+    let resolve_after = settings.resolve_after_seconds;
+    let resolve_after = resolve_after.unwrap_or(RESOLVE_AFTER_SECONDS);
+    let (mut put, mut streaks) = (Vec::new(), Streaks::new());
+    let mut has_lasted = |subject: &Subject, seconds: u32| {
+        let since = earlier.get(subject).copied().unwrap_or(now);
+        let is_over = now - since >= micros(seconds.into());
+        if !is_over {
+            streaks.insert(subject.clone(), since);
+        }
+        is_over
+    };
+
+    let mut firing = BTreeSet::new();
+    for old in record.alerts.iter().filter(|a| a.resolved_at.is_none()) {
+        let (mut alert, subject) = (old.clone(), (old.kind(), old.subject.clone()));
+        let is_resolved = match readings.get(&subject) {
+            None => true,
+            // The threshold has been raised to accept this count.
+            Some(new) if new.threshold > old.threshold.max(new.count) => true,
+            Some(new) => {
+                update(&mut alert, new);
+                alert.recovering && has_lasted(&subject, resolve_after)
+            }
+        };
+        if is_resolved {
+            resolve(&mut alert, &settings.recipients, now);
+        }
+        if alert != *old {
+            put.push(alert);
+        }
+        firing.insert(subject);
+    }
+
+    let mut id = record.last_id;
+    for (subject, reading) in readings {
+        let is_new = reading.condition == Condition::Problem && !firing.contains(subject);
+        if is_new && firing.len() < limits::ALERTS_FIRING && has_lasted(subject, fire_after) {
+            id += 1;
+            let recipients = settings.recipients.iter();
+            let mut alert = Alert {
+                id,
+                kind: subject.0.into(),
+                subject: subject.1.clone(),
+                fired_at: now,
+                notifications: recipients.map(|to| pending(to, false, now)).collect(),
+                ..Default::default()
+            };
+            update(&mut alert, reading);
+            put.push(alert);
+            firing.insert(subject.clone());
+        }
+    }
+
+    let resolved = record.alerts.iter();
+    let mut resolved: Vec<_> = resolved
+        .filter_map(|a| Some((a.resolved_at?, a.id)))
+        .collect();
+    resolved.sort_unstable();
+    resolved.truncate(resolved.len().saturating_sub(limits::ALERTS_RESOLVED));
+    Outcome {
+        put,
+        remove: resolved.into_iter().map(|(_, id)| id).collect(),
+        streaks,
+    }
+}
+
+fn update(alert: &mut Alert, reading: &Reading) {
+    alert.recovering = reading.condition == Condition::Healthy;
+    alert.count = reading.count;
+    alert.peak = alert.peak.max(reading.count);
+    alert.threshold = reading.threshold;
+    if reading.condition == Condition::Problem {
+        alert.period_seconds = reading.period_seconds;
+        alert.last_signal = reading.last_signal;
+    }
+}
+
+/// Only the recipients who were told that the alert fired are told that it resolved.
+fn resolve(alert: &mut Alert, recipients: &[AlertRecipient], now: i64) {
+    (alert.resolved_at, alert.recovering) = (Some(now), false);
+    let told = alert.notifications.iter().flat_map(|n| &n.recipient);
+    let told = told.filter(|to| recipients.contains(to));
+    let notifications: Vec<_> = told.map(|to| pending(to, true, now)).collect();
+    alert.notifications.extend(notifications);
+}
+
+fn pending(recipient: &AlertRecipient, resolved: bool, now: i64) -> AlertNotification {
+    AlertNotification {
+        recipient: Some(recipient.clone()),
+        resolved,
+        state: NotificationState::Pending.into(),
+        at: now,
+        ..Default::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_proto::v1::AlertKind;
+
+    /// Runs one check per minute: `P` is a problem, `?` is unclear and `.` is healthy. Returns the minutes at which each alert
+    /// fired and resolved.
+    fn run(conditions: &str) -> Vec<(i64, Option<i64>)> {
+        let (mut record, mut streaks) = (WorkspaceAlerts::default(), Streaks::new());
+        let minute = micros(60);
+        for (at, letter) in (0..).zip(conditions.chars()) {
+            let condition = match letter {
+                'P' => Condition::Problem,
+                '.' => Condition::Healthy,
+                _ => Condition::Unclear,
+            };
+            let reading = Reading {
+                condition,
+                ..Default::default()
+            };
+            let readings = Readings::from([((AlertKind::Failures, "email".into()), reading)]);
+            let outcome = advance(&record, &readings, &streaks, at * minute);
+            for alert in outcome.put {
+                record.last_id = record.last_id.max(alert.id);
+                record.alerts.retain(|old| old.id != alert.id);
+                record.alerts.push(alert);
+            }
+            streaks = outcome.streaks;
+        }
+        let times = |a: &Alert| (a.fired_at / minute, a.resolved_at.map(|at| at / minute));
+        record.alerts.iter().map(times).collect()
+    }
+
+    #[test]
+    fn brief_changes_neither_fire_nor_resolve() {
+        assert_eq!(run("P.P?P.P."), []);
+        assert_eq!(run("PP.....P.....?.....P"), [(1, None)]);
+    }
+
+    #[test]
+    fn a_problem_that_returns_gets_a_new_alert() {
+        assert_eq!(run("PPP......PP"), [(1, Some(8)), (10, None)]);
+    }
+}

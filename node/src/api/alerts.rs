@@ -1,0 +1,135 @@
+//! The Alerts service. [`crate::alerts`] fires and resolves the alerts that it lists.
+
+mod validate;
+
+use crate::alerts::deliver::Content;
+use crate::alerts::{counts, readings, rules, text};
+use crate::api::common::fields::{actor, workspace};
+use crate::api::dispatch::service;
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use sojourn_engine::clock;
+use sojourn_proto::stored::AlertsChange;
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::v1::{self, NotificationState};
+use std::cmp::Reverse;
+use tonic::{Code, Status};
+
+service!(AlertsService);
+
+impl AlertsService {
+    pub(super) async fn list(
+        &self,
+        _: CallContext,
+        request: v1::ListAlertsRequest,
+    ) -> Result<v1::ListAlertsResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let record = self.api.catalog.state().alerts.of(space);
+        let all = record.alerts.iter();
+        let wanted = all.filter(|alert| request.include_resolved || alert.resolved_at.is_none());
+        let mut alerts: Vec<_> = wanted.map(text::describe).collect();
+        alerts.sort_by_key(|alert| (alert.resolved_at.map(Reverse), Reverse(alert.id)));
+        Ok(v1::ListAlertsResponse { alerts })
+    }
+
+    pub(super) async fn get_settings(
+        &self,
+        _: &CallContext,
+        request: &v1::GetAlertSettingsRequest,
+    ) -> Result<v1::AlertSettingsResponse, Status> {
+        Ok(self.settings(workspace(&request.workspace)?))
+    }
+
+    pub(super) async fn put_settings(
+        &self,
+        call: &CallContext,
+        request: &v1::PutAlertSettingsRequest,
+    ) -> Result<v1::AlertSettingsResponse, Status> {
+        let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+        let missing = || errors::invalid_field("settings", "this field is required");
+        let new = validate::settings(
+            &self.api,
+            space,
+            request.settings.clone().ok_or_else(missing)?,
+        )?;
+        let mut conflict = false;
+        let changed = self.api.catalog.change_unviewed(by, call.left(), |state| {
+            let record = state.alerts.of(space);
+            let mut old = record.settings.clone().unwrap_or_default();
+            let revision = std::mem::replace(&mut old.revision, new.revision);
+            // A retried save is not a conflict.
+            conflict = old != new && revision != new.revision;
+            Ok((old != new && !conflict).then(|| {
+                Change::Alerts(AlertsChange {
+                    workspace: space.to_owned(),
+                    expected: record.revision,
+                    settings: Some(new),
+                    ..Default::default()
+                })
+            }))
+        });
+        changed.await.map_err(errors::not_changed)?;
+        if conflict {
+            let why = "someone else has changed the alert settings; reload them and try again";
+            return Err(with_reason(Code::Aborted, "conflict", why));
+        }
+        Ok(self.settings(space))
+    }
+
+    pub(super) async fn send_test(
+        &self,
+        call: &CallContext,
+        request: &v1::SendTestAlertRequest,
+    ) -> Result<v1::SendTestAlertResponse, Status> {
+        let (api, space) = (&*self.api, workspace(&request.workspace)?);
+        let settings = api.catalog.state().alerts.of(space).settings.clone();
+        let recipients = settings.unwrap_or_default().recipients;
+        if recipients.is_empty() {
+            let why = "there are no recipients; add one with `sojourn alert recipient add`";
+            return Err(with_reason(Code::FailedPrecondition, "refused", why));
+        }
+        let (content, now) = (&Content::test(api, space), clock::wall().0);
+        let send = |(place, to): (usize, v1::AlertRecipient)| async move {
+            let id = format!("alert-test-{now}-{place}");
+            let sent = tokio::time::timeout_at(call.until, content.send(api, space, &id, &to));
+            let (state, error) = match sent.await {
+                Ok(Ok(())) => (NotificationState::Sent, String::new()),
+                Ok(Err(error)) => (NotificationState::Failed, error),
+                Err(_) => (
+                    NotificationState::Failed,
+                    "no response before the deadline".to_owned(),
+                ),
+            };
+            v1::AlertNotification {
+                recipient: Some(to),
+                resolved: false,
+                state: state.into(),
+                attempts: 1,
+                at: now,
+                error,
+            }
+        };
+        let sending = recipients.into_iter().enumerate().map(send);
+        let notifications = futures::future::join_all(sending).await;
+        Ok(v1::SendTestAlertResponse { notifications })
+    }
+
+    pub(super) async fn get_shard_counts(
+        &self,
+        call: CallContext,
+        _: v1::GetAlertCountsRequest,
+    ) -> Result<v1::GetAlertCountsResponse, Status> {
+        counts::of_shards(&self.api, &call).await
+    }
+
+    fn settings(&self, space: &str) -> v1::AlertSettingsResponse {
+        let record = self.api.catalog.state().alerts.of(space);
+        let view = self.api.catalog.newest();
+        let last_seen = |kind: &str| self.api.shards.catalogue.last_seen(space, kind);
+        v1::AlertSettingsResponse {
+            settings: Some(record.settings.clone().unwrap_or_default()),
+            defaults: Some(rules::defaults()),
+            signals: readings::watched_signals(&record, view.workspace(space), last_seen),
+        }
+    }
+}

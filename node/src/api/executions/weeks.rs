@@ -1,0 +1,142 @@
+//! Counts entries, exits, conversions and deadlines by calendar week, in one scan.
+
+use super::filter::{Filter, deadline};
+use super::list::walk;
+use super::{ExecutionsService, reading, unreadable};
+use crate::api::common::every_shard::every_shard;
+use crate::errors;
+use crate::forward::context::CallContext;
+use crate::limits;
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan};
+use sojourn_engine::clock;
+use sojourn_engine::shard::owner::Shard;
+use sojourn_journey::execution::Execution;
+use sojourn_proto::rpc;
+use sojourn_proto::v1::{self, ActivityCounts, CountByWeekResponse, PeriodCounts};
+use std::sync::Arc;
+use tonic::Status;
+
+const DEFAULT_WEEKS: u32 = 12;
+
+impl ExecutionsService {
+    pub(crate) async fn count_by_week(
+        &self,
+        call: CallContext,
+        mut request: v1::CountByWeekRequest,
+    ) -> Result<CountByWeekResponse, Status> {
+        let api = &*self.api;
+        let selected = v1::ExecutionFilter {
+            journeys: request.journeys.clone(),
+            ..Default::default()
+        };
+        let filter = Arc::new(Filter::of(&request.workspace, Some(selected)).await?);
+        // Every shard must use the same weeks.
+        request.at.get_or_insert(clock::wall().0);
+        if request.time_zone.is_empty() {
+            let found = crate::workspaces::find(api, &api.catalog.state(), &filter.workspace);
+            request.time_zone = found?.time_zone;
+        }
+        let mut all = empty(&request)?;
+        let here = |shard: Arc<Shard>, until| {
+            let (filter, mut counts) = (filter.clone(), all.clone());
+            reading(move || {
+                let stopped = walk(&shard, &filter, None, until, |_, execution| {
+                    count(&mut counts, execution);
+                    true
+                });
+                counts.at_least = stopped.map_err(|e| unreadable(&e))?.is_some();
+                Ok(counts)
+            })
+        };
+        let method = rpc::executions::CountByWeek;
+        let (parts, missing_shards) = every_shard(api, &call, &request, here, method).await?;
+        all.missing_shards = missing_shards;
+        for mut part in parts {
+            all.at_least |= part.at_least;
+            for (sum, period) in periods(&mut all).zip(periods(&mut part)) {
+                for (journey, counts) in &period.journeys {
+                    add(sum, journey, counts);
+                }
+            }
+        }
+        Ok(all)
+    }
+}
+
+fn periods(all: &mut CountByWeekResponse) -> impl Iterator<Item = &mut PeriodCounts> {
+    let others = all.previous_to_date.iter_mut().chain(&mut all.next_week);
+    all.weeks.iter_mut().chain(others)
+}
+
+fn count(all: &mut CountByWeekResponse, execution: &Execution) {
+    let started = Some(execution.started.occurred.0);
+    let (ended, due) = (execution.ended.map(|at| at.at.0), deadline(execution));
+    let is_converted = execution.outcome.as_deref() == Some("converted");
+    for period in periods(all) {
+        let range = period.from..period.to;
+        let within = |at: Option<i64>| u64::from(at.is_some_and(|at| range.contains(&at)));
+        let counts = ActivityCounts {
+            entered: within(started),
+            exited: within(ended),
+            converted: within(ended.filter(|_| is_converted)),
+            due: within(due),
+        };
+        if counts != ActivityCounts::default() {
+            add(period, &execution.journey, &counts);
+        }
+    }
+}
+
+fn add(period: &mut PeriodCounts, journey: &str, counts: &ActivityCounts) {
+    let own = period.journeys.entry(journey.to_owned()).or_default();
+    for sum in [own, period.total.get_or_insert_default()] {
+        sum.entered += counts.entered;
+        sum.exited += counts.exited;
+        sum.converted += counts.converted;
+        sum.due += counts.due;
+    }
+}
+
+/// The response with its periods and no counts.
+fn empty(request: &v1::CountByWeekRequest) -> Result<CountByWeekResponse, Status> {
+    let zone = sojourn_journey::wait::zone(&request.time_zone);
+    let zone = zone.map_err(|why| errors::invalid_field("time_zone", why))?;
+    let weeks = match request.weeks {
+        0 => DEFAULT_WEEKS,
+        weeks if weeks <= limits::WEEKS => weeks,
+        _ => {
+            let why = format!("expected at most {}", limits::WEEKS);
+            return Err(errors::invalid_field("weeks", why));
+        }
+    };
+    let laid_out = lay_out(request.at(), &zone, weeks.into());
+    let mut all = laid_out.map_err(|_| errors::invalid_field("at", "the time is out of range"))?;
+    all.time_zone.clone_from(&request.time_zone);
+    Ok(all)
+}
+
+fn lay_out(at: i64, zone: &TimeZone, weeks: i64) -> Result<CountByWeekResponse, jiff::Error> {
+    let now = Timestamp::from_microsecond(at)?.to_zoned(zone.clone());
+    let weekday = i64::from(now.weekday().to_monday_zero_offset());
+    let monday = now.date().checked_sub(weekday.days())?;
+    let start = |week: i64| -> Result<i64, jiff::Error> {
+        let day = monday.checked_add(week.weeks())?.to_zoned(zone.clone())?;
+        Ok(day.timestamp().as_microsecond())
+    };
+    let period = |from, to| PeriodCounts {
+        from,
+        to,
+        total: Some(ActivityCounts::default()),
+        ..Default::default()
+    };
+    let week = |n: i64| -> Result<_, jiff::Error> { Ok(period(start(n)?, start(n + 1)?)) };
+    let week_ago = now.checked_sub(1.week())?.timestamp().as_microsecond();
+    let minute = week_ago - week_ago.rem_euclid(60_000_000);
+    Ok(CountByWeekResponse {
+        weeks: (1 - weeks..=0).map(week).collect::<Result<_, _>>()?,
+        previous_to_date: Some(period(start(-1)?, minute)),
+        next_week: Some(week(1)?),
+        ..Default::default()
+    })
+}

@@ -1,0 +1,27 @@
+//! Metrics for the alerts of workspaces.
+
+use super::scrape::Scrape;
+use crate::alerts::rules::KINDS;
+use crate::alerts::text::kind_name;
+use crate::context::ApiContext;
+use sojourn_engine::catalog::workspaces::is_closed;
+use sojourn_proto::v1::NotificationState;
+
+#[rustfmt::skip]
+pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
+    let state = api.catalog.state();
+    for record in state.alerts.all().filter(|r| !state.workspaces.get(&r.workspace).is_some_and(is_closed)) {
+        let workspace = ("workspace", record.workspace.as_str());
+        for kind in KINDS {
+            let name = kind_name(kind);
+            let firing: Vec<_> = record.alerts.iter().filter(|a| a.kind() == kind && a.resolved_at.is_none()).collect();
+            scrape.add(&[workspace, ("kind", &name)], &[("sojourn_alerts", "Alerts that are firing", firing.len() as u64)]);
+            for alert in firing {
+                scrape.add(&[workspace, ("kind", &name), ("subject", &alert.subject)], &[("sojourn_alert_firing", "1 for each alert that is firing", 1)]);
+            }
+        }
+        let notifications = record.alerts.iter().flat_map(|alert| &alert.notifications);
+        let failing = notifications.filter(|n| n.state() == NotificationState::Pending && n.attempts > 0).count();
+        scrape.add(&[workspace], &[("sojourn_alert_notifications_failing", "Alert notifications that are being retried", failing as u64)]);
+    }
+}
