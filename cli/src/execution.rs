@@ -1,6 +1,6 @@
 //! `execution`: inspects and manages executions.
 
-mod filter;
+pub(crate) mod filter;
 mod text;
 mod weekly;
 
@@ -344,16 +344,7 @@ fn commanded(
     command: &Command,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let answer = answer.map_err(|e| {
-        let mut trouble = CliError::from(e);
-        if trouble.exit == Exit::Unknown {
-            trouble.text = format!(
-                "{}; it is safe to repeat the command with --command-id {}",
-                trouble.text, command.id
-            );
-        }
-        trouble
-    })?;
+    let answer = answer.map_err(|error| CliError::of_command(error, &command.id))?;
     if answer.content_differs {
         return Err(CliError::no(format!(
             "the id {} was already used for a different command, so this one was not run; give it a new id",

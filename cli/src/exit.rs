@@ -67,6 +67,15 @@ impl CliError {
         CliError::new(Exit::Usage, text)
     }
 
+    /// A failed command that has an ID, with which it can be repeated if its outcome is unknown.
+    pub fn of_command(error: Error, id: &str) -> CliError {
+        let mut failed = CliError::from(error);
+        if failed.exit == Exit::Unknown {
+            failed.text += &format!("; it is safe to repeat the command with --command-id {id}");
+        }
+        failed
+    }
+
     /// A query that failed: nothing can be in doubt, for nothing was to be changed.
     pub fn reading(error: Error) -> CliError {
         let exit = match error.code() {

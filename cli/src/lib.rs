@@ -22,6 +22,7 @@ mod access;
 mod alert;
 mod args;
 mod audit;
+mod batch;
 mod bench;
 mod cluster;
 mod completions;
@@ -166,6 +167,11 @@ pub enum Command {
     /// `--instance KEY` if the journey has an instance key.
     #[command(subcommand)]
     Execution(execution::ExecutionCommand),
+    /// Hold, resume, stop, move or signal all executions that match a filter
+    ///
+    /// A batch runs on the server and changes each execution at most once. See docs/batches.md.
+    #[command(subcommand)]
+    Batch(batch::BatchCommand),
     /// Find and inspect customers
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
@@ -323,6 +329,7 @@ async fn dispatch(
         Command::Endpoint(command) => endpoint::run(command, global, output).await,
         Command::Signal(command) => signal::run(command, global, output).await,
         Command::Execution(command) => execution::run(command, global, output).await,
+        Command::Batch(command) => batch::run(command, global, output).await,
         Command::Cluster(command) => cluster::run(command, global, output).await,
         Command::Path(command) => path::run(command, global, output).await,
         Command::Export(args) => export::run(args, global, output).await,

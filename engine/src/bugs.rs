@@ -19,6 +19,10 @@ pub enum Bug {
     ForgottenAdoptions,
     /// A backup marks the shards without first pausing their merges.
     BackupWithoutPause,
+    /// A batch lists the shards without first pausing their merges.
+    ListWithoutPause,
+    /// A batch relies on receipts alone to recognise a repeated command, although a merge leaves them behind.
+    IgnoredBatchMarks,
 }
 
 #[cfg(feature = "put-back")]

@@ -2,6 +2,7 @@
 //! node, and is read locally.
 
 pub mod alerts;
+pub mod batches;
 pub mod change;
 pub mod cluster;
 pub mod entry_caps;

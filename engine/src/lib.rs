@@ -9,6 +9,7 @@ pub mod actions;
 pub mod actors;
 pub mod audit;
 pub mod backup;
+pub mod batch;
 pub mod bugs;
 pub mod catalog;
 pub mod clock;

@@ -50,6 +50,18 @@ pub const JOURNAL_CHANGES: usize = 1 << 18;
 pub const JOURNAL_IDLE: Duration = Duration::from_secs(26 * 3_600);
 /// How long a backup may pause a shard's merges.
 pub const MERGE_PAUSE: Duration = Duration::from_secs(10);
+/// The most executions in one batch, and the most results that are kept of all finished batches together.
+pub const BATCH_EXECUTIONS: u64 = 1_000_000;
+/// The most executions in all lists of one shard. They are stored in one chunk of its checkpoint.
+pub const BATCH_SHARD_ENTRIES: usize = 2_000_000;
+/// The finished batches that are kept for each workspace.
+pub const BATCHES_KEPT: usize = 100;
+/// The finished batches that are kept for all workspaces together.
+pub const BATCHES_KEPT_IN_CLUSTER: usize = 500;
+/// The length at which the reason for a batch's result is cut off.
+pub const BATCH_REASON_BYTES: usize = 400;
+/// How many of its most frequent reasons a batch shows.
+pub const BATCH_REASONS_SHOWN: usize = 10;
 /// How long a merge may wait before that is a health problem.
 pub const MERGE_STUCK: Duration = Duration::from_secs(30);
 /// How long an adopting customer waits for the result of an attempt that began before the merge.

@@ -68,6 +68,8 @@ pub enum Answer {
     Unlinked,
     /// The step is not possible, for this reason.
     Refused(String),
+    /// A batch does not apply to the execution, for this reason.
+    Skipped(String),
     /// The request was decided just now, or has a receipt.
     Done,
 }

@@ -1,9 +1,12 @@
-//! The part of a customer's record that remembers signals: when the types that `happened` asks about occurred, and which
-//! email opens and clicks have been counted.
+//! The part of a customer's record that remembers signals: when the types that `happened` asks about occurred, which email
+//! opens and clicks have been counted, and which batches have been applied.
 
 use crate::limits;
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;
+
+/// How many marks of batches a record keeps. Replicas must agree on this number, so it must not change.
+pub const BATCH_MARKS: usize = 32;
 
 /// A summary of a customer's signals. Merging is idempotent, so the same type also describes a change to a record.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -12,6 +15,8 @@ pub struct Activity {
     pub signals: BTreeMap<String, Occurrences>,
     /// Hashes of the opens and clicks already counted, oldest first; at most [`limits::ENGAGEMENTS`].
     pub engagements: Vec<u64>,
+    /// The marks that batches have left, in ascending order. Only the highest [`BATCH_MARKS`] are kept.
+    pub batches: Vec<u64>,
 }
 
 /// The event times of the earliest and the latest signal of one type.
@@ -36,7 +41,7 @@ impl Occurrences {
 impl Activity {
     /// Whether it records nothing.
     pub fn is_empty(&self) -> bool {
-        self.signals.is_empty() && self.engagements.is_empty()
+        self.signals.is_empty() && self.engagements.is_empty() && self.batches.is_empty()
     }
 
     /// Adds signals of one type.
@@ -64,6 +69,13 @@ impl Activity {
         }
         let excess = self.engagements.len().saturating_sub(limits::ENGAGEMENTS);
         self.engagements.drain(..excess);
+        if !other.batches.is_empty() {
+            self.batches.extend(&other.batches);
+            self.batches.sort_unstable();
+            self.batches.dedup();
+            let excess = self.batches.len().saturating_sub(BATCH_MARKS);
+            self.batches.drain(..excess);
+        }
     }
 
     /// The latest known time of a signal type, up to `now`. Only a history import has a `now` before recorded signals.

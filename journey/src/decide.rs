@@ -29,6 +29,7 @@ use crate::migration::Migration;
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
+pub use command::check_outcome;
 pub(crate) use history::HISTORY_IMPORT;
 use history::Replay;
 pub use migrate::migrate;
@@ -158,6 +159,13 @@ pub enum ByHand {
         /// The number of the action.
         action: u64,
     },
+    /// Retries every failed action.
+    RetryFailed {
+        /// Whether the receivers see new idempotency keys.
+        new_key: bool,
+    },
+    /// Skips every failed action.
+    SkipFailed,
     /// Somebody takes a task, or gives it back.
     ClaimTask {
         /// The number of the action.
@@ -187,8 +195,8 @@ impl ByHand {
             ByHand::Hold => "hold",
             ByHand::Resume => "resume",
             ByHand::Stop { .. } => "stop",
-            ByHand::RetryAction { .. } => "retry_action",
-            ByHand::SkipAction { .. } => "skip_action",
+            ByHand::RetryAction { .. } | ByHand::RetryFailed { .. } => "retry_action",
+            ByHand::SkipAction { .. } | ByHand::SkipFailed => "skip_action",
             ByHand::ClaimTask { .. } => "claim_task",
             ByHand::CompleteTask { .. } => "complete_task",
             ByHand::ClearIncident => "clear_incident",
@@ -200,6 +208,8 @@ impl ByHand {
         match self {
             ByHand::RetryAction { .. }
             | ByHand::SkipAction { .. }
+            | ByHand::RetryFailed { .. }
+            | ByHand::SkipFailed
             | ByHand::ClaimTask { .. }
             | ByHand::CompleteTask { .. }
             | ByHand::ClearIncident => true,

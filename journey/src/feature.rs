@@ -69,6 +69,8 @@ pub enum Feature {
     Audit,
     /// Alerts and their settings.
     Alerts,
+    /// Batches, with their lists and the marks that they leave in customer records.
+    Batches,
     /// Transitions without `to`, which act and stay.
     StayTransitions,
     /// Split stages, and the groups that customer records keep.
@@ -162,6 +164,7 @@ impl Feature {
             Feature::Workspaces => (8, "workspace settings and quotas"),
             Feature::Audit => (8, "the audit trail"),
             Feature::Alerts => (8, "alerts"),
+            Feature::Batches => (8, "batches"),
             Feature::StayTransitions => (8, "a transition without `to`"),
             Feature::Splits => (8, "`split`"),
             Feature::Rollouts => (8, "gradual rollouts"),

@@ -5,6 +5,7 @@ mod alerts;
 mod audiences;
 mod audit;
 pub mod backups;
+mod batches;
 mod catalogue;
 pub mod cluster;
 pub mod common;

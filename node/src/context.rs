@@ -70,6 +70,8 @@ pub struct ApiContext {
     pub audit: crate::audit::Collector,
     /// This node's part in erasures.
     pub privacy: crate::privacy::Privacy,
+    /// Limits this node's scans for the lists of batches.
+    pub(crate) batch_scans: crate::batches::Scans,
     /// What is held for backups.
     pub exports: crate::api::backups::Exports,
     /// Whether this node has caught up since its start.

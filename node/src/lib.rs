@@ -5,6 +5,7 @@ mod alerts;
 pub mod api;
 pub mod audit;
 mod backup;
+mod batches;
 mod bootstrap;
 pub mod catalogue;
 pub mod cli;

@@ -118,6 +118,16 @@ pub const BACKUPS: usize = 4;
 pub const BACKUP_NAME_BYTES: usize = 8 << 10;
 /// Receipts of erasures in all workspaces. Every node keeps them in memory.
 pub const ERASURES: usize = 100_000;
+/// The batches of one workspace that are listing, running or paused.
+pub const UNFINISHED_BATCHES: usize = 10;
+/// The execution IDs that a batch can name.
+pub const BATCH_NAMED_EXECUTIONS: usize = 1_000;
+/// The size of a batch's operation and selection, which the catalog stores.
+pub const BATCH_REQUEST_BYTES: usize = 64 << 10;
+/// A batch's default rate, in executions per second.
+pub const BATCH_RATE: u32 = 1_000;
+/// A batch's highest rate.
+pub const BATCH_RATE_MAX: u32 = 100_000;
 /// Entries in the suppression lists of all workspaces. Every node keeps them in memory.
 pub const SUPPRESSIONS: usize = 500_000;
 /// Entries that one request adds to a suppression list.

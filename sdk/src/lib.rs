@@ -5,6 +5,7 @@ mod alerts;
 mod audiences;
 mod audit;
 mod backups;
+mod batches;
 mod catalogue;
 mod client;
 mod cluster;
@@ -43,6 +44,7 @@ mod worker;
 mod workspaces;
 
 pub use access::TokenLifetime;
+pub use batches::BatchSpec;
 pub use client::{Builder, Client, DEADLINE, DEADLINE_MAX, Pending};
 pub use cluster::{ClusterChange, Control};
 pub use error::{Code, Error, Violation};

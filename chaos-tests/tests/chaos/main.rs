@@ -11,6 +11,7 @@ mod audiences;
 
 mod audit;
 mod backups;
+mod batches;
 mod bucket;
 mod by_hand;
 mod campaign;

@@ -57,7 +57,7 @@ pub struct FilterArgs {
 }
 
 impl FilterArgs {
-    pub(super) fn wire(self) -> v1::ExecutionFilter {
+    pub(crate) fn wire(self) -> v1::ExecutionFilter {
         let statuses = self.status.into_iter().map(status_of);
         v1::ExecutionFilter {
             journeys: self.journey.into_iter().collect(),

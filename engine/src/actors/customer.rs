@@ -2,6 +2,7 @@
 //! execution's part, and passes them to the proposer as one decision. It decides the next input on the pending state,
 //! without waiting for apply.
 
+mod batch;
 mod draft;
 mod erasing;
 mod history;

@@ -219,6 +219,9 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             }
             None => row,
         },
+        Change::Batch(batch) => row
+            .object(&batch.workspace, "batch", &batch.number.to_string())
+            .detail(crate::catalog::batches::operation_name(batch)),
         Change::Backup(backup) => row.object("", "backup", &backup.id),
         Change::BeginRestored(_) => row.object("", "cluster", ""),
         Change::Level(level) => row

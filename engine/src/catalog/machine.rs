@@ -3,6 +3,7 @@
 mod replica;
 
 use super::alerts::Alerts;
+use super::batches::Batches;
 use super::cluster::ClusterState;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
@@ -70,6 +71,8 @@ pub struct CatalogState {
     pub alerts: Alerts,
     /// The receipts of erasures.
     pub erasures: Erasures,
+    /// Batches.
+    pub batches: Batches,
     /// Identity settings by workspace.
     pub identities: BTreeMap<String, stored::CatalogIdentity>,
     /// The places taken under entry rules with `at_most`.
@@ -283,7 +286,13 @@ impl CatalogState {
                     journey.deleted = s.deleted;
                 }
             }
-            Some(Change::Workspace(change)) => self.workspaces.change(change),
+            Some(Change::Workspace(change)) => {
+                if let Some(workspace) = &change.workspace {
+                    self.batches.follow(workspace);
+                }
+                self.workspaces.change(change);
+            }
+            Some(Change::Batch(batch)) => self.batches.put(batch),
             Some(Change::QuotaUsage(report)) => {
                 self.workspaces.report(report);
                 return None;
@@ -319,6 +328,7 @@ impl CatalogState {
             suppressions: self.suppressions.to_stored(),
             alerts: self.alerts.all().cloned().collect(),
             erasures: self.erasures.to_stored(),
+            batches: self.batches.to_stored(),
             workspaces: self.workspaces.all().cloned().collect(),
             quota_usage: self.workspaces.usage().workspaces,
             identities: self.identities.values().cloned().collect(),
@@ -376,6 +386,7 @@ impl CatalogState {
             suppressions: Suppressions::from_stored(from.suppressions),
             alerts: Alerts::from_stored(from.alerts),
             erasures: Erasures::from_stored(from.erasures),
+            batches: Batches::from_stored(from.batches),
             entry_caps: EntryCaps::from_stored(from.entry_caps),
             workspaces: Workspaces::from_stored(from.workspaces, from.quota_usage),
             identities: from

@@ -1,7 +1,9 @@
 //! An immutable, compiled view of the catalog at one position, shared by everything that makes decisions.
 
+use super::batches::{Batches, has_ended};
 use super::identities::settings_from;
 use super::machine::CatalogState;
+use crate::batch::selection::Selection;
 use crate::quota::{Allowance, Meters};
 use prost::Message;
 use sojourn_journey::compile::{Journey, Known};
@@ -31,6 +33,10 @@ pub struct View {
     pub workspaces: BTreeMap<String, WorkspaceView>,
     /// This node's quota meters, which each view passes on to the next.
     pub meters: Arc<Meters>,
+    /// The records of batches.
+    pub batches: Batches,
+    /// The unfinished batches that this build can read, by number.
+    pub selections: BTreeMap<u64, Arc<Selection>>,
 }
 
 /// One workspace.
@@ -195,6 +201,8 @@ impl View {
             position: state.position,
             suspended: state.cluster.is_suspended(),
             meters: old.meters.clone(),
+            batches: state.batches.clone(),
+            selections: selections(&state.batches, old),
             ..View::default()
         };
         for record in state.workspaces.all() {
@@ -279,6 +287,19 @@ impl View {
     pub fn identity(&self, workspace: &str) -> Option<&Settings> {
         self.workspace(workspace)?.identity.as_ref()
     }
+}
+
+/// Parses the unfinished batches that the previous view does not have.
+fn selections(batches: &Batches, old: &View) -> BTreeMap<u64, Arc<Selection>> {
+    let mut selections = BTreeMap::new();
+    for batch in batches.all().filter(|batch| !has_ended(batch)) {
+        let known = old.selections.get(&batch.number).cloned();
+        match known.map_or_else(|| Selection::new(batch).map(Arc::new), Ok) {
+            Ok(selection) => drop(selections.insert(batch.number, selection)),
+            Err(error) => tracing::error!(batch = batch.number, error, "a batch cannot be read"),
+        }
+    }
+    selections
 }
 
 /// Parses an endpoint's definition, unless the previous view already has it.

@@ -14,6 +14,7 @@ pub(super) fn activity_to(activity: &Activity) -> Option<stored::Activity> {
     (!activity.is_empty()).then(|| stored::Activity {
         signals: signals.collect(),
         engagements: activity.engagements.clone(),
+        batches: activity.batches.clone(),
     })
 }
 
@@ -26,5 +27,6 @@ pub(super) fn activity_from(stored: Option<stored::Activity>) -> Activity {
     Activity {
         signals: signals.collect(),
         engagements: stored.engagements,
+        batches: stored.batches,
     }
 }

@@ -293,6 +293,10 @@ pub fn answer_to(answer: Answer) -> stored::RecordAnswer {
             to.reason = reason;
             Kind::Refused
         }
+        Answer::Skipped(reason) => {
+            to.reason = reason;
+            Kind::Skipped
+        }
     };
     to.set_kind(kind);
     to
@@ -317,6 +321,7 @@ pub fn answer_from(answer: stored::RecordAnswer) -> Result<Answer, Unreadable> {
             })
         }
         Kind::Refused => Answer::Refused(answer.reason),
+        Kind::Skipped => Answer::Skipped(answer.reason),
     })
 }
 

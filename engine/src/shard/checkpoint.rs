@@ -4,6 +4,7 @@
 use super::customer::Slot;
 use super::state::{ShardState, Shared};
 use super::traces::Traces;
+use crate::batch::list::Lists;
 use crate::clock::Clock;
 use crate::convert::Unreadable;
 use crate::convert::tally::{tally_from, tally_to};
@@ -144,6 +145,7 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
         ignored: state.ignored,
         customers: state.customers,
         merge_steps: state.merge_steps,
+        batches: state.batches.to_stored(),
         history_up_to: index,
         audit: state.audit.clone(),
         last_entry: state.last_entry,
@@ -163,6 +165,7 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.customers = meta.customers;
     state.audit = meta.audit;
     state.merge_steps = meta.merge_steps;
+    state.batches = Lists::from_stored(meta.batches);
     state.last_entry = meta.last_entry;
     Ok(())
 }

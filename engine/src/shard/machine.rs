@@ -230,6 +230,9 @@ impl ShardMachine {
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
         let mut state = self.state.lock();
         state.counters.settle(&owner);
+        if let Some(step) = entry.batch {
+            state.batches.apply(step);
+        }
         state.catalog = state.catalog.max(entry.catalog);
         state.last_at = state.last_at.max(Time(entry.at));
         (state.applied, state.last_entry) = (index, index);

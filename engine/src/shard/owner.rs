@@ -434,6 +434,7 @@ impl Shard {
         )));
         let settle = super::settle_ways::run(&self.context, &self.context.level, &self.group);
         parts.push(Box::pin(settle));
+        parts.push(Box::pin(crate::batch::runner::run(&self)));
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));
         parts.next().await;
@@ -495,7 +496,7 @@ impl Shard {
             let entry = stored::CatalogAt {
                 catalog: view.position,
                 at: self.context.env.clock.now().0,
-                settle_ways: Vec::new(),
+                ..stored::CatalogAt::default()
             };
             let body = entry.encode_to_vec().into();
             let until = Instant::now() + limits::DEADLINE;

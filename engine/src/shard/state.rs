@@ -6,6 +6,7 @@ use super::census::Census;
 use super::customer::{Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack};
 use super::journal::Journals;
 use super::traces::Traces;
+use crate::batch::list::Lists;
 use crate::convert::Unreadable;
 use crate::history::Waiting;
 use parking_lot::Mutex;
@@ -48,6 +49,8 @@ pub struct ShardState {
     pub customers: u64,
     /// How many steps of merges and unlinks have been applied. Backups compare this number.
     pub merge_steps: u64,
+    /// The lists of batches.
+    pub batches: Lists,
     /// The end of the shard's audit chain, once it has a row.
     pub audit: Option<sojourn_proto::stored::AuditChain>,
     /// Log index of the last entry applied.
@@ -201,6 +204,7 @@ impl ShardState {
         hasher.update(&self.catalog.to_be_bytes());
         hasher.update(&self.ignored.to_be_bytes());
         self.traces.hashed(|bytes| hasher.update(bytes));
+        self.batches.hashed(|bytes| hasher.update(bytes));
         if let Some(chain) = &self.audit {
             hasher.update(chain.hash.as_bytes());
         }

@@ -43,6 +43,12 @@ impl Deciding<'_> {
             ByHand::Stop { outcome } => self.stop(outcome.as_deref(), by),
             ByHand::RetryAction { action, new_key } => self.retry_action(*action, *new_key, by),
             ByHand::SkipAction { action } => self.skip_action(*action, by),
+            ByHand::RetryFailed { new_key } => {
+                self.each_failed(|this, action| this.retry_action(action, *new_key, by.clone()))
+            }
+            ByHand::SkipFailed => {
+                self.each_failed(|this, action| this.skip_action(action, by.clone()))
+            }
             ByHand::ClaimTask { action, to } => self.claim_task(*action, to, by),
             ByHand::CompleteTask {
                 action,
@@ -114,17 +120,26 @@ impl Deciding<'_> {
     }
 
     fn stop(&mut self, outcome: Option<&str>, by: By) -> Result<(), Refusal> {
-        if let Some(bad) = outcome.filter(|o| !is_slug(o)) {
-            return Err(Refusal::new(format_args!(
-                "the outcome {:?} is not a valid name: expected a lower-case letter, then at most 31 lower-case letters, \
-                 digits and `_`",
-                crate::problem::short(bad)
-            )));
-        }
+        outcome.map_or(Ok(()), check_outcome)?;
         self.cancel_tasks();
         self.end(Status::Stopped, outcome.map(str::to_owned), Some(by));
         Ok(())
     }
+}
+
+/// Checks the name of an outcome that is given when stopping an execution.
+///
+/// # Errors
+/// It is not a valid name.
+pub fn check_outcome(outcome: &str) -> Result<(), Refusal> {
+    if is_slug(outcome) {
+        return Ok(());
+    }
+    Err(Refusal::new(format_args!(
+        "the outcome {:?} is not a valid name: expected a lower-case letter, then at most 31 lower-case letters, \
+         digits and `_`",
+        crate::problem::short(outcome)
+    )))
 }
 
 fn is_slug(text: &str) -> bool {

@@ -45,6 +45,18 @@ impl Deciding<'_> {
         Ok(())
     }
 
+    /// Retries or skips each failed action, oldest first.
+    pub(super) fn each_failed(
+        &mut self,
+        settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let numbers: Vec<u64> = self.state.failed.iter().map(|f| f.number).collect();
+        if numbers.is_empty() {
+            return Err(Refusal::new("this execution has no failed actions"));
+        }
+        numbers.into_iter().try_for_each(|n| settle(self, n))
+    }
+
     /// Keeps no more failed actions than there is room for; the latest stays in any case.
     pub(super) fn forget_failed(&mut self) {
         loop {

@@ -18,6 +18,7 @@ use super::alerts::AlertsService;
 use super::audiences::AudiencesService;
 use super::audit::{AUDIT_QUERY_BYTES, AuditService};
 use super::backups::BackupsService;
+use super::batches::{self, BatchesService};
 use super::catalogue::CatalogueService;
 use super::cluster::ClusterService;
 use super::customers::CustomersService;
@@ -94,6 +95,16 @@ rpcs! {
         Mark => BackupsService::mark, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
         Read => BackupsService::read, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
         Finish => BackupsService::finish, Receiver, ClusterBackup, limit SMALL_MESSAGE_BYTES;
+    }
+    batches: BatchesService {
+        Preview => batches::preview::preview, Receiver, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Start => batches::change::start, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Get => batches::read::get, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        List => batches::read::list, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Pause => batches::change::pause, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Resume => batches::change::resume, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Cancel => batches::change::cancel, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        ListResults => batches::read::results, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
     }
     cluster: ClusterService {
         WatchTopology => ClusterService::watch_topology, Receiver, AnyIdentity;

@@ -7,6 +7,7 @@ use serde::Serialize;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, ShardId};
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::backup::{hash_text, repeats};
+use sojourn_engine::batch::{self, list::Lists};
 use sojourn_engine::catalog::CatalogMachine;
 use sojourn_engine::erasure::{RecordId, offline};
 use sojourn_engine::history::Store;
@@ -107,6 +108,7 @@ pub struct NewCluster {
     access: Access,
     shards: Vec<RestoredShard>,
     sent: Vec<stored::RepeatedSignal>,
+    batch_lists: Vec<Lists>,
     erased: BTreeSet<RecordId>,
 }
 
@@ -126,6 +128,7 @@ impl NewCluster {
             access,
             shards: Vec::new(),
             sent: Vec::new(),
+            batch_lists: Vec::new(),
             erased: BTreeSet::new(),
         })
     }
@@ -154,6 +157,7 @@ impl NewCluster {
         self.sent.extend(
             repeats::sent_since(machine, Time(at - REPEAT_BEFORE)).map_err(BackupError::Damaged)?,
         );
+        self.batch_lists.push(machine.state.lock().batches.clone());
         let customers = machine.state.lock().customers;
         self.shards.push(RestoredShard {
             shard: machine.shard,
@@ -215,6 +219,7 @@ impl NewCluster {
                 ..info.clone()
             }),
             repeats: self.sent,
+            batches: batch::restore::pause(catalog.batches, &self.batch_lists),
             ..catalog
         };
         // a cluster of one node reaches the automatic levels at once

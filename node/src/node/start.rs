@@ -461,6 +461,7 @@ impl Startup<'_> {
                 membership.catalog.history().clone(),
             ),
             exports: Default::default(),
+            batch_scans: Default::default(),
             secrets_dir: self.config.secrets.absolute_dir(),
             arrival: Default::default(),
             closing: closing.clone(),
@@ -476,6 +477,7 @@ impl Startup<'_> {
             crate::api::services(&api)
                 .add_service(crate::privacy::peer::service(&api))
                 .add_service(crate::linking::peer::service(&api))
+                .add_service(crate::batches::service(&api))
                 .add_service(crate::audit::chains::service(&api))
                 .add_service(nodes.max_decoding_message_size(limits::MESSAGE_BYTES)),
         );
@@ -566,6 +568,7 @@ impl Startup<'_> {
         self.tasks.spawn(crate::alerts::run(api.clone()));
         self.tasks.spawn(crate::audit::run(api.clone()));
         self.tasks.spawn(crate::privacy::run(api.clone()));
+        self.tasks.spawn(crate::batches::run(api.clone()));
         self.tasks.spawn(crate::api::backups::expire(api.clone()));
         self.tasks.spawn(crate::backup::schedule::run(
             membership.clone(),

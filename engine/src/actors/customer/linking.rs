@@ -70,6 +70,9 @@ impl CustomerActorState {
         });
         let response = match step {
             Step::Result(result) => return self.forwarded(myself, request, &record, result).await,
+            Step::Batch(item) => {
+                return Box::pin(self.batch_item(myself, request, &record, item)).await;
+            }
             Step::Read(_) => Ok(self
                 .elsewhere()
                 .unwrap_or_else(|| self.resolved(record))

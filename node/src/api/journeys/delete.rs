@@ -83,6 +83,9 @@ impl JourneysService {
                 if !now.journeys.contains_key(&key) {
                     return Err(format!("no journey {} was published", key.1));
                 }
+                if deleted {
+                    now.batches.may_delete(space, &key.1, request.version)?;
+                }
                 Ok(Some(Change::State(stored::SetJourneyState {
                     workspace: key.0.clone(),
                     journey: key.1.clone(),

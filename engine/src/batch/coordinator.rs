@@ -1,0 +1,200 @@
+//! Advances batches on the catalog's owner: has the shards make their lists, and ends a batch once all have finished.
+//! Every step starts from the catalog and is safe to repeat, so a new owner simply continues.
+
+use crate::bugs::{self, Bug};
+use crate::catalog::CatalogState;
+use crate::catalog::batches::end;
+use crate::limits;
+use futures::future::{BoxFuture, join_all};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{
+    BatchAnswer, BatchRequest, CatalogBatch, MakeBatchList, batch_request::Step,
+};
+use sojourn_proto::v1::BatchState;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The timeout for pausing a shard's merges. The other shards' merges wait meanwhile.
+const PAUSE_WITHIN: Duration = Duration::from_secs(2);
+
+/// Prepares the new record of a batch from the committed catalog; `None` changes nothing.
+pub type Update<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync);
+
+/// The cluster, as the coordinator sees it.
+pub trait Cluster: Sync {
+    /// The number of shards.
+    fn shards(&self) -> u16;
+    /// The current time.
+    fn now(&self) -> Time;
+    /// This node's copy of the catalog.
+    fn catalog(&self) -> Arc<CatalogState>;
+    /// Sends a request to its shard's owner.
+    fn ask(
+        &self,
+        request: BatchRequest,
+        within: Duration,
+    ) -> BoxFuture<'_, Result<BatchAnswer, String>>;
+    /// Commits an update, and returns whether it changed anything.
+    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>>;
+}
+
+/// Sends a request to every shard at once, and returns their answers in order.
+pub async fn ask_each(
+    cluster: &dyn Cluster,
+    batch: u64,
+    step: Step,
+    within: Duration,
+) -> Vec<Result<BatchAnswer, String>> {
+    let requests = (0..cluster.shards()).map(|shard| BatchRequest {
+        shard: shard.into(),
+        batch,
+        step: Some(step.clone()),
+    });
+    join_all(requests.map(|request| cluster.ask(request, within))).await
+}
+
+async fn ask_all(
+    cluster: &dyn Cluster,
+    batch: u64,
+    step: Step,
+    within: Duration,
+) -> Result<Vec<BatchAnswer>, String> {
+    let answers = ask_each(cluster, batch, step, within).await;
+    let answers = answers.into_iter().enumerate();
+    answers
+        .map(|(shard, answer)| answer.map_err(|why| format!("waiting for shard {shard}: {why}")))
+        .collect()
+}
+
+/// Changes a batch, unless its state or attempt has changed since it was read.
+async fn change(
+    cluster: &dyn Cluster,
+    read: &CatalogBatch,
+    edit: impl Fn(&mut CatalogBatch, &CatalogState) + Sync,
+) -> Result<bool, String> {
+    let update = |state: &CatalogState| {
+        let stored = state.batches.get(read.number)?;
+        let is_current = (stored.state, stored.attempt) == (read.state, read.attempt);
+        let mut batch = is_current.then(|| stored.clone())?;
+        edit(&mut batch, state);
+        (batch != *stored).then_some(batch)
+    };
+    cluster.update(&update).await
+}
+
+/// Makes one attempt to list each batch that needs it. Returns false if any attempt failed.
+pub async fn make_lists(cluster: &dyn Cluster) -> bool {
+    let batches = cluster.catalog().batches.clone();
+    let waiting: Vec<CatalogBatch> = batches.in_state(BatchState::Listing).cloned().collect();
+    let mut succeeded = true;
+    for mut batch in waiting {
+        if let Err(why) = attempt(cluster, &mut batch).await {
+            succeeded = false;
+            // The note only informs, so failing to store it does not matter.
+            drop(change(cluster, &batch, |batch, _| batch.note.clone_from(&why)).await);
+        }
+    }
+    succeeded
+}
+
+/// Has every shard list its executions at the same point in their merges, so that none is missed or listed twice.
+async fn attempt(cluster: &dyn Cluster, batch: &mut CatalogBatch) -> Result<(), String> {
+    let number = batch.number;
+    ask_all(cluster, number, Step::Ready(true), limits::DEADLINE).await?;
+    if !change(cluster, batch, |batch, _| batch.attempt += 1).await? {
+        return Ok(());
+    }
+    batch.attempt += 1;
+    let batch = &*batch;
+    let may_merge = |state: &CatalogState| {
+        state.identities.contains_key(&batch.workspace) && !bugs::has(Bug::ListWithoutPause)
+    };
+    let paused = may_merge(&cluster.catalog());
+    let mut before = Vec::new();
+    if paused {
+        let answers = ask_all(cluster, number, Step::Pause(true), PAUSE_WITHIN).await;
+        if answers.is_err() {
+            ask_each(cluster, number, Step::Resume(true), PAUSE_WITHIN).await;
+        }
+        before = answers?;
+    }
+    let list = Step::List(MakeBatchList {
+        attempt: batch.attempt,
+        paused,
+        moving: before.iter().flat_map(|a| a.moving.clone()).collect(),
+    });
+    let lists = ask_all(cluster, number, list, limits::DEADLINE_MAX).await?;
+    let mut compared = before.iter().zip(&lists);
+    if compared.any(|(before, list)| !list.too_many && before.merge_steps != list.merge_steps) {
+        return Err("customers were merged during the listing, so it is being repeated".into());
+    }
+    let total: u64 = lists.iter().map(|list| list.total).sum();
+    let failure = if total > limits::BATCH_EXECUTIONS {
+        Some(format!(
+            "{total} executions match, but a batch can have at most {}; narrow the filter",
+            limits::BATCH_EXECUTIONS
+        ))
+    } else {
+        let is_full = lists.iter().any(|list| list.too_many);
+        let text = "unfinished batches already list too many executions; let them finish or cancel them, then try again";
+        is_full.then(|| text.to_owned())
+    };
+    let now = cluster.now();
+    let seal = |batch: &mut CatalogBatch, state: &CatalogState| match &failure {
+        Some(why) => {
+            end(batch, BatchState::Failed, now);
+            batch.note.clone_from(why);
+        }
+        // Linking was turned on meanwhile, so the next attempt pauses merges.
+        None if may_merge(state) && !paused => {}
+        None => {
+            batch.set_state(BatchState::Running);
+            batch.total = Some(total);
+            batch.note.clear();
+        }
+    };
+    change(cluster, batch, seal).await.map(drop)
+}
+
+/// Ends the batches whose lists all have their results. Returns whether any batch is still at work.
+pub async fn finish(cluster: &dyn Cluster) -> bool {
+    let batches = cluster.catalog().batches.clone();
+    let running = batches.in_state(BatchState::Running);
+    let at_work = running.chain(batches.in_state(BatchState::Cancelling));
+    let mut finished: Vec<_> = at_work.map(|batch| (batch, Vec::new())).collect();
+    let is_at_work = !finished.is_empty();
+    for shard in 0..cluster.shards() {
+        if finished.is_empty() {
+            break;
+        }
+        let request = BatchRequest {
+            shard: shard.into(),
+            batch: 0,
+            step: Some(Step::Progress(true)),
+        };
+        let Ok(answer) = cluster.ask(request, limits::DEADLINE).await else {
+            return true;
+        };
+        finished.retain_mut(|(batch, reasons)| {
+            let mut lists = answer.progress.iter();
+            let list = lists.find(|l| (l.batch, l.attempt) == (batch.number, batch.attempt));
+            reasons.extend(list.iter().flat_map(|list| list.reasons.iter().cloned()));
+            list.is_some_and(|list| list.pending == 0)
+        });
+    }
+    for (batch, reasons) in finished {
+        let ((counts, reasons), now) = (super::summarise(&reasons), cluster.now());
+        let conclude = |batch: &mut CatalogBatch, _: &CatalogState| {
+            let state = match batch.state() {
+                BatchState::Cancelling => BatchState::Cancelled,
+                _ => BatchState::Completed,
+            };
+            end(batch, state, now);
+            batch.counts = Some(counts);
+            batch.reasons.clone_from(&reasons);
+        };
+        // The next round tries again.
+        drop(change(cluster, batch, conclude).await);
+    }
+    is_at_work
+}

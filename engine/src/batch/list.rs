@@ -1,0 +1,303 @@
+//! The replicated lists of a shard: the executions of each batch, and their results.
+
+use bytes::{Buf, BufMut, Bytes};
+use prost::Message;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_proto::stored::{self, BatchListHead, BatchVerdict, batch_step::Step};
+use sojourn_proto::v1::{BatchOutcome, BatchReason};
+use std::collections::BTreeMap;
+
+/// The number of entries in each page except the last. Stored lists depend on it.
+pub(super) const PAGE_ENTRIES: usize = 4_096;
+const ENTRY_BYTES: usize = 28;
+/// A result is one byte, so a list keeps only this many different reasons. Results with further reasons have none.
+const REASONS: usize = 240;
+
+/// A listed execution. It is stored as its four numbers, big end first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The hash of the record that had the execution when it was listed.
+    pub record: u64,
+    /// The execution.
+    pub execution: ExecutionId,
+}
+
+/// Encodes the entries of one page.
+pub(super) fn encode(entries: &[Entry]) -> Bytes {
+    let mut page = Vec::with_capacity(entries.len() * ENTRY_BYTES);
+    for entry in entries {
+        page.put_u64(entry.record);
+        page.put_u64(entry.execution.customer);
+        page.put_u64(entry.execution.slot);
+        page.put_u32(entry.execution.run);
+    }
+    page.into()
+}
+
+fn decode(mut bytes: &[u8]) -> Entry {
+    Entry {
+        record: bytes.get_u64(),
+        execution: ExecutionId {
+            customer: bytes.get_u64(),
+            slot: bytes.get_u64(),
+            run: bytes.get_u32(),
+        },
+    }
+}
+
+/// One batch's list. Cloning does not copy its entries.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct List {
+    /// Which scan made the list, and how long it will be.
+    pub head: BatchListHead,
+    pages: Vec<Bytes>,
+    results: Bytes,
+    reasons: Vec<BatchReason>,
+}
+
+impl List {
+    /// The number of entries, once all pages have been committed.
+    pub fn total(&self) -> usize {
+        self.head.total as usize
+    }
+
+    /// Whether all pages have been committed.
+    pub fn is_complete(&self) -> bool {
+        self.pages.iter().map(Bytes::len).sum::<usize>() == self.total() * ENTRY_BYTES
+    }
+
+    /// The index of the first entry without a result.
+    pub fn position(&self) -> usize {
+        self.results.len()
+    }
+
+    /// The number of entries without a result.
+    pub fn pending(&self) -> usize {
+        self.total().saturating_sub(self.position())
+    }
+
+    /// The entries, starting at an index.
+    pub fn entries(&self, from: usize) -> impl Iterator<Item = Entry> {
+        let pages = self.pages.iter().skip(from / PAGE_ENTRIES);
+        let entries = pages.flat_map(|page| page.chunks_exact(ENTRY_BYTES));
+        entries.skip(from % PAGE_ENTRIES).map(decode)
+    }
+
+    /// The outcome of the entry at an index, and the reason for it.
+    pub fn result(&self, index: usize) -> (BatchOutcome, &str) {
+        let number = self.results.get(index);
+        match number.and_then(|number| self.reasons.get(usize::from(*number))) {
+            Some(found) => (found.outcome(), &found.reason),
+            None => (BatchOutcome::Pending, ""),
+        }
+    }
+
+    fn add_page(&mut self, page: stored::BatchPage) {
+        let head = page.head.unwrap_or_default();
+        if page.number == 0 && head.attempt > self.head.attempt {
+            *self = List {
+                head,
+                ..List::default()
+            };
+        }
+        if head == self.head && page.number == self.pages.len() as u64 {
+            // A slice would keep the buffer that the log entry arrived in.
+            self.pages.push(Bytes::copy_from_slice(&page.entries));
+        }
+    }
+
+    fn add_results(&mut self, new: stored::BatchResults) {
+        if new.attempt != self.head.attempt || new.from != self.position() as u64 {
+            return;
+        }
+        let mut results = self.results.to_vec();
+        for verdict in new.verdicts.into_iter().take(self.pending()) {
+            results.push(self.count(verdict, 1));
+        }
+        let rest = self.total().saturating_sub(results.len());
+        if new.cancel_rest && rest > 0 {
+            let cancelled = BatchVerdict {
+                outcome: BatchOutcome::Cancelled.into(),
+                reason: String::new(),
+            };
+            let number = self.count(cancelled, rest as u64);
+            results.resize(self.total(), number);
+        }
+        self.results = results.into();
+    }
+
+    /// Counts results, and returns the index of their reason.
+    fn count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
+        let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
+            let mut known = reasons.iter();
+            known.position(|r| r.outcome == verdict.outcome && r.reason == verdict.reason)
+        };
+        if self.reasons.len() >= REASONS && find(&self.reasons, &verdict).is_none() {
+            verdict.reason.clear();
+        }
+        let index = find(&self.reasons, &verdict).unwrap_or(self.reasons.len());
+        if index == self.reasons.len() {
+            self.reasons.push(BatchReason {
+                outcome: verdict.outcome,
+                reason: verdict.reason,
+                count: 0,
+            });
+        }
+        self.reasons[index].count += count;
+        index as u8
+    }
+}
+
+/// A shard's lists, by batch number.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Lists(BTreeMap<u64, List>);
+
+impl Lists {
+    /// A batch's list.
+    pub fn get(&self, batch: u64) -> Option<&List> {
+        self.0.get(&batch)
+    }
+
+    /// All lists, with their batch numbers.
+    pub fn iter(&self) -> impl Iterator<Item = (u64, &List)> {
+        self.0.iter().map(|(batch, list)| (*batch, list))
+    }
+
+    /// The progress of each complete list.
+    pub fn progress(&self) -> Vec<stored::BatchProgress> {
+        let complete = self.iter().filter(|(_, list)| list.is_complete());
+        complete
+            .map(|(batch, list)| stored::BatchProgress {
+                batch,
+                attempt: list.head.attempt,
+                pending: list.pending() as u64,
+                reasons: list.reasons.clone(),
+            })
+            .collect()
+    }
+
+    /// Applies a committed step.
+    pub(crate) fn apply(&mut self, stored::BatchStep { batch, step }: stored::BatchStep) {
+        match (step, self.0.get_mut(&batch)) {
+            (Some(Step::Page(page)), _) => self.0.entry(batch).or_default().add_page(page),
+            (Some(Step::Results(results)), Some(list)) => list.add_results(results),
+            (Some(Step::Drop(_)), _) => drop(self.0.remove(&batch)),
+            (Some(Step::Results(_)), None) | (None, _) => {}
+        }
+    }
+
+    /// Passes the canonical bytes of the lists to a hasher. Without lists, there are none.
+    pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
+        for list in self.to_stored() {
+            update(&list.encode_to_vec());
+        }
+    }
+
+    pub(crate) fn to_stored(&self) -> Vec<stored::BatchList> {
+        let lists = self.iter().map(|(batch, list)| stored::BatchList {
+            batch,
+            head: Some(list.head),
+            pages: list.pages.clone(),
+            results: list.results.clone(),
+            reasons: list.reasons.clone(),
+        });
+        lists.collect()
+    }
+
+    pub(crate) fn from_stored(lists: Vec<stored::BatchList>) -> Lists {
+        let lists = lists.into_iter().map(|stored| {
+            let list = List {
+                head: stored.head.unwrap_or_default(),
+                pages: stored.pages,
+                results: stored.results,
+                reasons: stored.reasons,
+            };
+            (stored.batch, list)
+        });
+        Lists(lists.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn entry(n: usize) -> Entry {
+        let (customer, slot, run) = (n as u64, 7, 1);
+        Entry {
+            record: customer + 1,
+            execution: ExecutionId {
+                customer,
+                slot,
+                run,
+            },
+        }
+    }
+
+    fn apply(lists: &mut Lists, step: Step) {
+        let step = Some(step);
+        lists.apply(stored::BatchStep { batch: 1, step });
+    }
+
+    fn pages(attempt: u64, scan: u64, total: usize) -> Vec<Step> {
+        let head = Some(BatchListHead {
+            attempt,
+            scan,
+            merge_steps: 0,
+            total: total as u64,
+        });
+        let entries: Vec<Entry> = (0..total).map(entry).collect();
+        let page = |(number, entries)| {
+            Step::Page(stored::BatchPage {
+                head,
+                number,
+                entries: encode(entries),
+            })
+        };
+        (0..).zip(entries.chunks(PAGE_ENTRIES)).map(page).collect()
+    }
+
+    #[test]
+    fn only_the_first_scan_of_the_latest_attempt_counts() {
+        let mut lists = Lists::default();
+        let (old, new, twin) = (pages(1, 1, 5_000), pages(2, 2, 4_100), pages(2, 3, 4_200));
+        for step in [&old[0], &new[0], &twin[0], &old[1], &twin[1], &old[0]] {
+            apply(&mut lists, step.clone());
+        }
+        assert!(lists.progress().is_empty());
+        apply(&mut lists, new[1].clone());
+        apply(&mut lists, new[1].clone());
+        let list = lists.get(1).unwrap();
+        assert!(list.is_complete());
+        assert!(list.entries(4_095).eq((4_095..4_100).map(entry)));
+    }
+
+    #[test]
+    fn results_count_once_however_many_reasons_they_have() {
+        let mut lists = Lists::default();
+        apply(&mut lists, pages(1, 1, 1_000).remove(0));
+        let refused = |n| BatchVerdict {
+            outcome: BatchOutcome::Refused.into(),
+            reason: format!("reason {n}"),
+        };
+        let results = |from, verdicts, cancel_rest| {
+            Step::Results(stored::BatchResults {
+                attempt: 1,
+                from,
+                verdicts,
+                cancel_rest,
+            })
+        };
+        let first = results(0, (0..300).map(refused).collect(), false);
+        apply(&mut lists, first.clone());
+        apply(&mut lists, first);
+        apply(&mut lists, results(300, vec![refused(0)], true));
+        let lists = Lists::from_stored(lists.to_stored());
+        let list = lists.get(1).unwrap();
+        assert_eq!(list.result(299), (BatchOutcome::Refused, ""));
+        assert_eq!(list.result(300), (BatchOutcome::Refused, "reason 0"));
+        let (counts, reasons) = crate::batch::summarise(&list.reasons);
+        assert_eq!((counts.refused, counts.cancelled), (301, 699));
+        assert_eq!(reasons[0].count, 2);
+    }
+}

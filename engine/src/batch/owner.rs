@@ -1,0 +1,212 @@
+//! Answers requests about batches on a shard's owner: makes its list, and reads progress and results.
+
+use super::commit;
+use super::list::{self, Entry, PAGE_ENTRIES};
+use super::selection::Snapshot;
+use crate::backup::export::pause_merges;
+use crate::convert::value::identifier_to;
+use crate::limits;
+use crate::shard::owner::{Shard, ShardContext};
+use crate::shard::read::{self, ReadError};
+use sojourn_cluster::runtime::Rng;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{self, BatchAnswer, batch_request::Step, batch_step};
+use sojourn_proto::v1;
+use std::collections::HashMap;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+/// Answers a request. The caller has just confirmed that this node owns the shard. `scans` limits the node's concurrent
+/// scans.
+///
+/// # Errors
+/// The request could not be completed by `until`, and may be repeated.
+pub async fn answer(
+    shard: &Shard,
+    request: &stored::BatchRequest,
+    scans: &Semaphore,
+    until: Instant,
+) -> Result<BatchAnswer, String> {
+    let (context, batch) = (&shard.context, request.batch);
+    let mut answer = BatchAnswer::default();
+    match request.step.as_ref().ok_or("the request is unknown")? {
+        Step::Ready(_) => wait_for_batch(context, batch, until).await?,
+        Step::Pause(_) => {
+            answer.merge_steps = pause_merges(shard).await;
+            answer.moving = moving(context).map_err(|error| error.to_string())?;
+        }
+        Step::Resume(_) => context.merges.resume(),
+        Step::List(wanted) => return make_list(shard, batch, wanted, scans, until).await,
+        Step::Progress(_) => answer.progress = context.state.lock().batches.progress(),
+        Step::Results(wanted) => {
+            wait_for_batch(context, batch, until).await?;
+            let (reader, wanted) = (context.clone(), *wanted);
+            let executor = &context.env.executor;
+            return executor
+                .blocking(move || results(&reader, batch, wanted))
+                .await?;
+        }
+    }
+    Ok(answer)
+}
+
+async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> Result<(), String> {
+    let mut views = context.decides_with();
+    while context.view().batches.last() < batch {
+        if !matches!(
+            tokio::time::timeout_at(until, views.changed()).await,
+            Ok(Ok(()))
+        ) {
+            return Err("it has not received the batch yet".to_owned());
+        }
+    }
+    Ok(())
+}
+
+/// The executions of frozen records.
+fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadError> {
+    let due: Vec<_> = {
+        let state = context.state.lock();
+        // A frozen record is always due, which a slot shows without being unpacked.
+        let slots = state.buckets.iter();
+        let due = slots.filter(|(_, slot)| slot.next_due() == Some(Time(i64::MIN)));
+        due.map(|(hash, slot)| (*hash, slot.clone())).collect()
+    };
+    let mut moving = Vec::new();
+    for (record, slot) in due {
+        let bucket = slot.open()?.unwrap_or_default();
+        for frozen in bucket.iter().filter(|known| known.linking.is_frozen()) {
+            moving.extend(frozen.executions.iter().map(|e| stored::MovingExecution {
+                execution: e.id(&frozen.workspace).to_string(),
+                record,
+            }));
+        }
+    }
+    Ok(moving)
+}
+
+async fn make_list(
+    shard: &Shard,
+    batch: u64,
+    wanted: &stored::MakeBatchList,
+    scans: &Semaphore,
+    until: Instant,
+) -> Result<BatchAnswer, String> {
+    let context = &shard.context;
+    let (snapshot, merge_steps, others) = {
+        let state = context.state.lock();
+        let others = state.batches.iter().filter(|(other, _)| *other != batch);
+        let others: usize = others.map(|(_, list)| list.total()).sum();
+        (Snapshot::of(&state), state.merge_steps, others)
+    };
+    if wanted.paused {
+        context.merges.resume();
+    }
+    let entries = {
+        let _turn = scans.acquire().await;
+        select(shard, batch, snapshot, &wanted.moving, until).await?
+    };
+    if entries.len() + others > limits::BATCH_SHARD_ENTRIES {
+        return Ok(BatchAnswer {
+            too_many: true,
+            total: entries.len() as u64,
+            ..BatchAnswer::default()
+        });
+    }
+    let head = stored::BatchListHead {
+        attempt: wanted.attempt,
+        scan: Rng.draw(),
+        merge_steps,
+        total: entries.len() as u64,
+    };
+    // An empty list has one empty page.
+    for start in (0..entries.len().max(1)).step_by(PAGE_ENTRIES) {
+        let page = stored::BatchPage {
+            head: Some(head),
+            number: (start / PAGE_ENTRIES) as u64,
+            entries: list::encode(&entries[start..entries.len().min(start + PAGE_ENTRIES)]),
+        };
+        commit(shard, batch, batch_step::Step::Page(page)).await?;
+    }
+    // If the request is a repetition, the list is that of the first scan.
+    match context.state.lock().batches.get(batch) {
+        Some(list) if list.head.attempt == wanted.attempt && list.is_complete() => {
+            Ok(BatchAnswer {
+                merge_steps: list.head.merge_steps,
+                total: list.head.total,
+                ..BatchAnswer::default()
+            })
+        }
+        _ => Err("another scan has replaced its list".to_owned()),
+    }
+}
+
+async fn select(
+    shard: &Shard,
+    batch: u64,
+    snapshot: Snapshot,
+    moving: &[stored::MovingExecution],
+    until: Instant,
+) -> Result<Vec<Entry>, String> {
+    let context = shard.context.clone();
+    let selection = context.view().selections.get(&batch).cloned();
+    let selection = selection.ok_or("its owner cannot read the batch")?;
+    // During a merge, several records have the same execution. All shards choose the same one to list it.
+    let holders: HashMap<ExecutionId, u64> = moving
+        .iter()
+        .filter_map(|one| Some((one.execution.parse().ok()?, one.record)))
+        .collect();
+    let scan = move || {
+        let mut entries = Vec::new();
+        let is_late = || Instant::now() >= until;
+        let finished = selection.scan(&context, snapshot, is_late, |entry, _| {
+            let holder = holders.get(&entry.execution);
+            if holder.is_none_or(|holder| *holder == entry.record) {
+                entries.push(entry);
+            }
+        });
+        match finished {
+            Ok(true) => Ok(entries),
+            Ok(false) => Err("the scan timed out".to_owned()),
+            Err(error) => Err(error.to_string()),
+        }
+    };
+    shard.context.env.executor.blocking(scan).await?
+}
+
+/// Reads a page of results. Lists hold no identifiers, so each customer's key comes from their record. This blocks.
+fn results(
+    context: &ShardContext,
+    number: u64,
+    wanted: stored::ReadBatchResults,
+) -> Result<BatchAnswer, String> {
+    let view = context.view();
+    let list = context.state.lock().batches.get(number).cloned();
+    let (Some(batch), Some(list)) = (view.batches.get(number), list) else {
+        return Err("it no longer has the batch's results".to_owned());
+    };
+    let mut answer = BatchAnswer::default();
+    let from = wanted.from.min(list.head.total) as usize;
+    for (index, entry) in (from..).zip(list.entries(from)) {
+        let (outcome, reason) = list.result(index);
+        if ![outcome, v1::BatchOutcome::Unspecified].contains(&wanted.outcome()) {
+            continue;
+        }
+        if answer.results.len() >= wanted.limit as usize {
+            answer.next = Some(index as u64);
+            break;
+        }
+        let (bucket, _) = read::bucket(context, entry.record).map_err(|e| e.to_string())?;
+        let record = bucket.iter().find(|c| c.workspace == batch.workspace);
+        // A customer who returns after an erasure is not connected with earlier results.
+        let record = record.filter(|c| c.erased_at.is_none_or(|at| at.0 < batch.created_at));
+        answer.results.push(v1::BatchResult {
+            execution: entry.execution.to_string(),
+            customer: record.map(|known| identifier_to(&known.customer.key)),
+            outcome: outcome.into(),
+            reason: reason.to_owned(),
+        });
+    }
+    Ok(answer)
+}

@@ -1,0 +1,269 @@
+//! Works through a shard's lists on its owner: sends a page of commands at the batch's rate, then commits their results.
+//! After a crash, the next owner sends the same page again.
+
+use super::commit;
+use super::list::{Entry, List};
+use crate::actors::{CustomerKey, Input, Reply, Responder};
+use crate::catalog::View;
+use crate::limits;
+use crate::linking::{Answer, Pauses, Step};
+use crate::shard::owner::Shard;
+use crate::shard::read;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use sojourn_proto::stored::{self, BatchVerdict, CatalogBatch, batch_step};
+use sojourn_proto::v1::{BatchOutcome, BatchState};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+/// The most commands that are sent beyond the committed position.
+const PAGE: usize = 256;
+/// The most commands of one list that are in flight.
+const IN_FLIGHT: usize = 32;
+/// A page holds about this much time's worth of commands, so that progress shows at low rates.
+const PAGE_TIME: Duration = Duration::from_secs(1);
+/// Commands that are due within this time are sent together, and so share a log entry.
+const TICK: Duration = Duration::from_millis(40);
+/// How much lost time is made up for by sending faster.
+const CATCH_UP: Duration = Duration::from_millis(500);
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+
+/// What a list needs next.
+enum Task<'a> {
+    Send(&'a CatalogBatch),
+    Drop,
+}
+
+fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
+    let Some(batch) = view.batches.get(number) else {
+        return (number <= view.batches.last()).then_some(Task::Drop);
+    };
+    match batch.state() {
+        _ if batch.results_dropped => Some(Task::Drop),
+        BatchState::Running | BatchState::Cancelling
+            if list.head.attempt == batch.attempt && list.pending() > 0 =>
+        {
+            Some(Task::Send(batch))
+        }
+        _ => None,
+    }
+}
+
+/// Runs while this node owns the shard.
+pub(crate) async fn run(shard: &Shard) {
+    let mut views = shard.context.decides_with();
+    let (mut busy, mut working) = (BTreeSet::new(), FuturesUnordered::new());
+    loop {
+        views.mark_unchanged();
+        let view = shard.context.view();
+        for (number, list) in shard.context.state.lock().batches.iter() {
+            if task(&view, number, list).is_some() && busy.insert(number) {
+                working.push(work(shard, number).map(move |()| number));
+            }
+        }
+        tokio::select! {
+            biased;
+            Some(number) = working.next() => drop(busy.remove(&number)),
+            _ = views.changed() => {}
+        }
+    }
+}
+
+/// Works on one list until it needs nothing more for now.
+async fn work(shard: &Shard, number: u64) {
+    // Results that an earlier leadership of this node proposed are applied before this entry, so none is sent again.
+    let barrier = batch_step::Step::Results(stored::BatchResults::default());
+    insist(shard, number, barrier).await;
+    let mut schedule: Option<Schedule> = None;
+    loop {
+        let view = shard.context.view();
+        let Some(list) = shard.context.state.lock().batches.get(number).cloned() else {
+            return;
+        };
+        let step = match task(&view, number, &list) {
+            None => return,
+            Some(Task::Drop) => batch_step::Step::Drop(true),
+            Some(Task::Send(batch)) => {
+                schedule.take_if(|schedule| schedule.rate != batch.rate);
+                let new = || Schedule::new(shard.number, batch, &list);
+                let schedule = schedule.get_or_insert_with(new);
+                batch_step::Step::Results(send_page(shard, batch, &list, schedule).await)
+            }
+        };
+        insist(shard, number, step).await;
+    }
+}
+
+/// Commits a step. After a timeout the step may still be applied, so nothing else may be done in its place.
+async fn insist(shard: &Shard, number: u64, step: batch_step::Step) {
+    let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+    while commit(shard, number, step.clone()).await.is_err() {
+        pauses.wait().await;
+    }
+}
+
+/// When a list's commands are due. Each shard's share of the rate is its share of the executions, so that all finish
+/// together.
+struct Schedule {
+    rate: u32,
+    interval: Duration,
+    /// When the next command is due.
+    next: Instant,
+}
+
+impl Schedule {
+    fn new(shard: u16, batch: &CatalogBatch, list: &List) -> Schedule {
+        let seconds = batch.total() as f64 / f64::from(batch.rate.max(1));
+        let interval = Duration::from_secs_f64(seconds / list.total().max(1) as f64);
+        // Multiples of the golden ratio spread any number of shards evenly, so that they do not all send at once.
+        let phase = (f64::from(shard) * 0.618_034).fract();
+        Schedule {
+            rate: batch.rate,
+            interval,
+            next: Instant::now() + interval.max(TICK).mul_f64(phase),
+        }
+    }
+
+    /// The times at which to send the commands of the next page.
+    fn next_page(&mut self) -> Vec<Instant> {
+        let late = self.next.elapsed().saturating_sub(CATCH_UP);
+        let start = self.next + late;
+        let count = |time: Duration| (time.div_duration_f64(self.interval) as u32).max(1);
+        let (size, group) = (count(PAGE_TIME).min(PAGE as u32), count(TICK));
+        self.next = start + self.interval * size;
+        let times = (0..size).map(|n| start + self.interval * (n - n % group));
+        times.collect()
+    }
+}
+
+/// Sends the commands after the list's position, and returns the results up to the first that was interrupted.
+async fn send_page(
+    shard: &Shard,
+    batch: &CatalogBatch,
+    list: &List,
+    schedule: &mut Schedule,
+) -> stored::BatchResults {
+    // After a cancellation, records only report whether they have already applied a command. An earlier owner may have
+    // sent a whole page.
+    let is_cancelled = batch.state() == BatchState::Cancelling;
+    let times = match is_cancelled {
+        true => vec![Instant::now(); PAGE],
+        false => schedule.next_page(),
+    };
+    let page: Vec<(Entry, Instant)> = list.entries(list.position()).zip(times).collect();
+    let size = page.len();
+    let mut sent = futures::stream::iter(page)
+        .map(|(entry, at)| send(shard, batch, entry, at))
+        .buffered(IN_FLIGHT);
+    let mut verdicts = Vec::with_capacity(size);
+    while let Some(Some(verdict)) = sent.next().await {
+        verdicts.push(verdict);
+    }
+    stored::BatchResults {
+        attempt: batch.attempt,
+        from: list.position() as u64,
+        cancel_rest: is_cancelled && verdicts.len() == size,
+        verdicts,
+    }
+}
+
+/// Waits until a time, and returns false as soon as the batch has another state or rate.
+async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant) -> bool {
+    let mut views = shard.context.decides_with();
+    loop {
+        let view = shard.context.view();
+        let now = view.batches.get(batch.number);
+        if now.is_none_or(|now| (now.state, now.rate) != (batch.state, batch.rate)) {
+            return false;
+        }
+        let is_due = until <= Instant::now();
+        if is_due
+            || tokio::time::timeout_at(until, views.changed())
+                .await
+                .is_err()
+        {
+            return true;
+        }
+    }
+}
+
+fn verdict(outcome: BatchOutcome, mut reason: String) -> Option<BatchVerdict> {
+    while reason.len() > limits::BATCH_REASON_BYTES {
+        reason.pop();
+    }
+    let outcome = outcome.into();
+    Some(BatchVerdict { outcome, reason })
+}
+
+/// Sends one command until it has a result, following its execution through merges. `None` if the batch changes first.
+async fn send(
+    shard: &Shard,
+    batch: &CatalogBatch,
+    entry: Entry,
+    mut at: Instant,
+) -> Option<BatchVerdict> {
+    let item = Arc::new(Input::Link(Box::new(Step::Batch(stored::BatchItem {
+        batch: batch.number,
+        execution: entry.execution.to_string(),
+    }))));
+    let (mut moved_to, mut pauses) = (None, Pauses::up_to(LONGEST_PAUSE));
+    while wait_unless_changed(shard, batch, at).await {
+        let reply = match (moved_to.clone(), shard.context.runner.records()) {
+            (Some(record), Some(records)) => {
+                let until = Instant::now() + limits::DEADLINE;
+                records.ask(record, item.clone(), until).await
+            }
+            _ => ask_listed_record(shard, &batch.workspace, entry.record, &item).await,
+        };
+        match reply {
+            Reply::Receipt(_) | Reply::Link(Answer::Done) => {
+                return verdict(BatchOutcome::Done, String::new());
+            }
+            Reply::Link(Answer::Skipped(why)) => return verdict(BatchOutcome::Skipped, why),
+            Reply::Link(Answer::Refused(why)) => return verdict(BatchOutcome::Refused, why),
+            Reply::Link(Answer::No) => return verdict(BatchOutcome::Cancelled, String::new()),
+            Reply::Link(Answer::Pointer(to)) => {
+                moved_to = Some(CustomerKey::new(&batch.workspace, to));
+            }
+            _ => {}
+        }
+        pauses.wait().await;
+        at = Instant::now();
+    }
+    None
+}
+
+/// Asks the record that had the execution when it was listed. There is no timeout, because a request that is still
+/// queued could otherwise overtake its repetition.
+async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc<Input>) -> Reply {
+    if shard.history_full() {
+        return Reply::Link(Answer::Busy);
+    }
+    let here = shard.context.state.lock().here(hash);
+    let bucket = match here {
+        Ok(Some(bucket)) => bucket,
+        Ok(None) | Err(_) => {
+            let context = shard.context.clone();
+            let executor = &shard.context.env.executor;
+            let found = executor.blocking(move || read::bucket(&*context, hash));
+            match found.await {
+                Ok(Ok((bucket, _))) => bucket,
+                Ok(Err(error)) => return Reply::Internal(error.to_string()),
+                Err(error) => return Reply::Internal(error),
+            }
+        }
+    };
+    let Some(known) = bucket.iter().find(|known| known.workspace == workspace) else {
+        return Reply::Link(Answer::Skipped("its customer was erased".to_owned()));
+    };
+    let record = CustomerKey::new(workspace, known.customer.key.clone());
+    let (tx, reply) = oneshot::channel();
+    let customers = &shard.customers;
+    if let Err(undelivered) = customers.submit_inner(record, item.clone(), Responder::once(tx)) {
+        undelivered.responder.give(undelivered.reply);
+    }
+    reply.await.unwrap_or(Reply::NotOwner)
+}

@@ -1,0 +1,185 @@
+//! A batch's operation, and the test of which executions it applies to.
+
+use super::list::Entry;
+use crate::convert::event::status_from;
+use crate::convert::migration::migration_from;
+use crate::shard::customer::Slot;
+use crate::shard::filter::Criteria;
+use crate::shard::owner::ShardContext;
+use crate::shard::read::ReadError;
+use crate::shard::read_stages::stages_of;
+use crate::shard::state::ShardState;
+use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::ByHand;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::expr::Expression;
+use sojourn_journey::identifier::{ExecutionId, customer_hash};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::CatalogBatch;
+use sojourn_proto::v1::{self, batch_operation};
+use std::collections::BTreeSet;
+
+/// The source of the signals that batches send.
+pub const SOURCE: &str = "batch";
+
+/// What a batch does to each execution.
+#[derive(Debug)]
+pub enum Operation {
+    /// A command to the execution.
+    Command(ByHand),
+    /// A signal to its customer.
+    Signal(batch_operation::Signal),
+}
+
+impl Operation {
+    fn new(operation: batch_operation::Operation) -> Operation {
+        use batch_operation::Operation as Wire;
+        Operation::Command(match operation {
+            Wire::Hold(_) => ByHand::Hold,
+            Wire::Resume(_) => ByHand::Resume,
+            Wire::Stop(stop) => ByHand::Stop {
+                outcome: stop.outcome,
+            },
+            Wire::Override(batch_operation::Override { to, run_actions }) => {
+                ByHand::Override { to, run_actions }
+            }
+            Wire::Retry(retry) => ByHand::RetryFailed {
+                new_key: retry.new_key,
+            },
+            Wire::Skip(_) => ByHand::SkipFailed,
+            Wire::Migrate(migration) => ByHand::Migrate(Box::new(migration_from(&migration))),
+            Wire::Signal(signal) => return Operation::Signal(signal),
+        })
+    }
+}
+
+/// The signal that a batch sends to one customer.
+pub fn signal(batch: u64, signal: &batch_operation::Signal, to: v1::Identifier) -> v1::Signal {
+    v1::Signal {
+        id: format!("batch/{batch}"),
+        source: SOURCE.to_owned(),
+        r#type: signal.r#type.clone(),
+        identifiers: vec![to],
+        data: signal.data.clone().into(),
+        ..v1::Signal::default()
+    }
+}
+
+/// The customers that a shard has in memory at one position. Evicted ones have no execution that a batch could change.
+pub struct Snapshot(Vec<(u64, Slot)>);
+
+impl Snapshot {
+    /// Copies only pointers, so it is quick enough to run under the shard's lock.
+    pub fn of(state: &ShardState) -> Snapshot {
+        let slots = state.buckets.iter();
+        let present = slots.filter(|(_, slot)| !matches!(slot, Slot::Evicted(_)));
+        Snapshot(present.map(|(hash, slot)| (*hash, slot.clone())).collect())
+    }
+}
+
+/// A batch in the form that decisions use.
+#[derive(Debug)]
+pub struct Selection {
+    /// What the batch does.
+    pub operation: Operation,
+    workspace: String,
+    criteria: Criteria,
+    customers: BTreeSet<u64>,
+    executions: BTreeSet<ExecutionId>,
+}
+
+impl Selection {
+    /// Parses a batch. Parsing `where` needs a large stack, so call this on a blocking thread.
+    ///
+    /// # Errors
+    /// This build cannot read the operation or the filter.
+    pub fn new(batch: &CatalogBatch) -> Result<Selection, String> {
+        let operation = batch.operation.clone().and_then(|o| o.operation);
+        let operation = operation.ok_or("its operation is unknown")?;
+        let wire = batch.filter.clone().unwrap_or_default();
+        let condition = match wire.r#where.trim() {
+            "" => None,
+            text => Some(Expression::parse(text).map_err(|refused| refused.message)?),
+        };
+        let statuses = wire.statuses.iter().map(|status| status_from(*status));
+        let statuses: Result<Vec<_>, _> = statuses.collect();
+        let executions = batch.executions.iter().map(|id| id.parse::<ExecutionId>());
+        Ok(Selection {
+            operation: Operation::new(operation),
+            workspace: batch.workspace.clone(),
+            criteria: Criteria {
+                statuses: statuses.map_err(|error| error.to_string())?,
+                customers: Vec::new(),
+                condition,
+                wire,
+            },
+            customers: batch.customers.iter().copied().collect(),
+            executions: executions.collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// Explains why the batch does not apply to an execution; `None` if it does. `visited` and `moved` are not tested,
+    /// because they stay true once they are.
+    pub fn excludes(&self, customer: &Customer, e: &Execution, now: Time) -> Option<&'static str> {
+        match &self.operation {
+            Operation::Command(ByHand::RetryFailed { .. } | ByHand::SkipFailed) => {
+                if e.failed.is_empty() {
+                    return Some("it has no failed actions");
+                }
+            }
+            _ if e.is_ended() => return Some("it has ended"),
+            Operation::Command(ByHand::Migrate(migration))
+                if !migration.selects(&self.workspace, e) =>
+            {
+                return Some("the migration no longer applies to it");
+            }
+            _ => {}
+        }
+        let mut identifiers = customer.owned().chain(&customer.identifiers);
+        let is_named = |i| self.customers.contains(&customer_hash(&self.workspace, i));
+        let matches = self.criteria.execution(e)
+            && (self.executions.is_empty() || self.executions.contains(&e.id(&self.workspace)))
+            && (self.customers.is_empty() || identifiers.any(is_named))
+            && self.criteria.customer(customer, e, now);
+        (!matches).then_some("it no longer matches the filter")
+    }
+
+    /// Visits the selected executions of a snapshot, and returns whether it reached the end before `is_late`. This blocks.
+    ///
+    /// # Errors
+    /// A customer or their history cannot be read.
+    pub fn scan(
+        &self,
+        context: &ShardContext,
+        snapshot: Snapshot,
+        is_late: impl Fn() -> bool,
+        mut visit: impl FnMut(Entry, &Execution),
+    ) -> Result<bool, ReadError> {
+        let now = context.env.clock.now();
+        for (record, slot) in snapshot.0 {
+            if is_late() {
+                return Ok(false);
+            }
+            let bucket = slot.open()?.unwrap_or_default();
+            for known in bucket.iter().filter(|c| c.workspace == self.workspace) {
+                for e in &known.executions {
+                    if self.excludes(&known.customer, e, now).is_none()
+                        && self.went(context, record, e)?
+                    {
+                        let execution = e.id(&self.workspace);
+                        visit(Entry { record, execution }, e);
+                    }
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    fn went(&self, context: &ShardContext, record: u64, e: &Execution) -> Result<bool, ReadError> {
+        if !self.criteria.needs_stages() {
+            return Ok(true);
+        }
+        let stages = stages_of(context, &context.stage_paths, record, e)?;
+        Ok(self.criteria.went(&stages))
+    }
+}

@@ -1,0 +1,228 @@
+//! The records of batches, and the changes that users make to them. [`crate::batch`] carries them out.
+
+use crate::limits;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
+use sojourn_proto::v1::batch_operation::Operation;
+use sojourn_proto::v1::{BatchState, Workspace, WorkspaceState};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// All unfinished batches and the latest finished ones. Cloning is cheap.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Batches {
+    all: Arc<BTreeMap<u64, Arc<CatalogBatch>>>,
+    last: u64,
+}
+
+/// Whether a batch has completed, been cancelled or failed.
+pub fn has_ended(batch: &CatalogBatch) -> bool {
+    batch.ended_at.is_some()
+}
+
+/// A batch's operation.
+pub fn operation(batch: &CatalogBatch) -> Option<&Operation> {
+    batch.operation.as_ref()?.operation.as_ref()
+}
+
+/// The name of a batch's operation.
+pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
+    match operation(batch) {
+        None => "",
+        Some(Operation::Hold(_)) => "hold",
+        Some(Operation::Resume(_)) => "resume",
+        Some(Operation::Stop(_)) => "stop",
+        Some(Operation::Override(_)) => "override",
+        Some(Operation::Retry(_)) => "retry",
+        Some(Operation::Skip(_)) => "skip",
+        Some(Operation::Signal(_)) => "signal",
+        Some(Operation::Migrate(_)) => "migrate",
+    }
+}
+
+/// Ends a batch. One that ends before its lists are complete has no results.
+pub(crate) fn end(batch: &mut CatalogBatch, state: BatchState, at: Time) {
+    batch.set_state(state);
+    batch.ended_at = Some(at.0);
+    batch.results_dropped = batch.total.is_none();
+    batch.note.clear();
+}
+
+/// A user's change to a batch.
+#[derive(Clone, Copy, Debug)]
+pub enum Control {
+    /// Stop sending commands for now.
+    Pause,
+    /// Continue, at this rate unless it is 0.
+    Resume(u32),
+    /// Stop sending commands for good.
+    Cancel,
+}
+
+impl Control {
+    /// Returns the changed batch, or `None` if it is already as requested.
+    ///
+    /// # Errors
+    /// The batch has ended or is being cancelled.
+    pub fn apply(self, old: &CatalogBatch, now: Time) -> Result<Option<CatalogBatch>, String> {
+        use BatchState::{Cancelled, Cancelling, Listing, Paused, Running};
+        let mut batch = old.clone();
+        let is_listed = batch.total.is_some();
+        match (self, old.state()) {
+            (Control::Cancel, Cancelling | Cancelled) => {}
+            (_, Cancelling | Cancelled) => {
+                return Err(format!("batch {} was cancelled", old.number));
+            }
+            _ if has_ended(old) => return Err(format!("batch {} has already ended", old.number)),
+            (Control::Pause, _) => batch.set_state(Paused),
+            (Control::Resume(rate), _) => {
+                batch.set_state(if is_listed { Running } else { Listing });
+                batch.rate = if rate > 0 { rate } else { old.rate };
+            }
+            (Control::Cancel, _) if is_listed => batch.set_state(Cancelling),
+            (Control::Cancel, _) => end(&mut batch, Cancelled, now),
+        }
+        if batch.state != old.state {
+            batch.note.clear();
+        }
+        Ok((batch != *old).then_some(batch))
+    }
+}
+
+impl Batches {
+    /// One batch.
+    pub fn get(&self, number: u64) -> Option<&CatalogBatch> {
+        self.all.get(&number).map(|batch| &**batch)
+    }
+
+    /// All batches, newest first.
+    pub fn all(&self) -> impl Iterator<Item = &CatalogBatch> {
+        self.all.values().rev().map(|batch| &**batch)
+    }
+
+    /// A workspace's batches, newest first.
+    pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a CatalogBatch> {
+        self.all().filter(move |batch| batch.workspace == workspace)
+    }
+
+    /// The batches in a state, oldest first.
+    pub fn in_state(&self, state: BatchState) -> impl Iterator<Item = &CatalogBatch> {
+        let all = self.all.values().map(|batch| &**batch);
+        all.filter(move |batch| batch.state() == state)
+    }
+
+    /// The highest number that was ever given.
+    pub fn last(&self) -> u64 {
+        self.last
+    }
+
+    /// Checks that no unfinished batch names a version, or with version 0 the journey.
+    ///
+    /// # Errors
+    /// One does.
+    pub fn may_delete(&self, workspace: &str, journey: &str, version: u32) -> Result<(), String> {
+        let names = |batch: &&CatalogBatch| {
+            let migrates = matches!(operation(batch), Some(Operation::Migrate(migration))
+                if [migration.from_version, migration.to_version].contains(&version));
+            batch.filter.as_ref().is_some_and(|filter| {
+                filter.journeys.iter().any(|named| named == journey)
+                    && (version == 0 || migrates || filter.versions.contains(&version))
+            })
+        };
+        match self.of(workspace).filter(|b| !has_ended(b)).find(names) {
+            None => Ok(()),
+            Some(CatalogBatch { number, .. }) => Err(format!(
+                "batch {number} still uses it; let the batch finish, or run `sojourn batch cancel {number}`"
+            )),
+        }
+    }
+
+    /// Adds or replaces a batch, and drops the oldest finished batches and results beyond their limits.
+    pub fn put(&mut self, batch: CatalogBatch) {
+        self.last = self.last.max(batch.number);
+        let all = Arc::make_mut(&mut self.all);
+        all.insert(batch.number, Arc::new(batch));
+        let mut ended: Vec<_> = all.values().filter(|b| has_ended(b)).cloned().collect();
+        ended.sort_by_key(|batch| (batch.ended_at, batch.number));
+        let (mut kept, mut results) = (0, 0);
+        let mut by_workspace: HashMap<&str, usize> = HashMap::new();
+        for batch in ended.iter().rev() {
+            let in_workspace = by_workspace.entry(&batch.workspace).or_default();
+            if *in_workspace == limits::BATCHES_KEPT || kept == limits::BATCHES_KEPT_IN_CLUSTER {
+                all.remove(&batch.number);
+                continue;
+            }
+            *in_workspace += 1;
+            kept += 1;
+            if !batch.results_dropped {
+                results += batch.total();
+                if results > limits::BATCH_EXECUTIONS {
+                    let dropped = CatalogBatch {
+                        results_dropped: true,
+                        ..(**batch).clone()
+                    };
+                    all.insert(batch.number, Arc::new(dropped));
+                }
+            }
+        }
+    }
+
+    /// Pauses the batches of a deleted workspace, and removes those of an erased one.
+    pub(super) fn follow(&mut self, workspace: &Workspace) {
+        let all = Arc::make_mut(&mut self.all);
+        match workspace.state() {
+            WorkspaceState::Erased => all.retain(|_, batch| batch.workspace != workspace.name),
+            WorkspaceState::Deleted => {
+                for batch in all.values_mut().filter(|b| b.workspace == workspace.name) {
+                    if matches!(batch.state(), BatchState::Listing | BatchState::Running) {
+                        let batch = Arc::make_mut(batch);
+                        batch.set_state(BatchState::Paused);
+                        batch.note = "the batch was paused when its workspace was deleted".into();
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn to_stored(&self) -> Option<CatalogBatches> {
+        (self.last > 0).then(|| CatalogBatches {
+            batches: self.all.values().map(|batch| (**batch).clone()).collect(),
+            last: self.last,
+        })
+    }
+
+    pub(super) fn from_stored(stored: Option<CatalogBatches>) -> Batches {
+        let CatalogBatches { batches, last } = stored.unwrap_or_default();
+        let all = batches.into_iter().map(|b| (b.number, Arc::new(b)));
+        Batches {
+            all: Arc::new(all.collect()),
+            last,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_latest_finished_batches_and_results_are_kept() {
+        let mut batches = Batches::default();
+        for number in 1..=150 {
+            batches.put(CatalogBatch {
+                number,
+                workspace: if number == 2 { "bank" } else { "shop" }.into(),
+                total: Some(limits::BATCH_EXECUTIONS / 4),
+                ended_at: (number > 1).then_some(number as i64),
+                ..CatalogBatch::default()
+            });
+        }
+        let batches = Batches::from_stored(batches.to_stored());
+        assert_eq!(batches.of("shop").count(), limits::BATCHES_KEPT + 1);
+        assert_eq!(batches.of("bank").count(), 1);
+        let with_results = batches.all().filter(|batch| !batch.results_dropped);
+        let numbers: Vec<u64> = with_results.map(|batch| batch.number).collect();
+        assert_eq!(numbers, [150, 149, 148, 147, 1]);
+    }
+}

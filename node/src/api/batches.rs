@@ -1,0 +1,29 @@
+//! The Batches service, which applies one operation to all executions that match a filter.
+
+pub(crate) mod change;
+pub(crate) mod preview;
+pub(crate) mod read;
+mod validate;
+
+use super::dispatch::service;
+use crate::errors::with_reason;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_proto::stored::CatalogBatch;
+use tonic::{Code, Status};
+
+service!(BatchesService);
+
+/// Finds one of a workspace's batches.
+fn find<'a>(
+    state: &'a CatalogState,
+    workspace: &str,
+    number: u64,
+) -> Result<&'a CatalogBatch, Status> {
+    let found = state.batches.get(number);
+    found.filter(|b| b.workspace == workspace).ok_or_else(|| {
+        let text = format!(
+            "there is no batch {number} in workspace {workspace}; list them with `sojourn batch list`"
+        );
+        with_reason(Code::NotFound, "not_found", text)
+    })
+}

@@ -1,0 +1,177 @@
+//! Starts, pauses, resumes and cancels batches, on the catalog's owner.
+
+use super::{find, read, validate};
+use crate::api::common::fields::{actor, workspace};
+use crate::api::common::live::lagging;
+use crate::context::{ApiContext, SUSPENDED};
+use crate::errors::{self, invalid_field};
+use crate::forward::context::CallContext;
+use crate::limits;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::batches::{Control, has_ended, operation};
+use sojourn_engine::clock;
+use sojourn_proto::rpc::{self, Rpc};
+use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
+use sojourn_proto::v1::{self, batch_operation::Operation};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::Instant;
+use tonic::Status;
+
+pub(crate) async fn start(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::StartBatchRequest,
+) -> Result<v1::StartBatchResponse, Status> {
+    let (space, rpc) = (workspace(&request.workspace)?, rpc::batches::Start::PATH);
+    let wanted = request.operation.as_ref();
+    let wanted = wanted.and_then(|wanted| wanted.operation.as_ref());
+    validate::authorize(api, call, rpc, space, wanted)?;
+    for (field, text, most) in [
+        ("id", &request.id, 128),
+        ("actor", &request.actor, 256),
+        ("reason", &request.reason, limits::NOTE_BYTES),
+    ] {
+        if text.is_empty() || text.len() > most {
+            let text = format!("it has {} bytes: expected 1 to {most}", text.len());
+            return Err(invalid_field(field, text));
+        }
+    }
+    let selected = validate::record(v1::PreviewBatchRequest {
+        workspace: space.to_owned(),
+        operation: request.operation.clone(),
+        filter: request.filter.clone(),
+        executions: request.executions.clone(),
+    });
+    let mut batch = CatalogBatch {
+        id: request.id.clone(),
+        actor: request.actor.clone(),
+        reason: request.reason.clone(),
+        rate: match rate(request.rate)? {
+            0 => limits::BATCH_RATE,
+            given => given,
+        },
+        state: v1::BatchState::Listing.into(),
+        created_at: clock::wall().0,
+        ..selected.await?
+    };
+    // A repetition finds its batch even if it would not be valid any more.
+    let checked = accepts_work(api).and_then(|()| validate::against_catalog(api, &batch));
+    let mut earlier = None;
+    let prepare = |state: &CatalogState| {
+        earlier = state.batches.of(space).find(|b| b.id == batch.id).cloned();
+        if earlier.is_some() || checked.is_err() {
+            return Ok(None);
+        }
+        admit(state, &batch)?;
+        batch.number = state.batches.last() + 1;
+        Ok(Some(Change::Batch(batch.clone())))
+    };
+    let changed = api.catalog.change(&request.actor, call.left(), prepare);
+    changed.await.map_err(errors::not_changed)?;
+    if earlier.is_none() {
+        checked?;
+    }
+    let shown = read::one(api, call, earlier.as_ref().unwrap_or(&batch)).await;
+    Ok(v1::StartBatchResponse {
+        batch: Some(shown),
+        duplicate: earlier.is_some(),
+        content_differs: earlier.is_some_and(|earlier| earlier.content != batch.content),
+    })
+}
+
+fn rate(rate: u32) -> Result<u32, Status> {
+    if rate > limits::BATCH_RATE_MAX {
+        let text = format!("expected at most {} per second", limits::BATCH_RATE_MAX);
+        return Err(invalid_field("rate", text));
+    }
+    Ok(rate)
+}
+
+/// Fails while the cluster would not accept a single command either.
+fn accepts_work(api: &ApiContext) -> Result<(), Status> {
+    if api.topology.is_suspended() {
+        return Err(errors::status_of(SUSPENDED));
+    }
+    if api.disk_full.load(Ordering::Relaxed) {
+        let retry_after = Duration::from_secs(5);
+        return Err(errors::overloaded("overloaded_disk", retry_after));
+    }
+    Ok(())
+}
+
+/// Checks a new batch against the committed catalog.
+fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
+    let unfinished = state.batches.of(&batch.workspace).filter(|b| !has_ended(b));
+    if unfinished.count() >= limits::UNFINISHED_BATCHES {
+        return Err(format!(
+            "the workspace already has {} unfinished batches; wait for one, or cancel it",
+            limits::UNFINISHED_BATCHES
+        ));
+    }
+    let named = batch.filter.as_ref().and_then(|f| f.journeys.first());
+    if let (Some(Operation::Migrate(migration)), Some(name)) = (operation(batch), named) {
+        let journey = state.journeys.get(&(batch.workspace.clone(), name.clone()));
+        let mut versions = journey
+            .iter()
+            .filter(|j| !j.deleted)
+            .flat_map(|j| &j.versions);
+        let to = migration.to_version;
+        if !versions.any(|version| version.version == to && !version.deleted) {
+            return Err(format!("version {to} of journey {name} has been deleted"));
+        }
+    }
+    Ok(())
+}
+
+pub(crate) async fn pause(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ChangeBatchRequest,
+) -> Result<v1::Batch, Status> {
+    control(api, call, request, Control::Pause).await
+}
+
+pub(crate) async fn cancel(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ChangeBatchRequest,
+) -> Result<v1::Batch, Status> {
+    control(api, call, request, Control::Cancel).await
+}
+
+pub(crate) async fn resume(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ResumeBatchRequest,
+) -> Result<v1::Batch, Status> {
+    let (space, rpc) = (workspace(&request.workspace)?, rpc::batches::Resume::PATH);
+    let batch = read::current(api, call, space, request.number).await?;
+    validate::authorize(api, call, rpc, space, operation(&batch))?;
+    accepts_work(api)?;
+    let change = v1::ChangeBatchRequest {
+        workspace: space.to_owned(),
+        number: request.number,
+        actor: request.actor.clone(),
+    };
+    control(api, call, &change, Control::Resume(rate(request.rate)?)).await
+}
+
+async fn control(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ChangeBatchRequest,
+    control: Control,
+) -> Result<v1::Batch, Status> {
+    let (space, actor) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let prepare = |state: &CatalogState| match find(state, space, request.number) {
+        Ok(batch) => Ok(control.apply(batch, clock::wall())?.map(Change::Batch)),
+        Err(_) => Ok(None),
+    };
+    let changed = api.catalog.change(actor, call.left(), prepare).await;
+    let position = changed.map_err(errors::not_changed)?;
+    let batch = find(&api.catalog.state(), space, request.number)?.clone();
+    // A shard that does not have the change by then has no owner, and is reported as missing.
+    lagging(api, position, Instant::now() + call.left() / 3).await;
+    Ok(read::one(api, call, &batch).await)
+}

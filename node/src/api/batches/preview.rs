@@ -1,0 +1,75 @@
+//! `Batches.Preview`, which counts the executions that a batch would list.
+
+use super::validate;
+use crate::api::common::every_shard::every_shard;
+use crate::api::executions::{reading, unreadable};
+use crate::context::ApiContext;
+use crate::errors;
+use crate::forward::context::CallContext;
+use sojourn_engine::batch::selection::{Selection, Snapshot};
+use sojourn_engine::shard::owner::Shard;
+use sojourn_proto::{rpc, v1};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+use tonic::Status;
+
+/// Counts by journey and stage.
+type Counts = BTreeMap<(String, String), u64>;
+
+pub(crate) async fn preview(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::PreviewBatchRequest,
+) -> Result<v1::PreviewBatchResponse, Status> {
+    let batch = validate::record(request.clone()).await?;
+    if !call.forwarded {
+        validate::against_catalog(api, &batch)?;
+    }
+    let parse = move || Selection::new(&batch).map_err(|why| errors::invalid_field("filter", why));
+    let selection = &Arc::new(reading(parse).await?);
+    let here = |shard: Arc<Shard>, until| {
+        let selection = selection.clone();
+        reading(move || count(&shard, &selection, until))
+    };
+    let (parts, missing_shards) =
+        every_shard(api, &call, &request, here, rpc::batches::Preview).await?;
+    let at_least = parts.iter().any(|part| part.at_least);
+    let mut counts = Counts::new();
+    for one in parts.into_iter().flat_map(|part| part.stages) {
+        *counts.entry((one.journey, one.stage)).or_default() += one.count;
+    }
+    Ok(v1::PreviewBatchResponse {
+        missing_shards,
+        ..response(counts, at_least)
+    })
+}
+
+fn count(
+    shard: &Shard,
+    selection: &Selection,
+    until: Instant,
+) -> Result<v1::PreviewBatchResponse, Status> {
+    let snapshot = Snapshot::of(&shard.context.state.lock());
+    let mut counts = Counts::new();
+    let is_late = || Instant::now() >= until;
+    let finished = selection.scan(&shard.context, snapshot, is_late, |_, e| {
+        let place = (e.journey.clone(), e.visit.stage.clone());
+        *counts.entry(place).or_default() += 1;
+    });
+    Ok(response(counts, !finished.map_err(|e| unreadable(&e))?))
+}
+
+fn response(counts: Counts, at_least: bool) -> v1::PreviewBatchResponse {
+    let stage = |((journey, stage), count)| v1::BatchStage {
+        journey,
+        stage,
+        count,
+    };
+    v1::PreviewBatchResponse {
+        count: counts.values().sum(),
+        at_least,
+        missing_shards: Vec::new(),
+        stages: counts.into_iter().map(stage).collect(),
+    }
+}

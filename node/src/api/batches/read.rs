@@ -1,0 +1,181 @@
+//! Reads batches, with their progress, and their results.
+
+use super::find;
+use crate::api::common::fields::workspace;
+use crate::api::executions::list::page_of;
+use crate::context::ApiContext;
+use crate::errors::{self, invalid_field, with_reason};
+use crate::forward::context::CallContext;
+use sojourn_engine::batch::{coordinator, summarise};
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::batches::has_ended;
+use sojourn_proto::stored::{self, CatalogBatch, batch_request::Step};
+use sojourn_proto::v1;
+use std::sync::Arc;
+use tonic::{Code, Status};
+
+/// The progress of all lists, as far as their owners have responded.
+#[derive(Default)]
+struct Progress {
+    lists: Vec<stored::BatchProgress>,
+    missing_shards: Vec<u32>,
+}
+
+/// Whether a batch's counts are in its lists rather than in its record.
+fn is_in_progress(batch: &CatalogBatch) -> bool {
+    batch.total.is_some() && !has_ended(batch)
+}
+
+async fn progress(api: &ApiContext, call: &CallContext) -> Progress {
+    let answers = coordinator::ask_each(api, 0, Step::Progress(true), call.left() / 3).await;
+    let mut progress = Progress::default();
+    for (shard, answer) in (0..).zip(answers) {
+        match answer {
+            Ok(answer) => progress.lists.extend(answer.progress),
+            Err(_) => progress.missing_shards.push(shard),
+        }
+    }
+    progress
+}
+
+fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
+    let mut shown = v1::Batch {
+        number: batch.number,
+        state: batch.state,
+        operation: batch.operation.clone(),
+        filter: batch.filter.clone(),
+        named_customers: batch.customers.len() as u32,
+        named_executions: batch.executions.len() as u32,
+        rate: batch.rate,
+        actor: batch.actor.clone(),
+        reason: batch.reason.clone(),
+        created_at: batch.created_at,
+        ended_at: batch.ended_at,
+        total: batch.total,
+        counts: Some(batch.counts.unwrap_or_default()),
+        reasons: batch.reasons.clone(),
+        note: batch.note.clone(),
+        has_results: batch.total.is_some() && !batch.results_dropped,
+        missing_shards: Vec::new(),
+    };
+    if is_in_progress(batch) {
+        let lists = progress.lists.iter();
+        let own = lists.filter(|list| (list.batch, list.attempt) == (batch.number, batch.attempt));
+        let (counts, reasons) = summarise(own.flat_map(|list| &list.reasons));
+        (shown.counts, shown.reasons) = (Some(counts), reasons);
+        shown.missing_shards.clone_from(&progress.missing_shards);
+    }
+    shown
+}
+
+/// A batch with its current progress.
+pub(super) async fn one(api: &ApiContext, call: &CallContext, batch: &CatalogBatch) -> v1::Batch {
+    match is_in_progress(batch) {
+        true => to_proto(batch, &progress(api, call).await),
+        false => to_proto(batch, &Progress::default()),
+    }
+}
+
+/// The catalog with every committed change. This node must own it.
+async fn committed(api: &ApiContext, call: &CallContext) -> Result<Arc<CatalogState>, Status> {
+    let confirmed = api.catalog.group().read_index(call.until).await;
+    confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
+    Ok(api.catalog.state())
+}
+
+/// A batch's latest record. This node must own the catalog.
+pub(super) async fn current(
+    api: &ApiContext,
+    call: &CallContext,
+    workspace: &str,
+    number: u64,
+) -> Result<CatalogBatch, Status> {
+    let state = committed(api, call).await?;
+    find(&state, workspace, number).cloned()
+}
+
+pub(crate) async fn get(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::GetBatchRequest,
+) -> Result<v1::Batch, Status> {
+    let batch = current(api, call, workspace(&request.workspace)?, request.number).await?;
+    Ok(one(api, call, &batch).await)
+}
+
+pub(crate) async fn list(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ListBatchesRequest,
+) -> Result<v1::ListBatchesResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let state = committed(api, call).await?;
+    let batches: Vec<&CatalogBatch> = state.batches.of(space).collect();
+    let needs_progress = batches.iter().any(|batch| is_in_progress(batch));
+    let progress = match needs_progress {
+        true => progress(api, call).await,
+        false => Progress::default(),
+    };
+    let batches = batches.iter().map(|batch| to_proto(batch, &progress));
+    Ok(v1::ListBatchesResponse {
+        batches: batches.collect(),
+    })
+}
+
+/// Reads a page token, which is a shard and an index into its list.
+fn page_start(token: &str) -> Option<(u16, u64)> {
+    if token.is_empty() {
+        return Some((0, 0));
+    }
+    let (shard, index) = token.split_once('.')?;
+    Some((shard.parse().ok()?, index.parse().ok()?))
+}
+
+pub(crate) async fn results(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &v1::ListBatchResultsRequest,
+) -> Result<v1::ListBatchResultsResponse, Status> {
+    let (space, number) = (workspace(&request.workspace)?, request.number);
+    let size = page_of(request.page_size)?;
+    let (first, mut from) = page_start(&request.page_token)
+        .ok_or_else(|| invalid_field("page_token", "expected the token of an earlier page"))?;
+    if v1::BatchOutcome::try_from(request.outcome).is_err() {
+        let expected = "expected pending, done, skipped, refused or cancelled";
+        return Err(invalid_field("outcome", expected));
+    }
+    let batch = current(api, call, space, number).await?;
+    if batch.total.is_none() || batch.results_dropped {
+        let text = match batch.total {
+            None => {
+                format!("batch {number} has no results, because it has not listed any executions")
+            }
+            Some(_) => format!("the results of batch {number} are no longer kept"),
+        };
+        return Err(with_reason(Code::FailedPrecondition, "no_results", text));
+    }
+    // This call has been forwarded to the catalog's owner, which asks the shards on its own behalf.
+    let onward = CallContext {
+        forwarded: false,
+        ..*call
+    };
+    let mut response = v1::ListBatchResultsResponse::default();
+    for shard in first..api.shards.count() {
+        let read = stored::BatchRequest {
+            shard: shard.into(),
+            batch: number,
+            step: Some(Step::Results(stored::ReadBatchResults {
+                from: std::mem::take(&mut from),
+                limit: size.saturating_sub(response.results.len()) as u32,
+                outcome: request.outcome,
+            })),
+        };
+        let answer = crate::batches::ask(api, &onward, &read).await?;
+        response.results.extend(answer.results);
+        if let Some(next) = answer.next {
+            response.next_page_token = format!("{shard}.{next}");
+            break;
+        }
+    }
+    Ok(response)
+}

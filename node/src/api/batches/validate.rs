@@ -1,0 +1,148 @@
+//! Validates a batch's operation and selection, and checks the permissions that the operation needs.
+
+use crate::access::rule::refused;
+use crate::access::signals::SourceCheck;
+use crate::api::common::fields::{identifier, workspace};
+use crate::api::executions::filter::Filter;
+use crate::api::journeys::published;
+use crate::context::ApiContext;
+use crate::errors::{self, invalid_field};
+use crate::forward::context::CallContext;
+use crate::limits;
+use prost::Message;
+use sojourn_engine::access::Permission;
+use sojourn_engine::actors::Input;
+use sojourn_engine::batch::selection::{self, SOURCE};
+use sojourn_engine::catalog::JourneyView;
+use sojourn_journey::identifier::{ExecutionId, customer_hash};
+use sojourn_proto::stored::CatalogBatch;
+use sojourn_proto::v1::{self, batch_operation::Operation};
+use std::sync::Arc;
+use tonic::Status;
+
+/// Checks that the caller could apply an operation to a single execution. The RPC's row has checked `executions.act`.
+pub(super) fn authorize(
+    api: &ApiContext,
+    call: &CallContext,
+    rpc: &'static str,
+    workspace: &str,
+    operation: Option<&Operation>,
+) -> Result<(), Status> {
+    let needed: &[Permission] = match operation {
+        Some(Operation::Override(_)) => &[Permission::ExecutionsOverride],
+        Some(Operation::Migrate(_)) => {
+            &[Permission::ExecutionsOverride, Permission::JourneysPublish]
+        }
+        Some(Operation::Signal(_)) => {
+            // The catalog's owner checks again, although another node has forwarded the call.
+            let direct = CallContext {
+                forwarded: false,
+                ..*call
+            };
+            return SourceCheck::new(api, &direct, rpc).check(api, workspace, SOURCE);
+        }
+        _ => &[],
+    };
+    let access = api.catalog.access();
+    for permission in needed {
+        let allowed = call.caller.require(&access, *permission, workspace);
+        allowed.map_err(|status| refused(api, &call.caller, rpc, workspace, status))?;
+    }
+    Ok(())
+}
+
+/// Checks the form of a request, and returns the part of a batch's record that describes its operation and selection.
+pub(super) async fn record(request: v1::PreviewBatchRequest) -> Result<CatalogBatch, Status> {
+    let space = workspace(&request.workspace)?;
+    if request.executions.len() > limits::BATCH_NAMED_EXECUTIONS {
+        let most = limits::BATCH_NAMED_EXECUTIONS;
+        let text = format!("expected at most {most} IDs; select more with a filter");
+        return Err(invalid_field("executions", text));
+    }
+    if request.encoded_len() > limits::BATCH_REQUEST_BYTES {
+        let most = limits::BATCH_REQUEST_BYTES;
+        let text = format!("the operation and the selection together exceed {most} bytes");
+        return Err(invalid_field("filter", text));
+    }
+    for (i, id) in request.executions.iter().enumerate() {
+        let parsed = id.parse::<ExecutionId>();
+        parsed.map_err(|why| invalid_field(&format!("executions[{i}]"), why))?;
+    }
+    Filter::of(space, request.filter.clone()).await?;
+    let mut filter = request.filter.unwrap_or_default();
+    let mut customers = Vec::new();
+    for customer in std::mem::take(&mut filter.customers) {
+        let customer = identifier("filter.customers", Some(customer))?;
+        customers.push(customer_hash(space, &customer));
+    }
+    let mut batch = CatalogBatch {
+        workspace: space.to_owned(),
+        operation: request.operation,
+        filter: Some(filter),
+        customers,
+        executions: request.executions,
+        ..CatalogBatch::default()
+    };
+    batch.content = xxhash_rust::xxh3::xxh3_64(&batch.encode_to_vec());
+    Ok(batch)
+}
+
+/// Checks a batch against the workspace's journeys, so that a misspelt name fails instead of selecting nothing.
+pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<(), Status> {
+    let (space, filter) = (&batch.workspace, batch.filter.clone().unwrap_or_default());
+    let mut journeys = Vec::new();
+    for name in &filter.journeys {
+        journeys.push(published(api, space, name)?);
+    }
+    if let (true, Some(all)) = (journeys.is_empty(), api.catalog.newest().workspace(space)) {
+        journeys.extend(all.journeys.values().cloned());
+    }
+    for stage in &filter.stages {
+        require_stage(&journeys, "filter.stages", stage)?;
+    }
+    match sojourn_engine::catalog::batches::operation(batch) {
+        None => Err(invalid_field(
+            "operation",
+            "expected hold, resume, stop, override, retry, skip, signal or migrate",
+        )),
+        Some(Operation::Override(wanted)) => {
+            require_stage(&journeys, "operation.override.to", &wanted.to)
+        }
+        Some(Operation::Stop(stop)) => match &stop.outcome {
+            Some(outcome) => sojourn_journey::decide::check_outcome(outcome)
+                .map_err(|refusal| invalid_field("operation.stop.outcome", refusal.text)),
+            None => Ok(()),
+        },
+        Some(Operation::Signal(signal)) => {
+            let anyone = v1::Identifier {
+                name: "id".to_owned(),
+                value: "1".to_owned(),
+            };
+            let checked = Input::signal(space, selection::signal(1, signal, anyone));
+            checked.map(drop).map_err(|mut wrong| {
+                for violation in &mut wrong {
+                    violation.field.insert_str(0, "operation.");
+                }
+                errors::invalid(&wrong)
+            })
+        }
+        Some(Operation::Migrate(migration)) => match filter.journeys.as_slice() {
+            [journey] => crate::api::migrations::validate(api, space, journey, migration).map(drop),
+            _ => Err(invalid_field(
+                "filter.journeys",
+                "a migration needs exactly one journey",
+            )),
+        },
+        Some(_) => Ok(()),
+    }
+}
+
+fn require_stage(journeys: &[Arc<JourneyView>], field: &str, stage: &str) -> Result<(), Status> {
+    let versions = journeys.iter().flat_map(|j| j.versions.values());
+    let mut compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+    if compiled.any(|compiled| compiled.by_name.contains_key(stage)) {
+        return Ok(());
+    }
+    let text = format!("none of the selected journeys has a stage {stage:?}; check its spelling");
+    Err(invalid_field(field, text))
+}

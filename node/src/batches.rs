@@ -1,0 +1,168 @@
+//! Runs the coordinator of batches while this node owns the catalog, and carries its requests to the shards' owners.
+//! The protocol is in [`sojourn_engine::batch`].
+
+use crate::context::ApiContext;
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use crate::limits;
+use crate::service::serve;
+use futures::future::BoxFuture;
+use sojourn_engine::batch::coordinator::{self, Cluster, Update};
+use sojourn_engine::batch::owner;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::linking::Pauses;
+use sojourn_engine::shard::owner::Shard;
+use sojourn_journey::time::Time;
+use sojourn_proto::cluster::batch_lists_server::{BatchLists, BatchListsServer};
+use sojourn_proto::rpc::{Rpc, Unary};
+use sojourn_proto::stored::{BatchAnswer, BatchRequest, catalog_change::Change};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use tonic::{Code, Request, Response, Status};
+
+/// How often running batches are checked for completion.
+const POLL: Duration = Duration::from_millis(200);
+/// How often an idle node checks whether it has become the catalog's owner.
+const IDLE: Duration = Duration::from_secs(1);
+/// The longest pause between two attempts to list a batch.
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+
+/// Lets a node scan one shard for a list at a time, which leaves the other processors to signals.
+pub struct Scans(Semaphore);
+
+impl Default for Scans {
+    fn default() -> Scans {
+        Scans(Semaphore::new(1))
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Ask;
+
+impl Rpc for Ask {
+    const PATH: &'static str = "/sojourn.cluster.v1.BatchLists/Ask";
+    type Shape = Unary;
+    type Request = BatchRequest;
+    type Response = BatchAnswer;
+}
+
+/// Sends a request to its shard's owner.
+pub(crate) async fn ask(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &BatchRequest,
+) -> Result<BatchAnswer, Status> {
+    let number = crate::api::cluster::shard_of(&api.membership, request.shard)?;
+    let here = |shard: Arc<Shard>, _| async move {
+        let answer = owner::answer(&shard, request, &api.batch_scans.0, call.until).await;
+        answer.map_err(|why| with_reason(Code::Unavailable, "busy", why))
+    };
+    let owners = &api.owners;
+    owners.read(call, number, request, None, here, Ask).await
+}
+
+impl Cluster for ApiContext {
+    fn shards(&self) -> u16 {
+        self.shards.count()
+    }
+
+    fn now(&self) -> Time {
+        sojourn_engine::clock::wall()
+    }
+
+    fn catalog(&self) -> Arc<CatalogState> {
+        self.catalog.state()
+    }
+
+    fn ask(
+        &self,
+        request: BatchRequest,
+        within: Duration,
+    ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
+        Box::pin(async move {
+            let until = Instant::now() + within;
+            let call = CallContext {
+                within,
+                last: until,
+                until,
+                ..CallContext::internal()
+            };
+            let answer = ask(self, &call, &request).await;
+            answer.map_err(|status| status.message().to_owned())
+        })
+    }
+
+    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>> {
+        Box::pin(async move {
+            let mut has_changed = false;
+            let prepare = |state: &CatalogState| {
+                let batch = update(state);
+                has_changed = batch.is_some();
+                Ok(batch.map(Change::Batch))
+            };
+            let changed = self.catalog.change("sojourn", limits::DEADLINE, prepare);
+            changed.await.map_err(|error| error.to_string())?;
+            Ok(has_changed)
+        })
+    }
+}
+
+/// Coordinates batches whenever this node owns the catalog, until the node stops.
+pub(crate) async fn run(api: Arc<ApiContext>) {
+    let api = &*api;
+    let coordinates = || api.membership.owns_catalog() && !api.topology.is_suspended();
+    let list = async {
+        let mut views = api.catalog.watch();
+        loop {
+            let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+            while coordinates() && !coordinator::make_lists(api).await {
+                tokio::time::sleep(POLL).await;
+                pauses.wait().await;
+            }
+            drop(tokio::time::timeout(IDLE, views.changed()).await);
+        }
+    };
+    let finish = async {
+        let mut views = api.catalog.watch();
+        loop {
+            let is_at_work = coordinates() && coordinator::finish(api).await;
+            let pause = if is_at_work { POLL } else { IDLE };
+            drop(tokio::time::timeout(pause, views.changed()).await);
+        }
+    };
+    tokio::select! {
+        () = list => {}
+        () = finish => {}
+    }
+}
+
+/// Returns the BatchLists service, for the peer port.
+pub(crate) fn service(api: &Arc<ApiContext>) -> BatchListsServer<BatchListsService> {
+    BatchListsServer::new(BatchListsService { api: api.clone() })
+        .max_decoding_message_size(limits::MESSAGE_BYTES)
+}
+
+/// The handler of the BatchLists service.
+#[derive(Clone)]
+pub(crate) struct BatchListsService {
+    api: Arc<ApiContext>,
+}
+
+impl BatchListsService {
+    async fn ask(&self, request: Request<BatchRequest>) -> Result<Response<BatchAnswer>, Status> {
+        let call = CallContext::of(&request)?;
+        if request.get_ref().step.is_none() {
+            return Err(errors::invalid_field("step", "it is missing"));
+        }
+        let request = request.into_inner();
+        ask(&self.api, &call, &request).await.map(Response::new)
+    }
+}
+
+serve! {
+    impl BatchLists for BatchListsService {
+        fn ask(BatchRequest) -> BatchAnswer;
+    }
+}
