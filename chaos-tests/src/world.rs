@@ -113,6 +113,7 @@ pub(crate) struct World {
     nemesis: nemesis::Nemesis,
     publishing: shards::Publishing,
     linking: shards::merges::Clients,
+    batching: shards::batches::Operator,
     backups: Arc<parking_lot::Mutex<shards::backups::Backups>>,
     /// Resumes that are still to be asked for, once the faults have ended.
     resumes: u64,
@@ -214,6 +215,7 @@ impl World {
             nemesis: nemesis::Nemesis::default(),
             publishing: shards::Publishing::new(plan.seed),
             linking: shards::merges::Clients::new(plan.seed),
+            batching: shards::batches::Operator::new(plan.seed),
             resumes: 0,
             backups: Arc::default(),
             common,
@@ -250,6 +252,7 @@ impl World {
         self.call();
         self.moves_step();
         self.merges_step();
+        self.batches_step();
         self.learn();
         let to = self.now + STEP;
         for node in self.nodes.values_mut() {

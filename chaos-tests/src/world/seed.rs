@@ -70,6 +70,8 @@ pub struct Plan {
     pub backups: Rate,
     /// A client sends a signal with linked identifiers, or merges or unlinks customers.
     pub merges: Rate,
+    /// An operator starts a batch on the executions of those customers.
+    pub batches: Rate,
 }
 
 impl Plan {
@@ -130,6 +132,7 @@ impl Plan {
             publishes: 0,
             backups: 0,
             merges: 0,
+            batches: 0,
             // drawn last: without it a seed is the world that it was
             losses: [0, 0, 4_000][dice.below(3) as usize],
         }
@@ -154,6 +157,7 @@ impl Plan {
             publishes: [0, 4_000, 1_500][by_hand.below(3) as usize],
             backups: [0, 700][by_hand.below(2) as usize],
             merges: [0, 100, 30][by_hand.below(3) as usize],
+            batches: [0, 1_500, 400][by_hand.below(3) as usize],
             ..plan
         }
     }

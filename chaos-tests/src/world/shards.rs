@@ -3,7 +3,9 @@
 //! time of its own ([`publishing`]). APIs and forwarding are not in these worlds.
 
 pub mod backups;
+pub mod batches;
 pub mod books;
+pub mod catalog;
 mod clients;
 pub mod journey;
 pub mod judge;
@@ -34,7 +36,7 @@ impl World {
                 continue;
             };
             let customers = self.customers(self.now);
-            let found = replica::customers_of(&shard, *group, customers, &common.books);
+            let found = replica::customers_of(&shard, *group, customers, common);
             all.insert(*group, found.map_err(|why| format!("{group}: {why}"))?);
         }
         Ok(all)
@@ -67,7 +69,8 @@ impl World {
             Err(why) => vec![why],
         };
         left.extend(self.unfinished_merges());
-        let newest = self.newest_catalog();
+        left.extend(self.unfinished_batches(common));
+        let newest = common.catalog.state().position;
         for group in &self.groups {
             let at = self.owned_shard(*group).map(|s| s.view().position);
             if at.is_some_and(|at| at != newest) {

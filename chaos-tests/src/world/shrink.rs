@@ -12,7 +12,7 @@ const RUNS: usize = 120;
 const SHORTEST: u64 = 500;
 
 /// What can be set in a plan by its name.
-pub const NAMES: [&str; 19] = [
+pub const NAMES: [&str; 20] = [
     "crashes",
     "stands",
     "cuts",
@@ -26,6 +26,7 @@ pub const NAMES: [&str; 19] = [
     "losses",
     "backups",
     "merges",
+    "batches",
     "skew",
     "wires",
     "write_takes",
@@ -69,6 +70,7 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
         "losses" => plan.losses = number,
         "backups" => plan.backups = number,
         "merges" => plan.merges = number,
+        "batches" => plan.batches = number,
         "skew" => plan.skew = i64::try_from(number).unwrap_or(i64::MAX),
         "wires" => plan.wires = Wires::GOOD,
         "write_takes" => plan.write_takes = number.max(1),

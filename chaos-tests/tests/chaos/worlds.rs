@@ -70,11 +70,12 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
     for seed in [2, 3] {
         let ended = world::run(&Plan {
             merges: 30,
+            batches: 0,
             ..Plan::of_shards(seed)
         })?;
         ensure!(
             ended.verdict == Verdict::Clean,
-            "seed {seed}: {:?}; again: cargo run -p chaos-tests -- --seed {seed} --of shards --set merges=30 --verbose",
+            "seed {seed}: {:?}; again: cargo run -p chaos-tests -- --seed {seed} --of shards --set merges=30 --set batches=0 --verbose",
             ended.verdict
         );
         let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
@@ -85,6 +86,21 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
     ensure!(
         linked > 10 && unlinked > 0 && backups > 0,
         "only {linked} links, {unlinked} unlinks and {backups} backups"
+    );
+    Ok(())
+}
+
+#[test]
+fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
+    let ended = world::run(&Plan {
+        merges: 30,
+        batches: 400,
+        ..Plan::of_shards(2)
+    })?;
+    let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
+    ensure!(
+        ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed 2 --of shards --set merges=30 --set batches=400 --verbose"
     );
     Ok(())
 }

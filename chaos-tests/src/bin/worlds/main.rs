@@ -106,6 +106,10 @@ enum Bug {
     ForgottenAdoptions,
     /// A backup marks the shards without pausing their merges
     BackupWithoutPause,
+    /// A batch lists the shards without pausing their merges
+    ListWithoutPause,
+    /// A batch recognises a repeated command only by its receipt, which a merge leaves behind
+    IgnoredBatchMarks,
 }
 
 /// Puts back what is to be put back; says whether anything is.
@@ -124,6 +128,8 @@ fn put_back(args: &Args) -> bool {
         Some(Bug::ResumeOnTimeout) => shard::put_back(shard::Bug::ResumeOnTimeout),
         Some(Bug::ForgottenAdoptions) => shard::put_back(shard::Bug::ForgottenAdoptions),
         Some(Bug::BackupWithoutPause) => shard::put_back(shard::Bug::BackupWithoutPause),
+        Some(Bug::ListWithoutPause) => shard::put_back(shard::Bug::ListWithoutPause),
+        Some(Bug::IgnoredBatchMarks) => shard::put_back(shard::Bug::IgnoredBatchMarks),
         None => return false,
     }
     true

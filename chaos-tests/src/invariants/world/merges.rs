@@ -84,7 +84,10 @@ fn signals(
 ) {
     let mut decided: BTreeMap<&str, Vec<&Identifier>> = BTreeMap::new();
     for decision in &history.decisions {
-        if let Cause::Signal(signal) = &decision.cause {
+        // A batch sends a signal with the same ID to each customer.
+        if let Cause::Signal(signal) = &decision.cause
+            && signal.source != sojourn_engine::batch::selection::SOURCE
+        {
             decided
                 .entry(&signal.id)
                 .or_default()

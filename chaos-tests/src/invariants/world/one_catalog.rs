@@ -6,7 +6,7 @@ use crate::world::shards::journey::due_after;
 use std::collections::BTreeMap;
 
 /// The decisions that were made with an older catalog than the one before, the runs that began on another version than the live
-/// one, and the timers that are not those of their run's version. In these worlds version n is live at position n of the catalog.
+/// one, and the timers that are not those of their run's version. A catalog is identified by its live version here.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

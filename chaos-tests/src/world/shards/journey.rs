@@ -1,11 +1,10 @@
 //! The one journey of these worlds: it has timers, a condition and actions, ends and begins again. It has some versions, each
-//! with other times; the catalog at position 1 has the first one only, each later position one more, and the newest is live.
+//! with other times, and the newest is live.
 
 use super::merges;
 use anyhow::{Result, anyhow};
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_proto::{stored, v1};
-use std::sync::Arc;
 
 /// The workspace of the customers whose identifiers are not linked.
 pub const WORKSPACE: &str = "default";
@@ -78,27 +77,14 @@ pub fn due_after(version: u32, place: &str) -> Option<i64> {
     }
 }
 
-/// The catalogs, the oldest first.
-///
-/// # Errors
-/// The journey cannot be compiled.
-pub fn views() -> Result<Vec<Arc<View>>> {
-    let mut views: Vec<Arc<View>> = Vec::with_capacity(VERSIONS);
-    for newest in 1..=VERSIONS as u32 {
-        let before = views.last().cloned().unwrap_or_default();
-        views.push(view(newest, &before)?);
-    }
-    Ok(views)
-}
-
 fn text(version: u32) -> String {
     let (open, called) = AFTER[version as usize - 1];
     TEXT.replace("OPEN", &format!("{open}s"))
         .replace("CALLED", &format!("{called}s"))
 }
 
-/// The catalog with this version as the newest.
-fn view(newest: u32, before: &View) -> Result<Arc<View>> {
+/// Publishes the versions up to `newest` in both workspaces.
+pub fn publish(state: &mut CatalogState, newest: u32) {
     let version = |version| stored::CatalogVersion {
         version,
         text: text(version),
@@ -122,20 +108,25 @@ fn view(newest: u32, before: &View) -> Result<Arc<View>> {
         }),
         ..Default::default()
     };
-    let state = CatalogState {
-        position: newest.into(),
-        journeys: [WORKSPACE, merges::WORKSPACE].map(journey).into(),
-        identities: [(merges::WORKSPACE.to_owned(), identity)].into(),
-        ..CatalogState::default()
-    };
-    let view = View::build(&state, before);
+    state.journeys = [WORKSPACE, merges::WORKSPACE].map(journey).into();
+    state.identities = [(merges::WORKSPACE.to_owned(), identity)].into();
+}
+
+/// Checks that the journey compiles.
+///
+/// # Errors
+/// It does not.
+pub fn check() -> Result<()> {
+    let mut state = CatalogState::default();
+    publish(&mut state, 1);
+    let view = View::build(&state, &View::default());
     let compiled = view
         .workspace(WORKSPACE)
         .and_then(|space| space.journeys.get(JOURNEY))
         .and_then(|journey| journey.live())
         .ok_or_else(|| anyhow!("the journey of the world is not there"))?;
     match &compiled.compiled {
-        Ok(_) => Ok(Arc::new(view)),
+        Ok(_) => Ok(()),
         Err(why) => Err(anyhow!("the journey of the world: {why}")),
     }
 }

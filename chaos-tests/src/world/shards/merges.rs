@@ -191,7 +191,7 @@ impl World {
             .collect()
     }
 
-    /// The broken invariants of linking. Call this once nothing is unfinished.
+    /// The broken invariants of linking and of batches. Call this once nothing is unfinished.
     pub(in crate::world) fn judge_merges(&mut self) -> Vec<String> {
         let Some(common) = self.common.as_ref().filter(|_| self.plan.merges > 0) else {
             return Vec::new();
@@ -207,7 +207,9 @@ impl World {
         self.faults.extend(books.counts);
         let pointers = history.records.iter().filter(|r| r.pointer().is_some());
         self.faults.insert("linked", pointers.count() as u64);
-        invariants::check(&history, &books.acknowledged, &repeatable)
+        let mut broken = invariants::check(&history, &books.acknowledged, &repeatable);
+        broken.extend(self.judge_batches(&history));
+        broken
     }
 }
 

@@ -2,6 +2,7 @@
 //! wrong, and replicas that run as the node itself runs them.
 
 use super::books::{Books, Customer, Event, Line, ObservedEvent};
+use super::catalog::Catalog;
 use super::journey::WORKSPACE;
 use super::merges::exchange::Exchange;
 use super::outside::Endpoint;
@@ -45,8 +46,8 @@ const HASH_EVERY: u64 = 8;
 /// What all nodes of a world share.
 #[derive(Clone)]
 pub struct Common {
-    /// The catalogs, one for each version that may be published.
-    pub views: Vec<Arc<View>>,
+    /// The catalog.
+    pub catalog: Arc<Catalog>,
     /// What clients, replicas and the endpoint saw.
     pub books: Arc<Books>,
     /// Nothing goes wrong any more.
@@ -67,7 +68,7 @@ impl Common {
     pub fn new(plan: &Plan) -> Result<Common> {
         let calm = Arc::<AtomicBool>::default();
         Ok(Common {
-            views: super::journey::views()?,
+            catalog: Arc::new(Catalog::new()?),
             books: Arc::default(),
             exchange: Arc::new(Exchange::new(plan.shards, calm.clone())),
             calm,
@@ -112,9 +113,9 @@ impl NodeShards {
             let passed = i64::try_from(world()).unwrap_or(i64::MAX / 2);
             Time(EPOCH + passed + skew)
         }));
-        let first = common.views.first().context("there is no catalog")?;
+        let first = common.catalog.view(1).context("there is no catalog")?;
         Ok(NodeShards {
-            catalog: watch::channel(first.clone()).0,
+            catalog: watch::channel(first).0,
             common,
             store: Arc::new(store),
             root: root.get_cell(),
@@ -251,7 +252,7 @@ pub fn customers_of(
     shard: &Shard,
     group: GroupId,
     customers: u64,
-    books: &Books,
+    common: &Common,
 ) -> Result<BTreeMap<u64, Customer>, String> {
     let mut all = BTreeMap::new();
     for customer in 0..customers {
@@ -263,7 +264,8 @@ pub fn customers_of(
             lines.push(line_of(
                 &decision,
                 record.index,
-                books.applied_at(group, record.index),
+                common.books.applied_at(group, record.index),
+                common.catalog.live_at(decision.catalog),
             ));
         }
         if !lines.is_empty() {
@@ -273,7 +275,7 @@ pub fn customers_of(
     Ok(all)
 }
 
-fn line_of(decision: &Decision, index: u64, applied: u64) -> Line {
+fn line_of(decision: &Decision, index: u64, applied: u64, catalog: u64) -> Line {
     let input = match &decision.cause {
         Cause::Signal(signal) => signal.id.parse().ok(),
         Cause::Command(command) => command.id.parse().ok(),
@@ -284,7 +286,7 @@ fn line_of(decision: &Decision, index: u64, applied: u64) -> Line {
         decision: decision.id.to_string(),
         previous: decision.previous.map(|id| id.to_string()),
         input,
-        catalog: decision.catalog,
+        catalog,
         at: decision.at.0,
         applied,
         events: decision.parts.iter().flat_map(events_of).collect(),

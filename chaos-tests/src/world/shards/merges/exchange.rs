@@ -92,7 +92,8 @@ impl Exchange {
             .await
     }
 
-    async fn call<T, F>(
+    /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or delivered twice.
+    pub async fn call<T, F>(
         &self,
         group: GroupId,
         may_repeat: bool,

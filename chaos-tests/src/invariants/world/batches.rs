@@ -1,0 +1,149 @@
+//! A batch lists each matching execution once and no later entrant, changes each at most once and only while it is
+//! running, and reports exactly the changes that it made.
+
+use super::merges::History;
+use sojourn_engine::catalog::batches::operation;
+use sojourn_engine::shard::decision::Decision;
+use sojourn_journey::event::EventKind;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_proto::stored::{CatalogBatch, cause::Cause};
+use sojourn_proto::v1::batch_operation::Operation;
+use sojourn_proto::v1::{BatchOutcome, BatchState};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A batch that has ended.
+pub struct Observed {
+    /// Its final record.
+    pub batch: CatalogBatch,
+    /// Its record at each position of the catalog.
+    pub records: Vec<Option<CatalogBatch>>,
+    /// The executions that were active when it was started.
+    pub active: BTreeSet<ExecutionId>,
+    /// The entries of all its lists.
+    pub results: Vec<(ExecutionId, BatchOutcome)>,
+}
+
+/// Returns the broken invariants.
+pub fn check(observed: &Observed, history: &History) -> Vec<String> {
+    let mut broken = Vec::new();
+    listing(observed, history, &mut broken);
+    counts(observed, &mut broken);
+    changes(observed, history, &mut broken);
+    let number = observed.batch.number;
+    let named = broken
+        .into_iter()
+        .map(|what| format!("batch {number}: {what}"));
+    named.collect()
+}
+
+fn listing(observed: &Observed, history: &History, broken: &mut Vec<String>) {
+    let mut listed = BTreeSet::new();
+    for (id, _) in &observed.results {
+        if !listed.insert(*id) {
+            broken.push(format!("execution {id} is listed twice"));
+        }
+    }
+    let mut records = observed.records.iter();
+    let is_listed = |record: &CatalogBatch| record.total.is_some();
+    let Some(listed_at) = records.position(|record| record.as_ref().is_some_and(is_listed)) else {
+        return;
+    };
+    let (mut started, mut ended) = (BTreeSet::new(), BTreeSet::new());
+    let decisions = history.decisions.iter();
+    for decision in decisions.filter(|decision| decision.catalog < listed_at as u64) {
+        for part in &decision.parts {
+            for event in &part.events {
+                match event.what {
+                    EventKind::Started { .. } => started.insert(decision.execution_id(part)),
+                    EventKind::Ended { .. } => ended.insert(decision.execution_id(part)),
+                    _ => false,
+                };
+            }
+        }
+    }
+    for id in listed.difference(&started) {
+        broken.push(format!("execution {id} is listed, but started later"));
+    }
+    let filter = observed.batch.filter.as_ref();
+    let selects_all = filter.is_none_or(|filter| filter.stages.is_empty())
+        && !matches!(operation(&observed.batch), Some(Operation::Migrate(_)));
+    for id in observed.active.difference(&ended) {
+        if selects_all && !listed.contains(id) {
+            broken.push(format!(
+                "execution {id} matched throughout, but is not listed"
+            ));
+        }
+    }
+}
+
+fn counts(Observed { batch, results, .. }: &Observed, broken: &mut Vec<String>) {
+    use BatchOutcome::{Cancelled, Done, Refused, Skipped};
+    let count = |outcome| results.iter().filter(|r| r.1 == outcome).count() as u64;
+    let found = [Done, Skipped, Refused, Cancelled].map(count);
+    let counts = batch.counts.unwrap_or_default();
+    let reported = [
+        counts.done,
+        counts.skipped,
+        counts.refused,
+        counts.cancelled,
+    ];
+    let total = batch.total();
+    if found != reported || found.iter().sum::<u64>() != total || results.len() as u64 != total {
+        broken.push(format!(
+            "it reports {reported:?} of {total}, but its lists have {found:?} of {}",
+            results.len()
+        ));
+    }
+    if batch.state() == BatchState::Completed && counts.cancelled > 0 {
+        broken.push("it completed, but has cancelled executions".to_owned());
+    }
+}
+
+fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
+    let name = format!("batch/{}", observed.batch.number);
+    let prefix = format!("{name}/");
+    let is_own = |decision: &&Decision| match &decision.cause {
+        Cause::Signal(signal) => signal.id == name,
+        Cause::Command(command) => command.id.starts_with(&prefix) && !decision.parts.is_empty(),
+        _ => false,
+    };
+    let own: Vec<&Decision> = history.decisions.iter().filter(is_own).collect();
+    let operation = operation(&observed.batch);
+    let mut changed: BTreeMap<ExecutionId, usize> = BTreeMap::new();
+    for decision in &own {
+        for part in decision.parts.iter().filter(|part| !part.events.is_empty()) {
+            *changed.entry(decision.execution_id(part)).or_default() += 1;
+        }
+        // A migration may read history after its check, and then decides with a later catalog.
+        let record = observed.records.get(decision.catalog as usize);
+        let state = record.and_then(Option::as_ref).map(CatalogBatch::state);
+        if state != Some(BatchState::Running) && !matches!(operation, Some(Operation::Migrate(_))) {
+            broken.push(format!(
+                "decision {} was made while it was {state:?}",
+                decision.id
+            ));
+        }
+    }
+    for (id, times) in changed.iter().filter(|(_, times)| **times > 1) {
+        broken.push(format!("execution {id} was changed {times} times"));
+    }
+    let done = observed
+        .results
+        .iter()
+        .filter(|r| r.1 == BatchOutcome::Done);
+    let done: BTreeSet<ExecutionId> = done.map(|(id, _)| *id).collect();
+    if done.len() != own.len() {
+        broken.push(format!(
+            "{} are done, but it made {} decisions",
+            done.len(),
+            own.len()
+        ));
+    }
+    // A signal goes to the customer, and may reach any of their executions.
+    if !matches!(operation, Some(Operation::Signal(_))) && !changed.keys().eq(&done) {
+        let changed: BTreeSet<ExecutionId> = changed.into_keys().collect();
+        for id in changed.symmetric_difference(&done) {
+            broken.push(format!("the result of execution {id} is not what happened"));
+        }
+    }
+}

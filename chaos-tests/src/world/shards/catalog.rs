@@ -1,0 +1,60 @@
+//! The catalog of these simulations. A change takes effect here at once, and [`super::publishing`] brings its view to
+//! the nodes.
+
+use super::journey;
+use anyhow::Result;
+use parking_lot::Mutex;
+use sojourn_engine::catalog::{CatalogState, View};
+use std::sync::Arc;
+
+/// The current state, and the view at every position so far.
+pub struct Catalog(Mutex<(Arc<CatalogState>, Vec<Arc<View>>)>);
+
+impl Catalog {
+    /// A catalog at position 1, with the journey's first version.
+    ///
+    /// # Errors
+    /// The journey cannot be compiled.
+    pub fn new() -> Result<Catalog> {
+        journey::check()?;
+        let catalog = Catalog(Mutex::default());
+        catalog.change(|state| {
+            journey::publish(state, 1);
+            true
+        });
+        Ok(catalog)
+    }
+
+    /// The current state.
+    pub fn state(&self) -> Arc<CatalogState> {
+        self.0.lock().0.clone()
+    }
+
+    /// The view at a position.
+    pub fn view(&self, position: u64) -> Option<Arc<View>> {
+        let index = usize::try_from(position).ok()?.checked_sub(1)?;
+        self.0.lock().1.get(index).cloned()
+    }
+
+    /// The version that is live at a position.
+    pub fn live_at(&self, position: u64) -> u64 {
+        let live = |view: Arc<View>| {
+            let journeys = &view.workspace(journey::WORKSPACE)?.journeys;
+            Some(journeys.get(journey::JOURNEY)?.live)
+        };
+        self.view(position).and_then(live).map_or(0, u64::from)
+    }
+
+    /// Changes the state. `edit` returns whether it changed anything, and so does this.
+    pub fn change(&self, edit: impl FnOnce(&mut CatalogState) -> bool) -> bool {
+        let (state, views) = &mut *self.0.lock();
+        let state = Arc::make_mut(state);
+        let has_changed = edit(state);
+        if has_changed {
+            state.position += 1;
+            let before = views.last().cloned().unwrap_or_default();
+            views.push(Arc::new(View::build(state, &before)));
+        }
+        has_changed
+    }
+}
