@@ -102,6 +102,7 @@ const routes = (): Route[] => [
   { page: "customers" },
   { page: "customer", customer },
   { page: "enrol" },
+  { page: "batches" },
   { page: "tasks" },
   { page: "catalogue" },
   { page: "feed" },

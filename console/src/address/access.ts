@@ -23,6 +23,7 @@ const pageNeeds: Partial<Record<Route["page"], string>> = {
   suppressions: "executions.read",
   executions: "executions.read",
   execution: "executions.read",
+  batches: "executions.read",
   records: "paths.read",
   export: "executions.read",
   customers: "executions.read",

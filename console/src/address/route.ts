@@ -127,6 +127,7 @@ export type Route =
   | { page: "suppressions"; search?: string; reason?: string }
   | { page: "executions"; filter: Filter; order?: Order; newest?: boolean }
   | { page: "execution"; id: string; kinds?: Kind }
+  | { page: "batches"; number?: number }
   | { page: "customers"; search?: string }
   | { page: "enrol"; journey?: string }
   | { page: "customer"; customer: Identifier; kinds?: Kind; source?: string; journey?: string }
@@ -196,6 +197,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     }
     case "execution":
       return [`/executions/${name(place.id)}`, pairsOf({ kinds: place.kinds })];
+    case "batches":
+      return [place.number === undefined ? "/batches" : `/batches/${place.number}`, []];
     case "customer": {
       const { customer, kinds, source, journey } = place;
       return ["/customers", [[customer.name, customer.value], ...pairsOf({ kinds, source, journey })]];
@@ -368,6 +371,9 @@ function known(path: string[], taker: Taker): Route | undefined {
   }
   if (first === "executions" && second !== undefined) {
     return { page: "execution", id: second, kinds: taker.one("kinds", kinds) };
+  }
+  if (first === "batches" && /^\d{0,9}$/.test(second ?? "")) {
+    return { page: "batches", number: second === undefined ? undefined : Number(second) };
   }
   if (first === "customers" && second === undefined) {
     // The first pair names the customer, whatever the identifier is called.

@@ -37,6 +37,7 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
   ["Records in paths", { page: "records" }, "executions"],
   ["Export history", { page: "export" }, "executions"],
   ["Incidents", { page: "executions", filter: { incident: ["yes"] } }, "warning"],
+  ["Batches", { page: "batches" }, "executions"],
   ["Tasks", { page: "tasks" }, "tasks"],
   ["My tasks", { page: "tasks", mine: true }, "tasks"],
   ["Unmatched signals", { page: "signals" }, "signals"],

@@ -54,7 +54,7 @@ const entries: Entry[] = [
     to: { page: "executions", filter: {}, order: "started", newest: true },
     words: "Records",
     icon: "executions",
-    pages: ["executions", "execution", "records", "export"],
+    pages: ["executions", "execution", "batches", "records", "export"],
   },
   { to: { page: "customers" }, words: "Customers", icon: "customers", pages: ["customers", "customer", "enrol"] },
   { to: { page: "tasks" }, words: "Tasks", icon: "tasks", pages: ["tasks"] },

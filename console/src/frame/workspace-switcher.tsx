@@ -18,6 +18,7 @@ function equivalent(route: Route): Route {
       return { page: "settings", part: route.part };
     case "journeys":
     case "customers":
+    case "batches":
     case "tasks":
     case "templates":
     case "suppressions":

@@ -13,7 +13,6 @@ import {
 } from "../../address";
 import {
   AsCommand,
-  batchLimit,
   Button,
   buttonClass,
   Chip,
@@ -47,6 +46,7 @@ import {
   useRead,
 } from "../../api";
 import { useJourneys } from "../../api/journey";
+import { BulkDialog } from "./bulk";
 import { ByHand, customerText, type Deed, deedNeeds, deedWords } from "./byhand";
 import style from "./executions.module.css";
 import { periodFlags, PeriodForm, periodLabel } from "./periods";
@@ -326,6 +326,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   const fetchMore = useCallback(() => setFetched({ wanted, step: step + 1 }), [wanted, step]);
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
   const [deed, setDeed] = useState<{ deed: Deed; executions: Execution[] }>();
+  const [bulk, setBulk] = useState(false);
   const versions = useMemo(() => {
     const all = new Map(rows.map(({ journey, version }) => [`${journey} ${version}`, { name: journey, version }]));
     return [...all.values()];
@@ -419,7 +420,18 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   ];
 
   return (
-    <Page title="Records" named="Records" actions={<ExportLink journey={filter.journey?.[0]} />}>
+    <Page
+      title="Records"
+      named="Records"
+      actions={
+        <>
+          <Link to={{ page: "batches" }} className={buttonClass()}>
+            Batches
+          </Link>
+          <ExportLink journey={filter.journey?.[0]} />
+        </>
+      }
+    >
       <RecordTabs current="executions" />
       <Filters place={place} chips={chips} show={show} />
       <Panel flush>
@@ -433,6 +445,11 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             </Tag>
           )}
           {found?.ordered === false && <Quiet>Too many records to sort. Narrow the filter.</Quiet>}
+          {rows.length > 0 && (
+            <Button needs="executions.act" small onClick={() => setBulk(true)}>
+              Change all…
+            </Button>
+          )}
           {rows.length > 0 && <SaveTable file="records" cells={() => savedExecutions(workspace, filter)} />}
           <label>
             <Spoken>Order</Spoken>
@@ -480,42 +497,39 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
       {chosen.length > 0 && (
         <div className={style.chosen} role="region" aria-label="Selected records">
           <b>{number(chosen.length)} selected</b>
-          {Math.max(inside.length, withIncident.length) > batchLimit ? (
-            <Quiet>At most {batchLimit} at once</Quiet>
-          ) : (
-            <>
-              {(["hold", "resume", "move", "stop"] as const).map((one) => (
-                <Button
-                  needs={deedNeeds(one)}
-                  key={one}
-                  small
-                  disabled={inside.length === 0 || (one === "move" && !oneVersion)}
-                  title={one === "move" && !oneVersion ? "Select records from a single journey version" : undefined}
-                  onClick={() => setDeed({ deed: one, executions: inside })}
-                >
-                  {deedWords[one]}
-                </Button>
-              ))}
-              {withIncident.length > 0 && (
-                <Button
-                  needs="executions.act"
-                  small
-                  onClick={() => setDeed({ deed: "clear", executions: withIncident })}
-                >
-                  {deedWords.clear}
-                </Button>
-              )}
-            </>
+          {(["hold", "resume", "move", "stop"] as const).map((one) => (
+            <Button
+              needs={deedNeeds(one)}
+              key={one}
+              small
+              disabled={inside.length === 0 || (one === "move" && !oneVersion)}
+              title={one === "move" && !oneVersion ? "Select records from a single journey version" : undefined}
+              onClick={() => setDeed({ deed: one, executions: inside })}
+            >
+              {deedWords[one]}
+            </Button>
+          ))}
+          {withIncident.length > 0 && (
+            <Button needs="executions.act" small onClick={() => setDeed({ deed: "clear", executions: withIncident })}>
+              {deedWords.clear}
+            </Button>
           )}
-          <Button small look="quiet" onClick={() => setTicked(new Set(rows.slice(0, batchLimit).map((row) => row.id)))}>
-            {rows.length <= batchLimit ? `Select all ${number(rows.length)}` : `Select the first ${batchLimit}`}
-          </Button>
+          {found?.more === false && rows.length <= steps[0] ? (
+            <Button small look="quiet" onClick={() => setTicked(new Set(rows.map((row) => row.id)))}>
+              Select all {number(rows.length)}
+            </Button>
+          ) : (
+            <Button needs="executions.act" small look="quiet" onClick={() => setBulk(true)}>
+              Change all matching records…
+            </Button>
+          )}
           <Button small look="quiet" onClick={() => setTicked(new Set())}>
             Clear selection
           </Button>
         </div>
       )}
       {rows.length > 0 && <AsCommand>{command(place)}</AsCommand>}
+      {bulk && <BulkDialog workspace={workspace} filter={filter} close={() => setBulk(false)} />}
       {deed && (
         <ByHand
           {...deed}

@@ -1,0 +1,75 @@
+// The workspace's batches, with their progress.
+import { Link, type WorkspaceRoute } from "../../address";
+import { useRead } from "../../api";
+import { type Batch, Batches, describeOperation } from "../../api/batches";
+import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Shown, Table, Tag, Time } from "../../components";
+import { number } from "../../words/numbers";
+import { BatchPage } from "./batch";
+import { Controls, Progress, StateTag } from "./status";
+
+function BatchList({ workspace }: { workspace: string }) {
+  const read = useRead(Batches.method.list, { workspace }, { every: 2_000 });
+  const columns: Column<Batch>[] = [
+    {
+      key: "batch",
+      title: "Batch",
+      main: true,
+      render: (row) => (
+        <Link to={{ page: "batches", number: Number(row.number) }}>
+          {String(row.number)}: {describeOperation(row)}
+        </Link>
+      ),
+    },
+    { key: "state", title: "State", render: (row) => <StateTag batch={row} /> },
+    { key: "progress", title: "Progress", render: (row) => <Progress batch={row} /> },
+    {
+      key: "refused",
+      title: "Refused",
+      render: ({ counts }) =>
+        counts?.refused ? (
+          <Tag tone="warn" icon="warning">
+            {number(counts.refused)}
+          </Tag>
+        ) : null,
+    },
+    { key: "started", title: "Started", render: (row) => <Time at={row.createdAt} /> },
+    { key: "actor", title: "By", render: (row) => row.actor },
+    { key: "reason", title: "Reason", render: (row) => row.reason },
+    {
+      key: "controls",
+      title: "Actions",
+      silent: true,
+      render: (row) => <Controls workspace={workspace} batch={row} small />,
+    },
+  ];
+  return (
+    <Page title="Batches" named="Batches">
+      <Panel flush>
+        <Shown read={read}>
+          {({ batches }) =>
+            batches.length > 0 ? (
+              <Table caption="Batches" columns={columns} rows={batches} keyOf={(row) => String(row.number)} />
+            ) : (
+              <Empty
+                title="No batches yet"
+                action={
+                  <Link to={{ page: "executions", filter: {} }} className={buttonClass({ look: "primary" })}>
+                    Open Records
+                  </Link>
+                }
+              >
+                A batch changes all records that match a filter. Filter the records, then choose Change all.
+              </Empty>
+            )
+          }
+        </Shown>
+      </Panel>
+      <AsCommand>sojourn batch list</AsCommand>
+    </Page>
+  );
+}
+
+export default function BatchesPage({ place }: { place: Extract<WorkspaceRoute, { page: "batches" }> }) {
+  const { workspace, number: id } = place;
+  return id === undefined ? <BatchList workspace={workspace} /> : <BatchPage key={id} workspace={workspace} id={id} />;
+}

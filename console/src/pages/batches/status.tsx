@@ -1,0 +1,110 @@
+// A batch's state and progress, and the controls that change them.
+import { useState } from "react";
+import { usePermissions } from "../../address";
+import { change, refreshAll } from "../../api";
+import { type Batch, Batches, BatchState, describeOperation, operationNeeds, processed } from "../../api/batches";
+import { Button, Decision, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
+import { bind } from "../../components/submit";
+import { number } from "../../words/numbers";
+import style from "./batches.module.css";
+
+const states: Record<BatchState, readonly [label: string, tone: Tone]> = {
+  [BatchState.UNSPECIFIED]: ["Unknown", "quiet"],
+  [BatchState.LISTING]: ["Listing records", "accent"],
+  [BatchState.RUNNING]: ["Running", "accent"],
+  [BatchState.PAUSED]: ["Paused", "held"],
+  [BatchState.CANCELLING]: ["Cancelling", "warn"],
+  [BatchState.COMPLETED]: ["Completed", "good"],
+  [BatchState.CANCELLED]: ["Cancelled", "quiet"],
+  [BatchState.FAILED]: ["Failed", "bad"],
+};
+
+export function StateTag({ batch }: { batch: Batch }) {
+  const [label, tone] = states[batch.state] ?? states[BatchState.UNSPECIFIED];
+  return <Tag tone={tone}>{label}</Tag>;
+}
+
+export function Progress({ batch }: { batch: Batch }) {
+  if (batch.total === undefined) return null;
+  if (batch.total === 0n) return <Quiet>No records</Quiet>;
+  const done = processed(batch);
+  return (
+    <span className={style.progress}>
+      <progress aria-label={`Progress of batch ${batch.number}`} value={Number(done)} max={Number(batch.total)} />
+      {number(done)} of {number(batch.total)}
+    </span>
+  );
+}
+
+const controls = {
+  pause: {
+    verb: "Pause",
+    done: "paused",
+    text: "No further records are changed until you resume the batch.",
+  },
+  resume: {
+    verb: "Resume",
+    done: "resumed",
+    text: "The batch continues where it stopped. Records that no longer match its filter are skipped.",
+  },
+  cancel: {
+    verb: "Cancel",
+    done: "cancelled",
+    text: "The remaining records are left as they are. Changes that were already made are not undone.",
+  },
+} as const;
+type Control = keyof typeof controls;
+
+interface Props {
+  workspace: string;
+  batch: Batch;
+}
+
+function ControlDialog({ workspace, batch, control, close }: Props & { control: Control; close: () => void }) {
+  const who = useWho({ why: false });
+  const [rate, setRate] = useState(String(batch.rate));
+  const { verb, done, text } = controls[control];
+  const act = async () => {
+    const request = { workspace, number: batch.number, actor: who.actor() };
+    await (control === "resume"
+      ? change(Batches.method.resume, { ...request, rate: Number(rate) })
+      : change(Batches.method[control], request));
+    await refreshAll();
+  };
+  return (
+    <Decision
+      title={`${verb} batch ${batch.number}: ${describeOperation(batch)}`}
+      verb={`${verb} batch`}
+      danger={control === "cancel"}
+      needs={[...who.needs, ...(/^[1-9]\d{0,5}$/.test(rate) ? [] : ["a rate"])]}
+      close={close}
+      act={act}
+      done={`Batch ${batch.number} ${done}`}
+    >
+      <p>{text}</p>
+      {control === "resume" && <TextField label="Records per second" inputMode="numeric" {...bind(rate, setRate)} />}
+      {who.fields}
+    </Decision>
+  );
+}
+
+export function Controls({ workspace, batch, small }: Props & { small?: boolean }) {
+  const can = usePermissions();
+  const [open, setOpen] = useState<Control>();
+  const offered: Control[] = [];
+  if (batch.state === BatchState.LISTING || batch.state === BatchState.RUNNING) offered.push("pause", "cancel");
+  if (batch.state === BatchState.PAUSED) {
+    if (operationNeeds(batch.operation?.operation.case).every(can)) offered.push("resume");
+    offered.push("cancel");
+  }
+  return (
+    <span className={style.controls}>
+      {offered.map((control) => (
+        <Button key={control} needs="executions.act" small={small} onClick={() => setOpen(control)}>
+          {controls[control].verb}…
+        </Button>
+      ))}
+      {open && <ControlDialog workspace={workspace} batch={batch} control={open} close={() => setOpen(undefined)} />}
+    </span>
+  );
+}

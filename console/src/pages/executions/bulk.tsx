@@ -1,0 +1,170 @@
+// Starts a batch on every record that matches the filter, after a dry run.
+import { useMemo, useState } from "react";
+import { type Filter, go, usePermissions } from "../../address";
+import { Journeys, requestOf, useRead } from "../../api";
+import {
+  Batches,
+  type BatchStage,
+  defaultRate,
+  type Operation,
+  operationNeeds,
+  type PreviewBatchResponse,
+  startBatch,
+} from "../../api/batches";
+import { useJourneys } from "../../api/journey";
+import {
+  Check,
+  type Column,
+  Decision,
+  Notice,
+  SelectField,
+  Shown,
+  Table,
+  TextArea,
+  TextField,
+  useWho,
+} from "../../components";
+import { bind } from "../../components/submit";
+import { newId } from "../../words/ids";
+import { many, number } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import { span } from "../../words/times";
+
+const operations = {
+  hold: { label: "Pause", verb: "Pause", hint: "Signals, deadlines and unsent messages wait until you resume." },
+  resume: { label: "Resume", verb: "Resume", hint: "Queued signals and deadlines are processed, in order." },
+  override: { label: "Move to a stage", verb: "Move", hint: "Exit and entry actions run, and may contact customers." },
+  stop: { label: "Stop", verb: "Stop", hint: "The customers leave the journey. This can’t be undone." },
+  retry: { label: "Retry failed actions", verb: "Retry", hint: "Includes records that have exited." },
+  skip: { label: "Skip failed actions", verb: "Skip", hint: "Includes records that have exited." },
+  signal: { label: "Send a signal", verb: "Signal", hint: "Each customer receives it once, in all their journeys." },
+} as const;
+type Kind = keyof typeof operations;
+
+const stageColumns: Column<BatchStage>[] = [
+  { key: "journey", title: "Journey", render: (row) => titleOf(row.journey) },
+  { key: "stage", title: "Stage", render: (row) => titleOf(row.stage) },
+  { key: "count", title: "Records", number: true, render: (row) => number(row.count) },
+];
+
+function DryRun({ preview, rate }: { preview: PreviewBatchResponse; rate: number }) {
+  const { count, atLeast, missingShards, stages } = preview;
+  if (count === 0n && missingShards.length === 0 && !atLeast) {
+    return <Notice tone="warn">This operation applies to none of the matching records.</Notice>;
+  }
+  const seconds = Math.ceil(Number(count) / rate);
+  return (
+    <>
+      <p role="status">
+        <b>
+          Dry run: {atLeast || missingShards.length > 0 ? "at least " : ""}
+          {many(count, "record")}.
+        </b>{" "}
+        {seconds > 1 && `The batch will take about ${span(seconds)}. `}
+        Customers who enter later are not included.
+      </p>
+      <Table caption="Records by stage" columns={stageColumns} rows={stages} keyOf={(r) => `${r.journey} ${r.stage}`} />
+    </>
+  );
+}
+
+/** The stages that records can be moved to, if they are all in one journey. */
+function useStages(workspace: string, filter: Filter, preview: PreviewBatchResponse | undefined) {
+  const names = [...new Set(preview?.stages.map((stage) => stage.journey))];
+  const name = names.length === 1 ? names[0] : undefined;
+  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys;
+  const live = journeys?.find((journey) => journey.name === name)?.liveVersion;
+  const version = filter.version?.length === 1 ? Number(filter.version[0]) : live;
+  const wanted = useMemo(() => (name && version ? [{ name, version }] : []), [name, version]);
+  const textOf = useJourneys(workspace, wanted);
+  return { several: names.length > 1, stages: (wanted[0] && textOf(wanted[0])?.stages) ?? [] };
+}
+
+export function BulkDialog({ workspace, filter, close }: { workspace: string; filter: Filter; close: () => void }) {
+  const can = usePermissions();
+  const who = useWho();
+  // Relative periods are fixed now, so that the batch has the same filter as its dry run.
+  const [{ id, selected }] = useState(() => ({ id: newId(), selected: requestOf(filter) }));
+  const [kind, setKind] = useState<Kind>("hold");
+  const [to, setTo] = useState("");
+  const [type, setType] = useState("");
+  const [data, setData] = useState("");
+  const [newKey, setNewKey] = useState(false);
+  const [rateText, setRateText] = useState(String(defaultRate));
+  const rate = /^[1-9]\d{0,5}$/.test(rateText) ? Number(rateText) : undefined;
+  // All operations select the same records, except those on failed actions.
+  const counted: Operation = { case: kind === "retry" || kind === "skip" ? "skip" : "hold", value: {} };
+  const request = { workspace, filter: selected, operation: { operation: counted } };
+  const dryRun = useRead(Batches.method.preview, request, { every: 15_000 });
+  const { several, stages } = useStages(workspace, filter, dryRun.data);
+  const operation = (): Operation => {
+    if (kind === "override") return { case: kind, value: { to } };
+    if (kind === "signal") return { case: kind, value: { type: type.trim(), data: data.trim() } };
+    return kind === "retry" ? { case: kind, value: { newKey } } : { case: kind, value: {} };
+  };
+  const start = async () => {
+    const by = { id, actor: who.actor(), reason: who.reason };
+    const started = await startBatch({ ...request, ...by, operation: { operation: operation() }, rate });
+    go({ page: "batches", number: started });
+  };
+  const count = dryRun.data?.count;
+  const kinds = (Object.keys(operations) as Kind[]).filter((one) => operationNeeds(one).every(can));
+  return (
+    <Decision
+      title="Change all matching records"
+      verb={`${operations[kind].verb} ${count === undefined ? "records" : many(count, "record")}`}
+      danger={kind === "stop" || kind === "skip"}
+      ready={count !== undefined && count > 0n}
+      needs={[
+        ...(kind === "override" && to === "" ? ["a stage"] : []),
+        ...(kind === "signal" && type.trim() === "" ? ["a signal type"] : []),
+        ...(rate === undefined ? ["a rate"] : []),
+        ...who.needs,
+      ]}
+      close={close}
+      act={start}
+      done="Batch started"
+    >
+      <SelectField label="Operation" hint={operations[kind].hint} {...bind(kind, (next) => setKind(next as Kind))}>
+        {kinds.map((one) => (
+          <option key={one} value={one}>
+            {operations[one].label}
+          </option>
+        ))}
+      </SelectField>
+      {kind === "override" && (
+        <SelectField
+          label="Next stage"
+          error={several ? "These records are in several journeys. Filter by one journey first." : undefined}
+          {...bind(to, setTo)}
+        >
+          <option value="">Choose a stage</option>
+          {stages.map((stage) => (
+            <option key={stage.name} value={stage.name}>
+              {stage.title}
+            </option>
+          ))}
+        </SelectField>
+      )}
+      {kind === "signal" && (
+        <>
+          <TextField label="Signal type" placeholder="offer.extended" spellCheck={false} {...bind(type, setType)} />
+          <TextArea label="Data (optional)" hint="A JSON object." rows={2} {...bind(data, setData)} />
+        </>
+      )}
+      {kind === "retry" && (
+        <Check
+          label="Use new idempotency keys"
+          hint="Receivers treat the actions as new requests, even if they processed the first ones."
+          checked={newKey}
+          onChange={(event) => setNewKey(event.target.checked)}
+        />
+      )}
+      <Shown read={dryRun} lines={3}>
+        {(preview) => <DryRun preview={preview} rate={rate ?? defaultRate} />}
+      </Shown>
+      <TextField label="Records per second" inputMode="numeric" {...bind(rateText, setRateText)} />
+      {who.fields}
+    </Decision>
+  );
+}
