@@ -5,10 +5,12 @@ use crate::error::Error;
 use crate::executions::Command;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, batch_operation::Operation};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How often [`Client::wait_for_batch`] asks.
 const POLL: Duration = Duration::from_millis(250);
+/// How long it keeps asking a cluster that does not respond.
+const OUTAGE: Duration = Duration::from_secs(120);
 
 /// What a batch does, and to which executions.
 #[derive(Clone, Debug, PartialEq)]
@@ -107,10 +109,10 @@ impl Client {
         self.call(rpc::batches::Get, request).await
     }
 
-    /// Waits until a batch has ended, however long it is paused or the cluster is unreachable.
+    /// Waits until a batch has ended, even if it is paused meanwhile.
     ///
     /// # Errors
-    /// As for [`Client::batch`].
+    /// As for [`Client::batch`], or no node has responded for two minutes. The batch itself is unaffected.
     pub async fn wait_for_batch(&self, number: u64) -> Result<v1::Batch, Error> {
         self.follow_batch(number, |_| {}).await
     }
@@ -118,17 +120,21 @@ impl Client {
     /// Like [`Client::wait_for_batch`], but passes the batch to `progress` several times a second.
     ///
     /// # Errors
-    /// As for [`Client::batch`].
+    /// As for [`Client::wait_for_batch`].
     pub async fn follow_batch(
         &self,
         number: u64,
         mut progress: impl FnMut(&v1::Batch),
     ) -> Result<v1::Batch, Error> {
+        let mut responded = Instant::now();
         loop {
             match self.batch(number).await {
                 Ok(batch) if batch.ended_at.is_some() => return Ok(batch),
-                Ok(batch) => progress(&batch),
-                Err(error) if error.is_retryable() => {}
+                Ok(batch) => {
+                    responded = Instant::now();
+                    progress(&batch);
+                }
+                Err(error) if error.is_retryable() && responded.elapsed() < OUTAGE => {}
                 Err(error) => return Err(error),
             }
             tokio::time::sleep(POLL).await;

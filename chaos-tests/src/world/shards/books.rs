@@ -130,7 +130,7 @@ pub struct Line {
     pub previous: Option<String>,
     /// The signal or command that it decided, if it was one.
     pub input: Option<u64>,
-    /// The position of the catalog that it was made with.
+    /// The live version in the catalog that it was made with.
     pub catalog: u64,
     /// The owner's clock.
     pub at: i64,
