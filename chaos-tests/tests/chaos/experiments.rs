@@ -1,0 +1,276 @@
+//! Splits and gradual rollouts on running servers.
+
+use crate::support::{customer, execution, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use futures::future::try_join_all;
+use serde_json::json;
+use sojourn_chaos_tests::cluster::Cluster;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_client::wire::ExperimentPeriod;
+use sojourn_client::{Client, Fate, Signal};
+use sojourn_journey::draw::{draw, is_in_share};
+use sojourn_journey::signal::Identifier;
+use std::ops::Range;
+
+fn trial(control: u32) -> String {
+    format!(
+        "
+journey: trial
+goal: {{ stage: paid, within: 14d }}
+entry: [{{ on: trial.started }}]
+exit: [{{ on: trial.left }}]
+stages:
+  - stage: choose
+    split:
+      name: offer
+      groups:
+        - {{ group: control, share: {control}, to: waiting, holdout: true }}
+        - {{ group: discount, share: {}, to: offered }}
+  - {{ stage: offered, transitions: [{{ to: paid, on: order.paid }}] }}
+  - {{ stage: waiting, transitions: [{{ to: paid, on: order.paid }}] }}
+  - {{ stage: paid, end: converted }}
+",
+        100 - control
+    )
+}
+
+fn key(name: &str, value: &str) -> Identifier {
+    Identifier::new(name, value).expect("a valid identifier")
+}
+
+/// Whether the draw puts a customer in a control group of 50%.
+fn is_held_out(workspace: &str, name: &str, value: &str) -> bool {
+    draw(workspace, "trial", "offer", &key(name, value)) < 5_000
+}
+
+fn names(numbers: Range<u32>) -> Vec<String> {
+    numbers.map(|n| format!("c{n}")).collect()
+}
+
+async fn tell(client: &Client, kind: &str, round: u32, names: &[String]) -> Result<()> {
+    let one = |name: &String| {
+        send(
+            client,
+            signal(kind, &customer(name), &format!("{kind}-{round}-{name}")),
+        )
+    };
+    try_join_all(names.iter().map(one)).await.map(drop)
+}
+
+async fn periods(client: &Client) -> Result<Vec<ExperimentPeriod>> {
+    let experiment = client.experiments("trial", Some("offer")).await?.pop();
+    Ok(experiment.context("no experiment")?.periods)
+}
+
+/// The customers and goals of each group.
+fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
+    let groups = period.groups.iter();
+    groups
+        .map(|g| (g.customers as usize, g.goals as usize))
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()> {
+    let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
+    let client = cluster.client()?.with_workspace("shop");
+    publish(&client, &trial(50)).await?;
+    let everyone = names(0..300);
+    let (control, discount): (Vec<String>, Vec<String>) = everyone
+        .iter()
+        .cloned()
+        .partition(|name| is_held_out("shop", "id", name));
+    tell(&client, "trial.started", 1, &everyone).await?;
+    tell(&client, "order.paid", 1, &control[..10]).await?;
+    tell(&client, "order.paid", 1, &discount[..90]).await?;
+
+    // The other first runs are still active when the shares change, and count in their own period.
+    publish(&client, &trial(10)).await?;
+    cluster.kill(1)?;
+    tell(&client, "order.paid", 2, &discount[90..100]).await?;
+    tell(&client, "trial.left", 1, &everyone).await?;
+    tell(&client, "trial.started", 2, &everyone).await?;
+    for name in &control {
+        let stage = execution(&client, &customer(name), "trial").await?.stage;
+        ensure!(stage == "waiting", "{name} moved to {stage}");
+    }
+    tell(&client, "order.paid", 3, &everyone).await?;
+    tell(&client, "trial.started", 1, &names(300..320)).await?;
+    cluster.again(1).await?;
+    cluster.whole(3).await?;
+    cluster.verify().await?;
+
+    let found = periods(&client).await?;
+    ensure!(found.len() == 2, "{found:?}");
+    let (first, second) = (&found[0], &found[1]);
+    ensure!(
+        counts(first) == [(control.len(), 10), (discount.len(), 100)],
+        "{first:?}"
+    );
+    ensure!(
+        first.winner == "discount" && !first.current && !first.sample_mismatch,
+        "{first:?}"
+    );
+    let newcomers: usize = counts(second).iter().map(|group| group.0).sum();
+    ensure!(
+        newcomers == 20 && second.current && second.winner.is_empty(),
+        "{second:?}"
+    );
+
+    let cli = cluster.commands();
+    let command = [
+        "journey",
+        "experiment",
+        "trial",
+        "offer",
+        "--workspace",
+        "shop",
+    ];
+    says(&cli.ends(0, &command).await?, "winner: discount")?;
+    let printed = cli.json(&command).await?;
+    ensure!(
+        printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100,
+        "{printed}"
+    );
+    let misspelt = [
+        "journey",
+        "experiment",
+        "trial",
+        "ofer",
+        "--workspace",
+        "shop",
+    ];
+    says(&cli.ends(1, &misspelt).await?, "expected one of offer")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_signal_that_takes_two_runs_through_a_split_counts_the_customer_once() -> Result<()> {
+    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let client = server.client()?;
+    let first = "reentry: { mode: concurrent }\nstages:\n  - { stage: new, transitions: [{ to: choose, on: trial.used }] }\n";
+    publish(&client, &trial(50).replace("stages:\n", first)).await?;
+    let ada = ["ada".to_owned()];
+    tell(&client, "trial.started", 1, &ada).await?;
+    tell(&client, "trial.started", 2, &ada).await?;
+    tell(&client, "trial.used", 1, &ada).await?;
+    server.crash().await?;
+    tell(&client, "order.paid", 1, &ada).await?;
+    let mut found = counts(&periods(&client).await?[0]);
+    found.sort_unstable();
+    ensure!(found == [(0, 0), (1, 1)], "{found:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn merged_customers_keep_the_earlier_group() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    cli.ends(0, &["identity", "put", "id", "device", "--yes"])
+        .await?;
+    publish(&client, &trial(50)).await?;
+    let pick = |name: &str, held_out: bool| {
+        let mut all = names(0..100).into_iter();
+        all.find(|value| is_held_out("default", name, value) == held_out)
+    };
+    let (device, id) = pick("device", true)
+        .zip(pick("id", false))
+        .context("no such customers")?;
+    let anonymous = |kind: &str, number: &str| {
+        Signal::with_id(kind, number)
+            .source("story")
+            .customer("device", &device)
+    };
+    send(&client, anonymous("trial.started", "1")).await?;
+    send(&client, signal("trial.started", &customer(&id), "2")).await?;
+    send(
+        &client,
+        signal("trial.left", &customer(&id), "3").customer("device", &device),
+    )
+    .await?;
+    send(&client, signal("trial.started", &customer(&id), "4")).await?;
+
+    let stage = execution(&client, &customer(&id), "trial").await?.stage;
+    ensure!(stage == "waiting", "the merged customer is in {stage}");
+    let period = periods(&client).await?.remove(0);
+    ensure!(
+        period.merges_across == 1 && counts(&period) == [(1, 0), (1, 0)],
+        "{period:?}"
+    );
+    let exported = cli
+        .ends(0, &["customer", "export", &format!("id={id}")])
+        .await?;
+    says(&exported, r#""group":"control""#)
+}
+
+fn welcome(entry: &str) -> String {
+    format!(
+        "{{ journey: welcome, entry: [{{ on: {entry} }}], reentry: {{ mode: concurrent }},
+           stages: [{{ stage: new, transitions: [{{ to: over, on: a.end }}] }}, {{ stage: over, end: done }}] }}"
+    )
+}
+
+/// Enters 60 customers, and checks that `share` percent get version 2 and the rest version 1.
+async fn expect_share(client: &Client, round: u32, share: u32) -> Result<()> {
+    let names = names(0..60);
+    tell(client, "a.start", round, &names).await?;
+    for name in &names {
+        let is_new = is_in_share("default", "welcome", 2, &key("id", name), share);
+        let found = execution(client, &customer(name), "welcome").await?.version;
+        ensure!(
+            found == 1 + u32::from(is_new),
+            "at {share}%, {name} got version {found}"
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_version_is_rolled_out_by_share() -> Result<()> {
+    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    let (old, new) = (welcome("[a.start, a.old]"), welcome("[a.start, a.new]"));
+    let refusal = async |text: &str, share: u32| {
+        let refused = client.publish_share(text, share, "test").await.err();
+        refused.map(|error| error.to_string()).unwrap_or_default()
+    };
+    says(&refusal(&old, 10).await, "without a share first")?;
+    publish(&client, &old).await?;
+    says(&refusal(&old, 10).await, "already live for everyone")?;
+    says(&refusal(&new, 101).await, "0 to 100")?;
+
+    ensure!(!client.publish_share(&new, 25, "test").await?.unchanged);
+    ensure!(client.publish_share(&new, 25, "test").await?.unchanged);
+    let delete = ["journey", "delete", "welcome", "--version", "1"];
+    says(&cli.ends(1, &delete).await?, "version 1 is live")?;
+    server.crash().await?;
+    expect_share(&client, 1, 25).await?;
+    let shown = cli.json(&["journey", "show", "welcome"]).await?;
+    ensure!(
+        shown["rollout"] == json!({ "share": 25, "previous_version": 1 }),
+        "{shown}"
+    );
+
+    // Each customer enters by the rules of their own version.
+    for name in names(100..120) {
+        let is_new = is_in_share("default", "welcome", 2, &key("id", &name), 25);
+        for (kind, enters) in [("a.old", !is_new), ("a.new", is_new)] {
+            let receipt = send(
+                &client,
+                signal(kind, &customer(&name), &format!("{kind}{name}")),
+            )
+            .await?;
+            let started = receipt
+                .parts
+                .iter()
+                .any(|part| matches!(part.fate, Some(Fate::Started { .. })));
+            ensure!(started == enters, "{kind} of {name}: {receipt:?}");
+        }
+    }
+
+    for (round, share) in [(2, 70), (3, 0), (4, 100)] {
+        client.publish_share(&new, share, "test").await?;
+        expect_share(&client, round, share).await?;
+    }
+    ensure!(client.journeys().await?[0].rollout.is_none());
+    Ok(())
+}

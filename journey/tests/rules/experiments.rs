@@ -1,0 +1,135 @@
+//! The experiment report: its arithmetic, and how often it is right when people check it every day.
+
+use crate::helper::compile;
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::experiment::{Period, periods};
+use sojourn_journey::tally::{GroupTally, SplitTally};
+use std::io::Write;
+use std::sync::Arc;
+
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
+/// A journey whose split has these shares.
+fn journey(shares: &[u32]) -> Arc<Compiled> {
+    let groups = NAMES.iter().zip(shares);
+    let groups =
+        groups.map(|(name, share)| format!("{{ group: {name}, share: {share}, to: end }}"));
+    compile(&format!(
+        "journey: j
+entry: [{{ on: a.start }}]
+stages:
+  - {{ stage: choose, split: {{ name: s, groups: [{}] }} }}
+  - {{ stage: end, end: done }}",
+        groups.collect::<Vec<_>>().join(", ")
+    ))
+}
+
+/// Counts from each group's customers and goals.
+fn counts(groups: &[(u64, u64)]) -> SplitTally {
+    let named = NAMES.iter().zip(groups);
+    let groups = named
+        .map(|(name, &(customers, goals))| (name.to_string(), GroupTally { customers, goals }));
+    SplitTally {
+        groups: groups.collect(),
+        merges_across: 0,
+    }
+}
+
+fn report(journey: &Compiled, groups: &[(u64, u64)]) -> Period {
+    let split = journey.split("s").expect("the journey has the split");
+    periods([(1, split, counts(groups))]).remove(0)
+}
+
+#[test]
+fn the_interval_follows_the_formula() {
+    let period = report(&journey(&[50, 50]), &[(10_000, 1_000), (10_000, 1_300)]);
+    assert_eq!(period.groups[0].difference, None);
+    let difference = period.groups[1].difference.expect("a comparison");
+    assert!((difference.estimate - 0.03).abs() < 1e-12);
+    assert!((difference.low - 0.016_117).abs() < 1e-6, "{difference:?}");
+    assert!((difference.high - 0.043_883).abs() < 1e-6, "{difference:?}");
+}
+
+#[test]
+fn a_winner_needs_a_clear_lead_and_100_customers_in_both_groups() {
+    let (two, three) = (journey(&[50, 50]), journey(&[34, 33, 33]));
+    for (journey, groups, winner) in [
+        (&two, &[(0, 0), (0, 0)][..], None),
+        (&two, &[(99, 0), (99, 99)], None),
+        (&two, &[(100, 0), (100, 100)], Some("b")),
+        (&two, &[(100, 100), (100, 0)], Some("a")),
+        (&two, &[(1_000, 100), (1_000, 130)], None),
+        (&three, &[(900, 90), (900, 300), (900, 400)], Some("c")),
+        (&three, &[(900, 300), (900, 90), (900, 305)], None),
+        (&three, &[(900, 300), (900, 90), (900, 80)], Some("a")),
+    ] {
+        assert_eq!(
+            report(journey, groups).winner.as_deref(),
+            winner,
+            "{groups:?}"
+        );
+    }
+}
+
+#[test]
+fn group_sizes_that_do_not_fit_the_shares_are_flagged() {
+    let journey = journey(&[20, 80]);
+    for (small, large, flagged) in [(240, 760, false), (245, 755, true), (5, 0, false)] {
+        let period = report(&journey, &[(small, 0), (large, 0)]);
+        assert_eq!(period.sample_mismatch, flagged, "{small} and {large}");
+    }
+}
+
+#[test]
+fn changed_shares_start_a_new_period() {
+    let (even, uneven) = (journey(&[50, 50]), journey(&[10, 90]));
+    let versions = (1..).zip([&even, &even, &uneven]);
+    let found = periods(versions.map(|(version, journey)| {
+        let split = journey.split("s").expect("the journey has the split");
+        (version, split, counts(&[(10, 1), (10, 2)]))
+    }));
+    let summary = found
+        .iter()
+        .map(|p| (p.versions.clone(), p.groups[1].counts.goals));
+    assert_eq!(summary.collect::<Vec<_>>(), [(vec![1, 2], 4), (vec![3], 2)]);
+}
+
+/// SplitMix64, as a fraction from 0 to 1.
+fn random(state: &mut u64) -> f64 {
+    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let mut z = *state;
+    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    ((z ^ (z >> 31)) >> 11) as f64 / (1_u64 << 53) as f64
+}
+
+/// The winners of 1,000 experiments, each of which stops at the first daily look that names one. Both groups gain 50
+/// customers a day for 200 days.
+fn winners(rates: [f64; 2]) -> Vec<String> {
+    let journey = journey(&[50, 50]);
+    let experiment = |mut seed: u64| {
+        let mut groups = [(0, 0); 2];
+        (0..200).find_map(|_| {
+            for ((customers, goals), rate) in groups.iter_mut().zip(rates) {
+                *customers += 50;
+                *goals += (0..50).filter(|_| random(&mut seed) < rate).count() as u64;
+            }
+            report(&journey, &groups).winner
+        })
+    };
+    (1..=1_000).filter_map(experiment).collect()
+}
+
+#[test]
+fn daily_looks_rarely_name_a_false_winner_and_find_a_real_lift() {
+    let false_winners = winners([0.10, 0.10]).len();
+    let found = winners([0.10, 0.13]).iter().filter(|w| *w == "b").count();
+    // Written directly, because the harness hides what a passing test prints.
+    #[allow(clippy::disallowed_methods)]
+    let _ = writeln!(
+        std::io::stderr(),
+        "of 1,000 experiments: {false_winners} false winners, {found} lifts found"
+    );
+    assert!(false_winners <= 50, "{false_winners} false winners");
+    assert!(found >= 900, "{found} lifts found");
+}
