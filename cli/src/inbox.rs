@@ -131,7 +131,8 @@ fn to_json(message: &InboxMessage) -> Value {
     let customer = message.customer.as_ref();
     let request = message.request.as_ref().map(|request| {
         serde_json::json!({
-            "kind": request.kind, "to": request.to, "method": request.method, "path": request.path, "body": request.body,
+            "kind": request.kind, "to": request.to, "method": request.method, "path": request.path,
+            "body": (!request.body.is_empty()).then_some(&request.body),
         })
     });
     serde_json::json!({

@@ -2,6 +2,7 @@
 
 use super::drafts::{self, Saving};
 use super::{JourneysService, published};
+use crate::access::no_workspace;
 use crate::access::rule::refused;
 use crate::api::common::fields::{actor, workspace};
 use crate::errors::{self, with_reason};
@@ -27,6 +28,10 @@ impl JourneysService {
     ) -> Result<v1::CopyJourneyResponse, Status> {
         let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
         let from = self.readable_source(call, space, &request.from_workspace)?;
+        // An open cluster would otherwise create a workspace for a mistyped name.
+        if !workspaces::exists(&self.api, &self.api.catalog.state(), space) {
+            return Err(no_workspace(space));
+        }
         let (text, tests) = self.source_texts(from, request)?;
         let name = &request.journey;
         let target = published(&self.api, space, name).ok();
