@@ -40,10 +40,7 @@ pub async fn email(
     to: &str,
     message: &Message,
 ) -> Result<(), String> {
-    let relay = match is_sandbox(api, workspace) {
-        true => Some(&api.actions.sandbox),
-        false => api.actions.relay.as_ref(),
-    };
+    let relay = api.actions.relay_for(workspace);
     let relay = relay.ok_or("the server has no email relay; set `email.relay`")?;
     let email = v1::Email {
         to: to.to_owned(),
@@ -73,7 +70,7 @@ pub async fn endpoint(
         .and_then(|w| w.endpoints.get(name));
     let endpoint = endpoint.ok_or_else(|| no_endpoint(name))?;
     let sender = api.endpoints.sender(workspace, endpoint);
-    if is_sandbox(api, workspace) {
+    if api.actions.is_sandbox(workspace) {
         let request = v1::CapturedRequest {
             kind: "webhook".to_owned(),
             to: name.to_owned(),
@@ -92,10 +89,4 @@ pub async fn endpoint(
 
 pub(crate) fn no_endpoint(name: &str) -> String {
     format!("there is no endpoint {name:?}; create it with `sojourn endpoint put`")
-}
-
-/// Reads the catalog's state, as callers do, because its view may be behind.
-fn is_sandbox(api: &ApiContext, workspace: &str) -> bool {
-    let state = api.catalog.state();
-    state.workspaces.get(workspace).is_some_and(|w| w.sandbox)
 }

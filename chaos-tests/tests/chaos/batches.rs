@@ -194,7 +194,10 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
     let visitor = who("visitor=v0");
     client.erase_customer(&visitor, &erase, options).await?;
     let erased = results(&client, 1).await?;
-    ensure!(erased.len() == 1 && erased[0].customer.is_none(), "{erased:?}");
+    ensure!(
+        erased.len() == 1 && erased[0].customer.is_none(),
+        "{erased:?}"
+    );
     Ok(())
 }
 
@@ -253,7 +256,10 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let pending = results(&client, number).await?;
     let last = pending.last().context("a result")?;
     ensure!(last.outcome() == BatchOutcome::Pending);
-    let (ended, stop) = (ExecutionRef::Id(last.execution.clone()), Command::new("ann", "test"));
+    let (ended, stop) = (
+        ExecutionRef::Id(last.execution.clone()),
+        Command::new("ann", "test"),
+    );
     client.stop(&ended, None, &stop).await?;
 
     // The lists are rebuilt from history and the log alone.
@@ -263,9 +269,15 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     ensure!(client.batch(number).await?.state() == BatchState::Paused);
     cli.ends(0, &words("batch resume 1 --rate 1000")).await?;
     let batch = cli.json(&words("batch show 1 --wait")).await?;
-    ensure!(batch["done"] == 99 && batch["reasons"][0]["reason"] == "it has ended", "{batch}");
+    ensure!(
+        batch["done"] == 99 && batch["reasons"][0]["reason"] == "it has ended",
+        "{batch}"
+    );
     check_reminded(&client, number, &ids).await?;
-    says(&cli.ends(1, &words("batch pause 1")).await?, "already ended")?;
+    says(
+        &cli.ends(1, &words("batch pause 1")).await?,
+        "already ended",
+    )?;
 
     let slow = words("batch start stop --journey trial --version 1 --rate 2 --reason test --yes");
     cli.ends(0, &slow).await?;
@@ -275,10 +287,19 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     let batch = client.batch(2).await?;
     let cancelled = batch.counts.unwrap_or_default().cancelled;
     ids.extend(late);
-    ensure!(batch.state() == BatchState::Cancelled && cancelled > 0, "{batch:?}");
-    ensure!(done(&batch) + cancelled == ids.len() as u64 - 1, "{batch:?}");
+    ensure!(
+        batch.state() == BatchState::Cancelled && cancelled > 0,
+        "{batch:?}"
+    );
+    ensure!(
+        done(&batch) + cancelled == ids.len() as u64 - 1,
+        "{batch:?}"
+    );
     ensure!(count(&cli, "--status active").await? == cancelled);
-    says(&cli.ends(1, &words("batch resume 2")).await?, "was cancelled")?;
+    says(
+        &cli.ends(1, &words("batch resume 2")).await?,
+        "was cancelled",
+    )?;
     Ok(())
 }
 
@@ -349,7 +370,10 @@ async fn a_restored_batch_is_paused_and_then_continues() -> Result<()> {
     client.cluster_begin_restored("test").await?;
     let batches = client.batches().await?;
     let states: Vec<BatchState> = batches.iter().map(wire::Batch::state).collect();
-    ensure!(states == [BatchState::Paused, BatchState::Completed], "{batches:?}");
+    ensure!(
+        states == [BatchState::Paused, BatchState::Completed],
+        "{batches:?}"
+    );
     says(&batches[0].note, "restored")?;
     client.resume_batch(number, 1_000, "ann").await?;
     ensure!(done(&client.wait_for_batch(number).await?) == 200);

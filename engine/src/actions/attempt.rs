@@ -214,7 +214,7 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
 }
 
 async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
-    if sandbox::applies(context, attempt)
+    if context.is_sandbox(&attempt.customer.workspace)
         && let Some(captured) = Box::pin(sandbox::run(context, attempt)).await
     {
         return captured;

@@ -111,6 +111,12 @@ impl Endpoints {
         view.workspace(workspace)?.endpoints.get(name).cloned()
     }
 
+    /// Whether a workspace is a sandbox. This reads the catalog's state, which is never behind any of its views.
+    pub(super) fn is_sandbox(&self, workspace: &str) -> bool {
+        let state = self.catalog.state();
+        state.workspaces.get(workspace).is_some_and(|w| w.sandbox)
+    }
+
     /// This node's newest view of the catalog.
     pub(super) fn view(&self) -> Arc<View> {
         self.catalog.newest()

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_64;
 impl ActionContext {
     /// Whether a workspace is a sandbox, from which nothing may be sent.
     pub fn is_sandbox(&self, workspace: &str) -> bool {
-        self.endpoints.view().is_sandbox(workspace)
+        self.endpoints.is_sandbox(workspace)
     }
 
     /// The relay for a workspace's email. That of a sandbox only collects it.
@@ -38,13 +38,6 @@ impl ActionContext {
         let inbox = self.sandbox.inbox();
         inbox.map_or_else(String::new, |inbox| inbox.add(workspace, message))
     }
-}
-
-/// Whether an attempt belongs to a sandbox. The shard's view is the one that cleared it, and the node's may be newer.
-pub(super) fn applies(context: &ActionContext, attempt: &Attempt) -> bool {
-    let workspace = &attempt.customer.workspace;
-    let shard = attempt.shard.as_ref();
-    context.is_sandbox(workspace) || shard.is_some_and(|shard| shard.view().is_sandbox(workspace))
 }
 
 /// Captures an action. Returns `None` for the kinds that stay inside the cluster, which run as usual.
