@@ -63,6 +63,7 @@ mod order;
 mod outages;
 mod oversized;
 mod packages;
+mod path_cache;
 mod paths;
 mod people;
 mod privacy;

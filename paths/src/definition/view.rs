@@ -212,3 +212,56 @@ impl Pattern<'_> {
         complete
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::{Definition, Event, LogBuilder};
+
+    /// Returns the channel of each path, for events given as activity, day and channel.
+    fn channels(events: &[(&str, i64, &str)]) -> Vec<String> {
+        let mut log = LogBuilder::default();
+        log.variables(["channel".to_owned()]);
+        for &(activity, day, channel) in events {
+            let time = day * 86_400_000_000;
+            let event = Event {
+                case: "ann",
+                activity,
+                time,
+                start: None,
+            };
+            log.add(&event).expect("no reserved name");
+            if !channel.is_empty() {
+                log.set("ann", time, 0, channel);
+            }
+        }
+        let text = "paths: visits\ntouchpoints: [visit, paid]\nends: { at: [paid], after: 30d }";
+        let log = Definition::read(text).expect("valid").view(&log.build());
+        let mut found = Vec::new();
+        log.each(|path| found.push(log.known(path.whose).map(|(_, value)| value).collect()));
+        found
+    }
+
+    #[test]
+    fn a_path_has_the_newest_value_up_to_its_end() {
+        let same_day = [
+            ("visit", 0, "ads"),
+            ("paid", 0, "shop"),
+            ("visit", 0, "mail"),
+        ];
+        assert_eq!(channels(&same_day), ["shop", "mail"]);
+        let out_of_order = [
+            ("visit", 90, "mail"),
+            ("visit", 0, ""),
+            ("visit", 40, "ads"),
+        ];
+        assert_eq!(channels(&out_of_order), ["", "ads", "mail"]);
+        let carried_over = [("visit", 0, "ads"), ("paid", 1, ""), ("visit", 2, "")];
+        assert_eq!(channels(&carried_over), ["ads", "ads"]);
+        let outside = [
+            ("visit", 0, "ads"),
+            ("edited", 30, "mail"),
+            ("edited", 31, "late"),
+        ];
+        assert_eq!(channels(&outside), ["mail"]);
+    }
+}

@@ -4,6 +4,7 @@
 
 mod actions;
 mod cost;
+mod dashboard;
 mod disk;
 mod gaps;
 mod loan;
@@ -40,6 +41,8 @@ enum Kind {
     Disk(disk::Args),
     /// Compare the CPU cost of a signal with linked identifiers, with a token, and in another build
     Cost(cost::Args),
+    /// Measure a dashboard of eight cards against DuckDB, and the latency of signals meanwhile
+    Dashboard(dashboard::Args),
     /// The table of figures that we mean to reach, as a page: rates against the echo, memory, restart, growth
     Table(table::Args),
 }
@@ -73,6 +76,7 @@ async fn main() -> ExitCode {
             Kind::Timers(args) => timers::run(&args).await,
             Kind::Disk(args) => disk::run(&args).await,
             Kind::Cost(args) => cost::run(&args).await,
+            Kind::Dashboard(args) => dashboard::run(&args).await,
             Kind::Table(args) => table::run(&args).await,
         },
         Err(error) => Err(error),

@@ -1,8 +1,10 @@
-//! Customers that begin something, many at once.
+//! The loads that trials send.
 
 use anyhow::Result;
 use futures::{TryStreamExt, stream};
+use sojourn_chaos_tests::load::{Load, Pace, Plan};
 use sojourn_client::{Client, Outcome, Signal};
+use std::time::{Duration, Instant};
 
 /// Signals without an answer at once.
 const IN_FLIGHT: usize = 256;
@@ -38,4 +40,35 @@ async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -
             Err(error) => return Err(error.into()),
         }
     }
+}
+
+/// Starts sending signals at a fixed rate.
+pub fn ticking(client: Client, rate: f64, name: &str) -> Load {
+    let plan = Plan {
+        pace: Pace::Rate(rate),
+        customers: 500,
+        name: name.into(),
+        rounds_before: 0,
+        keep: false,
+    };
+    Load::start(client, plan)
+}
+
+/// Returns the p50 and p99 latency of the signals that were due in a period.
+pub fn times(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
+    load.look(|books| {
+        let within = books
+            .acks
+            .iter()
+            .filter(|ack| ack.due >= from && ack.due < to);
+        let mut times: Vec<Duration> = within.map(|ack| ack.at - ack.due).collect();
+        times.sort();
+        let at = |part: usize| {
+            times
+                .get(times.len() * part / 100)
+                .copied()
+                .unwrap_or_default()
+        };
+        (at(50), at(99))
+    })
 }

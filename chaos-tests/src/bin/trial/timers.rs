@@ -2,10 +2,10 @@
 //! meanwhile.
 
 use crate::machine::{load, say, shown};
-use crate::senders::start_all;
+use crate::senders::{start_all, ticking, times};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::faults::{Library, micros};
-use sojourn_chaos_tests::load::{Load, Pace, Plan};
+use sojourn_chaos_tests::load::Load;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
@@ -45,17 +45,6 @@ pub struct Args {
     cluster: crate::Cluster,
 }
 
-fn ticking(client: Client, rate: f64, name: &str) -> Load {
-    let plan = Plan {
-        pace: Pace::Rate(rate),
-        customers: 500,
-        name: name.into(),
-        rounds_before: 0,
-        keep: false,
-    };
-    Load::start(client, plan)
-}
-
 async fn waiting(client: &Client) -> Result<u64> {
     let filter = ExecutionFilter {
         journeys: vec!["due".into()],
@@ -63,25 +52,6 @@ async fn waiting(client: &Client) -> Result<u64> {
         ..ExecutionFilter::default()
     };
     Ok(client.count(filter, false).await?.count)
-}
-
-/// The median time of an answer, and that of the slowest hundredth.
-fn times(load: &Load, from: Instant, to: Instant) -> (Duration, Duration) {
-    load.look(|books| {
-        let within = books
-            .acks
-            .iter()
-            .filter(|ack| ack.due >= from && ack.due < to);
-        let mut times: Vec<Duration> = within.map(|ack| ack.at - ack.due).collect();
-        times.sort();
-        let at = |part: usize| {
-            times
-                .get(times.len() * part / 100)
-                .copied()
-                .unwrap_or_default()
-        };
-        (at(50), at(99))
-    })
 }
 
 fn after(seconds: u64) -> Result<(String, Duration)> {
