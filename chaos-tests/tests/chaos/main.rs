@@ -64,6 +64,7 @@ mod outages;
 mod oversized;
 mod packages;
 mod path_cache;
+mod path_reports;
 mod paths;
 mod people;
 mod privacy;

@@ -193,6 +193,19 @@ async fn conversions_are_shared_between_channels() {
     assert!(talk.contains("has an empty channel"), "{talk}");
 }
 
+#[tokio::test]
+async fn the_value_of_conversions_is_shared_too() {
+    let folder = Folder::new();
+    let table = "path,total_conversions,total_conversion_value\nmail > ads,2,100\nads,1,12.5\n";
+    let table = folder.file("paths.csv", table).display().to_string();
+    let (exit, data, talk) = run(&["path", "attribution", &table]).await;
+    assert_eq!(exit, Exit::Done, "{talk}");
+    let found = json(&data);
+    assert_eq!(found["models"]["linear"]["ads"], 2.0);
+    assert_eq!(found["value"]["total"], 112.5);
+    assert_eq!(found["value"]["models"]["linear"]["ads"], 62.5);
+}
+
 /// Where people go: most buy at once, some come back, some only look.
 const VISITS: &str = "case,what,when\n\
                       1,open shop,2026-03-01T10:00:00Z\n1,pay,2026-03-01T11:00:00Z\n\
