@@ -165,8 +165,7 @@ async fn one_signal_that_takes_two_runs_through_a_split_counts_the_customer_once
 async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
-    cli.ends(0, &["identity", "put", "id", "device", "--yes"])
-        .await?;
+    cli.ends(0, &["identity", "put", "id", "device"]).await?;
     publish(&client, &trial(50)).await?;
     let pick = |name: &str, held_out: bool| {
         let mut all = names(0..100).into_iter();
