@@ -37,12 +37,8 @@ async fn a_new_owner_resolves_the_alert_without_firing_it_again() -> Result<()> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Result<()> {
-    // With five nodes, the catalog survives the loss of the only shard's majority.
-    let setup = Setup {
-        shards: 1,
-        ..Setup::default()
-    };
-    let mut cluster = Cluster::start(5, setup).await?;
+    // With five nodes, the catalog survives the loss of a shard's majority.
+    let mut cluster = Cluster::start(5, Setup::default()).await?;
     let status = until("the catalog has five voters", WHOLE, async || {
         let status = cluster.view().await?;
         Ok(Some(status).filter(|status| status.catalog_voters.len() == 5))
@@ -55,7 +51,7 @@ async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Resul
     let fired = alert(&client, 1, |a| a.count == 5).await?;
 
     let owner = catalog_owner(&cluster).await?;
-    let voters = &status.shards.first().context("the shard")?.voters;
+    let voters = &status.shards.first().context("a shard")?.voters;
     let voters = voters.iter().filter_map(|id| cluster.place_of(*id).ok());
     let lost: Vec<_> = voters.filter(|place| *place != owner).take(2).collect();
     for place in &lost {
