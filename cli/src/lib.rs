@@ -217,7 +217,7 @@ pub enum Command {
     /// See docs/templates.md for the template format.
     #[command(subcommand)]
     Template(template::TemplateCommand),
-    /// Read the mail that `dev` and `demo` collect when there is no relay
+    /// Read the actions that a sandbox captures, or the mail that `dev` and `demo` collect
     #[command(subcommand)]
     Inbox(inbox::InboxCommand),
     /// Manage frequency caps and quiet hours

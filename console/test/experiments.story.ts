@@ -95,7 +95,7 @@ test("the journey's page names the winner, and a new version is rolled out from 
   const dialog = page.getByRole("dialog");
   await field(dialog, "Share of new entries (%)").fill("10");
   await button(dialog, "Publish version 2").click();
-  await user.sees("Version 2 is live");
+  await user.sees("Version 2 is live for 10 % of new entries");
 
   await user.open(`/w/${workspace}/journeys/trial`);
   await user.sees("Version 2 is live for 10 % of new entries. The others enter version 1.");
@@ -151,7 +151,7 @@ test("a sandbox shows what it captured, and its journey is copied to another wor
   await user.sees("Missing templates: thanks.");
   await user.sees("Missing endpoints: warehouse.");
   expect(await user.barriers()).toEqual([]);
-  await user.link("Open draft").click();
+  await user.button("Open draft").click();
   await page.locator('[data-stage="placed"]').waitFor();
   expect(page.url()).toContain(`/w/${real}/`);
   expect(user.errors).toEqual([]);

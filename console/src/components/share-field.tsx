@@ -17,7 +17,7 @@ export const ShareField = ({ value, set, otherwise }: Props) => (
   <TextField
     label="Share of new entries (%)"
     inputMode="numeric"
-    hint={`Below 100, the others enter version ${otherwise}.`}
+    hint={`Any remaining customers enter version ${otherwise}.`}
     error={shareOf(value) === undefined ? "Enter a whole number from 0 to 100." : undefined}
     {...bind(value, set)}
   />

@@ -11,14 +11,14 @@ import { addEmail } from "./palette";
 import type { Problem, Problems } from "./use-problems";
 
 export function Published({ response, close }: { response: PublishResponse; close: () => void }) {
-  const { journey, version, live, lagging, unchanged } = response;
+  const { journey, version, live, lagging, unchanged, rollout } = response;
   return (
     <div className={style.published} role="status">
       <Tag tone={live ? "good" : "warn"} icon={live ? "check" : "clock"}>
         {unchanged
           ? `Version ${version} was already live`
           : live
-            ? `Version ${version} is live`
+            ? `Version ${version} is live${rollout ? ` for ${rollout.share} % of new entries` : ""}`
             : `Version ${version} is published; waiting for ${many(lagging.length, "shard")}`}
       </Tag>
       {lagging.slice(0, 3).map(({ shard, why }) => (

@@ -1,7 +1,7 @@
 // Copies a version to another workspace as a draft, and lists what it lacks there.
 import { useRef, useState } from "react";
-import { Link, type WorkspaceRoute } from "../../address";
-import { buttonClass, Check, Decision, Dialog, Notice, SelectField } from "../../components";
+import { go, type WorkspaceRoute } from "../../address";
+import { Button, Check, Decision, Dialog, Notice, SelectField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";
 import { myName } from "../../words/me";
@@ -34,9 +34,9 @@ function Copied({ journey, to, result }: { journey: string; to: string; result: 
         {errors > 0 && <p>The builder shows {many(errors, "problem")} to fix before you can publish it.</p>}
       </div>
       <div className={dialog.buttons}>
-        <Link to={builder} className={buttonClass({ look: "primary" })}>
+        <Button look="primary" onClick={() => go(builder)}>
           Open draft
-        </Link>
+        </Button>
       </div>
     </>
   );

@@ -89,7 +89,8 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       title: "Version and status",
       render: (journey) => (
         <span>
-          {journey.liveVersion} {!mayPublish && <StateTag state={journey.state} />}
+          {journey.liveVersion} {journey.rollout && <Quiet>for {journey.rollout.share} % </Quiet>}
+          {!mayPublish && <StateTag state={journey.state} />}
           <Button small needs="journeys.publish" look="quiet" onClick={() => setChanging(journey)}>
             <StateTag state={journey.state} />
             <Spoken>, change the status of {journeyTitle(journey)}</Spoken>
