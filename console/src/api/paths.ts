@@ -146,7 +146,7 @@ export interface Reports {
     last_event: string | null;
   };
   totals: { cases: number; customers: number; events: number; converted?: number };
-  warnings: { message: string }[];
+  warnings: { message: string; affects_filter: boolean }[];
   activities: Record<string, { cases: number; events: number }>;
   start_activities: Record<string, number>;
   end_activities: Record<string, number>;

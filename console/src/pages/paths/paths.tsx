@@ -173,11 +173,13 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
           <Conditions place={place} names={names} change={change} activities={ranked?.activities ?? []} />
         )}
       </div>
-      {read.data?.reports.warnings.map(({ message }) => (
-        <Notice key={message} tone="warn">
-          Check the filters: {message}
-        </Notice>
-      ))}
+      {read.data?.reports.warnings
+        .filter((warning) => warning.affects_filter)
+        .map(({ message }) => (
+          <Notice key={message} tone="warn">
+            Check the filters: {message}
+          </Notice>
+        ))}
       <Shown read={read} lines={8}>
         {(data) =>
           empty && narrowed ? (

@@ -114,7 +114,7 @@ function Workbench({ start }: { start: Start }) {
               View paths
             </Link>
           )}
-          {isChanged && <Button onClick={() => setDialog("discard")}>Discard draft…</Button>}
+          {isChanged && !conflict && <Button onClick={() => setDialog("discard")}>Discard draft…</Button>}
           <Button
             needs="paths.publish"
             look="primary"

@@ -252,13 +252,15 @@ export function DefinitionForm({ workspace, definition, edit }: Props & { worksp
   const [typeList, fieldList] = [useId(), useId()];
   return (
     <>
+      <Panel title="General">
+        <TextField
+          label="Title"
+          value={definition.title}
+          onChange={({ target }) => edit(model.set(["title"], target.value))}
+        />
+      </Panel>
       <Panel title="Stages">
         <div className={style.fields}>
-          <TextField
-            label="Title"
-            value={definition.title}
-            onChange={({ target }) => edit(model.set(["title"], target.value))}
-          />
           <Quiet>A stage gives one name to several signals. If a signal matches several stages, the first wins.</Quiet>
           {definition.stages.map((stage, index) => (
             // Names change with each keystroke, so they cannot be keys.

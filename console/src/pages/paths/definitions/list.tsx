@@ -242,7 +242,7 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
             </Link>
           )}
           <Button small needs={row.live ? "paths.publish" : "paths.draft"} onClick={() => setDeleting(row)}>
-            Delete<Spoken> {row.name}</Spoken>…
+            Delete…<Spoken> {row.name}</Spoken>
           </Button>
         </span>
       ),
