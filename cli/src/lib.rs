@@ -29,6 +29,7 @@ mod completions;
 mod contact;
 mod credentials;
 mod customer;
+mod dashboard;
 mod email;
 mod endpoint;
 mod execution;
@@ -253,6 +254,11 @@ pub enum Command {
     /// See docs/people.md for how to set one up.
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
+    /// Manage, compute and email dashboards
+    ///
+    /// See docs/analytics.md for the file format.
+    #[command(subcommand)]
+    Dashboard(dashboard::DashboardCommand),
     /// Manage saved console views
     #[command(subcommand)]
     View(view::ViewCommand),
@@ -348,6 +354,7 @@ async fn dispatch(
         Command::Logout => login::logout(global, output).await,
         Command::User(command) => user::run(command, global, output).await,
         Command::Provider(command) => provider::run(command, global, output).await,
+        Command::Dashboard(command) => dashboard::run(command, global, output).await,
         Command::View(command) => view::run(command, global, output).await,
         Command::Access(command) => access::run(command, global, output).await,
         Command::Account(args) => access::account::run(args, global, output).await,

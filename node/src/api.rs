@@ -10,6 +10,7 @@ mod catalogue;
 pub mod cluster;
 pub mod common;
 pub mod customers;
+mod dashboards;
 mod dispatch;
 pub mod executions;
 mod experiments;

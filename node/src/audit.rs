@@ -46,6 +46,7 @@ impl Recording {
                 "Alerts.SendTest"
                 | "Audiences.Enrol"
                 | "Cluster.Transfer"
+                | "Dashboards.Send"
                 | "Linking.Backfill"
                 | "Suppressions.SetConsent"
                 | "Templates.SendTest",
@@ -54,7 +55,8 @@ impl Recording {
             ("Backups.Mark" | "Exports.Read" | "Paths.Traces", _) => Some(Recording::Batched),
             ("Executions.Count" | "Executions.CountByWeek", _) => None,
             (
-                "Paths.Report"
+                "Dashboards.Run"
+                | "Paths.Report"
                 | "Paths.Reports"
                 | "SignalCatalogue.ListRecent"
                 | "Signals.ListUnmatched",

@@ -13,6 +13,7 @@ mod coalescing;
 pub mod config;
 mod connections;
 pub mod context;
+mod dashboards;
 pub mod errors;
 pub mod folder;
 pub mod forward;

@@ -84,6 +84,22 @@ pub const TITLE_BYTES: usize = 400;
 pub const VIEWS: usize = 1_000;
 /// Bytes of the name of a view, and of its address.
 pub const VIEW_BYTES: [usize; 2] = [200, 8 << 10];
+/// Dashboards in a workspace.
+pub const DASHBOARDS: usize = 50;
+/// Bytes of a dashboard's file.
+pub const DASHBOARD_BYTES: usize = 64 << 10;
+/// Cards on a dashboard.
+pub const DASHBOARD_CARDS: usize = 50;
+/// Bytes of the computed cards of a dashboard.
+pub const DASHBOARD_RESULT_BYTES: usize = 12 << 20;
+/// Recipients of a dashboard's email.
+pub const DASHBOARD_RECIPIENTS: usize = 20;
+/// Steps of a funnel card.
+pub const FUNNEL_CARD_STEPS: usize = 20;
+/// Weeks or months for which a cohort card follows each cohort.
+pub const COHORT_CARD_PERIODS: u32 = 52;
+/// Empty periods that a card adds at either end of a time axis.
+pub const CARD_EMPTY_PERIODS: usize = 400;
 /// Free disk below which no signal is admitted.
 pub const DISK_FREE_MIN: u64 = 1 << 30;
 /// Bytes on disk that the index of receipts may take in one node.

@@ -11,6 +11,7 @@ mod client;
 mod cluster;
 pub mod credentials;
 mod customers;
+mod dashboards;
 mod error;
 mod executions;
 mod experiments;

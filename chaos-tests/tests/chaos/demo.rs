@@ -100,6 +100,14 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     ensure!(loaded >= CUSTOMERS, "{loaded} entries");
     ensure!(client.path_definitions().await?.len() == 1);
     ensure!(!client.views().await?.is_empty());
+    let sales = sojourn_client::wire::RunDashboardRequest {
+        name: "sales".to_owned(),
+        ..Default::default()
+    };
+    for card in client.run_dashboard(sales).await?.cards {
+        let mut cells = card.rows.iter().flat_map(|row| &row.cells);
+        ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
+    }
     until("an underwriter has a task", PATIENCE, async || {
         let tasks = client.tasks("underwriting", "", 0).await?.tasks;
         Ok((!tasks.is_empty()).then_some(()))

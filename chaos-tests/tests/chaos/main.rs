@@ -22,6 +22,7 @@ mod consent;
 mod credentials;
 mod customer_list;
 mod customers;
+mod dashboards;
 mod deactivated;
 mod demo;
 mod disk_search;

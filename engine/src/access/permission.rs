@@ -50,8 +50,8 @@ permissions! {
     JourneysRead = "journeys.read", "View journeys, drafts and templates";
     JourneysDraft = "journeys.draft", "Edit, validate and test journey drafts";
     JourneysPublish = "journeys.publish", "Publish, activate, deactivate and delete journeys, and edit templates and alert settings";
-    ReportsRead = "reports.read", "View journey reports and saved views";
-    ReportsWrite = "reports.write", "Save and delete views";
+    ReportsRead = "reports.read", "View journey reports, dashboards and saved views";
+    ReportsWrite = "reports.write", "Save and delete dashboards and views, and email dashboards to members";
     PathsRead = "paths.read", "View Path Finder reports and definitions";
     PathsDraft = "paths.draft", "Edit drafts of path definitions";
     PathsPublish = "paths.publish", "Publish, activate and delete path definitions";

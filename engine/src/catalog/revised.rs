@@ -138,6 +138,11 @@ impl<T: Stored> Revised<T> {
             .map(|(_, one)| one)
     }
 
+    /// The items of all workspaces.
+    pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
+        self.0.values()
+    }
+
     /// The workspace of each item.
     pub(super) fn workspaces(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(|key| key.0.as_str())

@@ -22,6 +22,7 @@ use super::batches::{self, BatchesService};
 use super::catalogue::CatalogueService;
 use super::cluster::ClusterService;
 use super::customers::CustomersService;
+use super::dashboards::DashboardsService;
 use super::dispatch::{self, rpcs};
 use super::executions::ExecutionsService;
 use super::experiments::ExperimentsService;
@@ -120,6 +121,14 @@ rpcs! {
         Find => CustomersService::find, Receiver, ExecutionsRead;
         List => CustomersService::list, Receiver, ExecutionsRead;
         Get => CustomersService::get, Receiver, ExecutionsRead;
+    }
+    dashboards: DashboardsService {
+        Put => DashboardsService::put, CatalogOwner, ReportsWrite, needs Dashboards;
+        List => DashboardsService::list, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
+        Delete => DashboardsService::delete, CatalogOwner, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
+        Run => DashboardsService::run, Receiver, PathsRead;
+        Send => DashboardsService::send, Receiver, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
+        Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
     }
     executions: ExecutionsService {
         Get => ExecutionsService::get, Receiver, ExecutionsRead;

@@ -118,6 +118,11 @@ impl CallContext {
         CallContext { within, ..self }.begun(now)
     }
 
+    /// The same call with another deadline, counted from now.
+    pub fn lasting(self, within: Duration) -> CallContext {
+        CallContext { within, ..self }.begun(Instant::now())
+    }
+
     /// How long it may still take, if its answer is to arrive.
     pub fn left(&self) -> Duration {
         self.answer_by().saturating_duration_since(Instant::now())

@@ -548,6 +548,8 @@ impl Startup<'_> {
             .spawn(crate::workspaces::exchange::run(membership.clone()));
         self.tasks
             .spawn(crate::workspaces::upkeep::run(api.clone()));
+        self.tasks
+            .spawn(crate::dashboards::delivery::run(api.clone()));
         self.tasks.spawn(leader_balancer::run(membership.clone()));
         self.tasks.spawn(auto_rebalance::run(
             membership.clone(),

@@ -1,4 +1,4 @@
-//! The sample company's definitions: journeys, templates, a path definition, saved reports and an incoming webhook.
+//! The sample company's definitions: journeys, templates, a path definition, a dashboard, saved views and an incoming webhook.
 
 use futures::future::try_join_all;
 use sojourn_sdk::{Client, Error, wire};
@@ -49,9 +49,11 @@ const TEMPLATES: &[(&str, &str)] = templates! {
 
 const PATHS: &str = include_str!("paths.yaml");
 
+const DASHBOARD: &str = include_str!("dashboard.yaml");
+
 const CONTACT_POLICY: &str = "caps:\n  - { of: email, at_most: 5, within: 1d }\n";
 
-/// Saved views by name. The dashboard shows those with `view=figures`.
+/// Saved views by name. Analytics shows the funnels and those with `view=figures` under *Saved reports*.
 const VIEWS: [(&str, &str); 6] = [
     ("Buyer map", "/paths#of=home_buyers&points=9&arrows=12"),
     (
@@ -138,6 +140,7 @@ pub(super) async fn install(client: &Client) -> Result<(), Error> {
     });
     try_join_all(published).await?;
     client.publish_paths(PATHS, "Sample paths", ACTOR).await?;
+    client.put_dashboard(DASHBOARD, None, ACTOR).await?;
     for (name, address) in VIEWS {
         client.put_view(name, address, 0, ACTOR).await?;
     }

@@ -1,0 +1,224 @@
+//! `dashboard`: manages, computes and emails dashboards.
+
+mod print;
+
+use super::exit::{CliError, Exit};
+use super::{ActorArgs, GlobalOpts, Output, email};
+use sojourn_sdk::wire::{DashboardSchedule, RunDashboardRequest, SendDashboardRequest};
+use std::path::{Path, PathBuf};
+
+/// `sojourn dashboard …`.
+#[derive(Debug, clap::Subcommand)]
+pub enum DashboardCommand {
+    /// List dashboards and their email schedules
+    List,
+    /// Print a dashboard's file
+    Show(ShowArgs),
+    /// Create or replace a dashboard from a YAML or JSON file
+    Put(PutArgs),
+    /// Compute a dashboard and print its cards; exits with code 1 if a card fails
+    Run(RunArgs),
+    /// Email a dashboard now; exits with code 1 unless every email is sent
+    Send(SendArgs),
+    /// Email a dashboard every day, week or month
+    Schedule(ScheduleArgs),
+    /// Stop a dashboard's scheduled emails
+    Unschedule(ChangeArgs),
+    /// Delete a dashboard and its email schedule
+    Delete(ChangeArgs),
+}
+
+/// `sojourn dashboard show NAME`.
+#[derive(Debug, clap::Args)]
+pub struct ShowArgs {
+    /// Dashboard name
+    #[arg(value_name = "NAME")]
+    name: String,
+}
+
+/// `sojourn dashboard put FILE`.
+#[derive(Debug, clap::Args)]
+pub struct PutArgs {
+    /// Dashboard file
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    #[command(flatten)]
+    actor: ActorArgs,
+}
+
+/// Overrides for a dashboard's period and time zone.
+#[derive(Debug, clap::Args)]
+pub struct PeriodArgs {
+    /// Period, such as 30d, last_month, 2026-01-01..2026-03-31 or all [default: the dashboard's]
+    #[arg(long, value_name = "PERIOD")]
+    period: Option<String>,
+    /// Time zone in which days start [default: the dashboard's]
+    #[arg(long, value_name = "ZONE")]
+    time_zone: Option<String>,
+}
+
+/// `sojourn dashboard run`.
+#[derive(Debug, clap::Args)]
+pub struct RunArgs {
+    /// Name of a saved dashboard
+    #[arg(value_name = "NAME", required_unless_present = "file")]
+    name: Option<String>,
+    /// Dashboard file to compute without saving it
+    #[arg(long, value_name = "FILE", conflicts_with = "name")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    when: PeriodArgs,
+}
+
+/// `sojourn dashboard send NAME`.
+#[derive(Debug, clap::Args)]
+pub struct SendArgs {
+    /// Dashboard name
+    #[arg(value_name = "NAME")]
+    name: String,
+    /// Recipient; repeat the flag or separate addresses with commas
+    #[arg(long, value_name = "ADDRESS", required = true, value_delimiter = ',')]
+    to: Vec<String>,
+    #[command(flatten)]
+    when: PeriodArgs,
+}
+
+/// `sojourn dashboard schedule NAME`.
+#[derive(Debug, clap::Args)]
+pub struct ScheduleArgs {
+    /// Dashboard name
+    #[arg(value_name = "NAME")]
+    name: String,
+    /// Recipient; repeat the flag or separate addresses with commas
+    #[arg(long, value_name = "ADDRESS", required = true, value_delimiter = ',')]
+    to: Vec<String>,
+    /// How often to send the report
+    #[arg(long, value_name = "UNIT", value_parser = ["day", "week", "month"])]
+    every: String,
+    /// Day of the week (1 is Monday) or of the month; shorter months use their last day
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    day: u32,
+    /// Time of day
+    #[arg(long, value_name = "HH:MM", default_value = "08:00")]
+    at: String,
+    /// Time zone of --at [default: the dashboard's]
+    #[arg(long, value_name = "ZONE")]
+    time_zone: Option<String>,
+    #[command(flatten)]
+    actor: ActorArgs,
+}
+
+/// A dashboard to change.
+#[derive(Debug, clap::Args)]
+pub struct ChangeArgs {
+    /// Dashboard name
+    #[arg(value_name = "NAME")]
+    name: String,
+    #[command(flatten)]
+    actor: ActorArgs,
+}
+
+pub(super) async fn run(
+    command: DashboardCommand,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let missing = |name: &str| CliError::no(format!("there is no dashboard {name:?}"));
+    let client = global.client().await?;
+    match command {
+        DashboardCommand::List => {
+            let dashboards = client.dashboards().await.map_err(CliError::reading)?;
+            print::list(&dashboards, output);
+        }
+        DashboardCommand::Show(args) => {
+            let dashboards = client.dashboards().await.map_err(CliError::reading)?;
+            let found = dashboards.iter().find(|one| one.name == args.name);
+            let found = found.ok_or_else(|| missing(&args.name))?;
+            match output.json() {
+                true => output.value(&print::dashboard_json(found)),
+                false => output.data(found.text.trim_end()),
+            }
+        }
+        DashboardCommand::Put(args) => {
+            let text = read(&args.file)?;
+            let saved = client.put_dashboard(&text, None, args.actor.name()).await?;
+            let dashboard = saved.dashboard.unwrap_or_default();
+            match output.json() {
+                true => output.value(&print::dashboard_json(&dashboard)),
+                false => output.talk(format_args!("dashboard {} saved", dashboard.name)),
+            }
+            email::warn(&saved.warnings, output);
+        }
+        DashboardCommand::Run(args) => {
+            let text = args.file.as_deref().map(read).transpose()?;
+            let request = RunDashboardRequest {
+                workspace: String::new(),
+                name: args.name.unwrap_or_default(),
+                text: text.unwrap_or_default(),
+                period: args.when.period.unwrap_or_default(),
+                time_zone: args.when.time_zone.unwrap_or_default(),
+            };
+            let result = client.run_dashboard(request).await;
+            let result = result.map_err(CliError::reading)?;
+            print::result(&result, output);
+            let failed = result.cards.iter().filter(|card| !card.error.is_empty());
+            let (failed, all) = (failed.count(), result.cards.len());
+            if failed > 0 {
+                let text = format!("{failed} of {all} cards could not be computed");
+                return Err(CliError::no(text));
+            }
+        }
+        DashboardCommand::Send(args) => {
+            let request = SendDashboardRequest {
+                workspace: String::new(),
+                name: args.name,
+                to: args.to,
+                period: args.when.period.unwrap_or_default(),
+                time_zone: args.when.time_zone.unwrap_or_default(),
+            };
+            let deliveries = client.send_dashboard(request).await?;
+            print::deliveries(&deliveries, output);
+            if deliveries.iter().any(|delivery| !delivery.sent) {
+                return Err(CliError::no("the report did not reach every recipient"));
+            }
+        }
+        DashboardCommand::Schedule(args) => {
+            let schedule = DashboardSchedule {
+                to: args.to,
+                every: args.every,
+                at: args.at,
+                day: args.day,
+                time_zone: args.time_zone.unwrap_or_default(),
+                ..Default::default()
+            };
+            let set = client.schedule_dashboard(&args.name, Some(schedule), args.actor.name());
+            let set = set.await?;
+            print::schedule(&set.schedule.unwrap_or_default(), output);
+            if !set.warning.is_empty() {
+                email::warn(&[set.warning], output);
+            }
+        }
+        DashboardCommand::Unschedule(args) => {
+            let removed = client.schedule_dashboard(&args.name, None, args.actor.name());
+            removed.await?;
+            output.talk(format_args!("dashboard {} is not emailed", args.name));
+        }
+        DashboardCommand::Delete(args) => {
+            let deleted = client.delete_dashboard(&args.name, args.actor.name());
+            if !deleted.await? {
+                return Err(missing(&args.name));
+            }
+            output.talk(format_args!("dashboard {} deleted", args.name));
+        }
+    }
+    Ok(Exit::Done)
+}
+
+fn read(file: &Path) -> Result<String, CliError> {
+    let failed = |why: String| CliError::no(format!("{}: {why}", file.display()));
+    let text = sojourn_formats::read_text(file).map_err(|error| failed(error.to_string()))?;
+    match text.trim().is_empty() {
+        true => Err(failed("the file is empty".to_owned())),
+        false => Ok(text),
+    }
+}

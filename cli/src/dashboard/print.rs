@@ -1,0 +1,202 @@
+//! Prints dashboards, their results and their schedules, as text or JSON.
+
+use crate::table::{Align, Table};
+use crate::{Output, email, json, show};
+use serde_json::{Value, json};
+use sojourn_sdk::wire::{
+    CardCell, CardHeading, CardRecords, CardResult, Dashboard, DashboardDelivery,
+    DashboardSchedule, RunDashboardResponse,
+};
+
+pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
+    if output.json() {
+        output.value(&dashboards.iter().map(dashboard_json).collect());
+        return;
+    }
+    if dashboards.is_empty() {
+        output.talk("no dashboards; create one with `sojourn dashboard put FILE`");
+        return;
+    }
+    let columns = ["name", "title", "saved", "by", "next email"];
+    let mut table = Table::new(&columns.map(|name| (name, Align::Left)));
+    let mut failures = Vec::new();
+    for dashboard in dashboards {
+        let schedule = dashboard.schedule.as_ref();
+        let next = schedule.map(|schedule| show::time(Some(schedule.next_at)));
+        table.row([
+            dashboard.name.clone(),
+            dashboard.title.clone(),
+            show::time(Some(dashboard.saved_at)),
+            dashboard.actor.clone(),
+            next.unwrap_or_default(),
+        ]);
+        let deliveries = schedule.into_iter().flat_map(|one| &one.deliveries);
+        let failed = deliveries.filter(|delivery| !delivery.error.is_empty());
+        failures.extend(failed.map(|one| format!("{}: {}", dashboard.name, outcome(one))));
+    }
+    output.data(table);
+    email::warn(&failures, output);
+}
+
+pub(super) fn dashboard_json(dashboard: &Dashboard) -> Value {
+    json!({
+        "name": dashboard.name,
+        "title": dashboard.title,
+        "text": dashboard.text,
+        "definition": parsed(&dashboard.definition),
+        "revision": dashboard.revision,
+        "actor": dashboard.actor,
+        "saved_at": json::time(Some(dashboard.saved_at)),
+        "schedule": dashboard.schedule.as_ref().map(schedule_json),
+    })
+}
+
+pub(super) fn schedule(schedule: &DashboardSchedule, output: &mut Output) {
+    match output.json() {
+        true => output.value(&schedule_json(schedule)),
+        false => output.talk(format_args!(
+            "the next report goes to {} at {}",
+            schedule.to.join(", "),
+            show::time(Some(schedule.next_at))
+        )),
+    }
+}
+
+fn schedule_json(schedule: &DashboardSchedule) -> Value {
+    json!({
+        "to": schedule.to,
+        "every": schedule.every,
+        "day": schedule.day,
+        "at": schedule.at,
+        "time_zone": schedule.time_zone,
+        "next_at": json::time(Some(schedule.next_at)),
+        "last_at": json::time(schedule.last_at),
+        "deliveries": deliveries_json(&schedule.deliveries),
+    })
+}
+
+pub(super) fn deliveries(deliveries: &[DashboardDelivery], output: &mut Output) {
+    if output.json() {
+        output.value(&deliveries_json(deliveries));
+        return;
+    }
+    for delivery in deliveries {
+        output.talk(outcome(delivery));
+    }
+}
+
+fn outcome(delivery: &DashboardDelivery) -> String {
+    match delivery.sent {
+        true => format!("sent to {}", delivery.to),
+        false => format!("not sent to {}: {}", delivery.to, delivery.error),
+    }
+}
+
+fn deliveries_json(deliveries: &[DashboardDelivery]) -> Value {
+    let each = deliveries.iter();
+    each.map(|one| json!({ "to": one.to, "sent": one.sent, "error": non_empty(&one.error) }))
+        .collect()
+}
+
+pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
+    output.missing(&result.missing_shards);
+    if result.dropped > 0 {
+        let dropped = show::count(result.dropped);
+        output.talk(format_args!(
+            "{dropped} older events are not counted: only the latest 4,096 per customer are kept"
+        ));
+    }
+    if output.json() {
+        output.value(&json!({
+            "title": result.title,
+            "period": result.period,
+            "time_zone": result.time_zone,
+            "cards": Vec::from_iter(result.cards.iter().map(card_json)),
+            "missing_shards": result.missing_shards,
+            "dropped": result.dropped,
+        }));
+        return;
+    }
+    let (title, period) = (email::printable(&result.title), &result.period);
+    output.data(format_args!("{title}: {period} ({})", result.time_zone));
+    for card in &result.cards {
+        output.data(format_args!("\n{}", email::printable(&card.title)));
+        if !card.error.is_empty() {
+            output.talk(format_args!("error: {}", email::printable(&card.error)));
+            continue;
+        }
+        output.data(email::printable(&format!(
+            "{}; {}",
+            card.metric, card.scope
+        )));
+        output.data(card_text(card));
+        email::warn(&card.warnings, output);
+    }
+}
+
+fn card_text(card: &CardResult) -> String {
+    let marked = |text: &str, is_incomplete: bool| match is_incomplete {
+        true => format!("{text} (incomplete)"),
+        false => text.to_owned(),
+    };
+    let label = |heading: &CardHeading| marked(&heading.label, heading.incomplete);
+    let value = |cell: &CardCell| marked(&cell.text, cell.incomplete);
+    if card.r#type == "number" {
+        return card.rows.iter().flat_map(|r| &r.cells).map(value).collect();
+    }
+    let labels: Vec<String> = card.columns.iter().map(label).collect();
+    let mut columns = vec![(card.row_heading.as_str(), Align::Left)];
+    columns.extend(labels.iter().map(|label| (label.as_str(), Align::Right)));
+    let mut table = Table::new(&columns);
+    for row in &card.rows {
+        let heading = row.heading.iter().map(label);
+        table.row(heading.chain(row.cells.iter().map(value)));
+    }
+    email::printable(&table.to_string())
+}
+
+fn card_json(card: &CardResult) -> Value {
+    let word = |name: &str| name.rsplit('_').next().unwrap_or(name).to_lowercase();
+    let heading = |heading: &CardHeading| {
+        json!({
+            "label": heading.label,
+            "kind": word(heading.kind().as_str_name()),
+            "incomplete": heading.incomplete,
+        })
+    };
+    let records = |records: &CardRecords| json!({ "count": records.count, "condition": parsed(&records.condition) });
+    let cell = |cell: &CardCell| {
+        json!({
+            "value": cell.value,
+            "unit": cell.value.map(|_| word(cell.unit().as_str_name())),
+            "text": cell.text,
+            "records": cell.records.as_ref().map(records),
+            "base": cell.base.as_ref().map(records),
+            "incomplete": cell.incomplete,
+        })
+    };
+    let rows = card.rows.iter().map(|row| {
+        let cells = Vec::from_iter(row.cells.iter().map(cell));
+        json!({ "heading": row.heading.as_ref().map(heading), "cells": cells })
+    });
+    json!({
+        "title": card.title,
+        "type": card.r#type,
+        "error": non_empty(&card.error),
+        "warnings": card.warnings,
+        "metric": card.metric,
+        "scope": card.scope,
+        "row_heading": card.row_heading,
+        "columns": Vec::from_iter(card.columns.iter().map(heading)),
+        "rows": Vec::from_iter(rows),
+        "config": parsed(&card.config),
+    })
+}
+
+fn parsed(json: &str) -> Value {
+    serde_json::from_str(json).unwrap_or_default()
+}
+
+fn non_empty(text: &str) -> Option<&str> {
+    Some(text).filter(|text| !text.is_empty())
+}

@@ -1,0 +1,239 @@
+//! The Dashboards service. Dashboards and their schedules are stored in the catalog, so every node has them.
+
+use crate::api::common::fields::{actor, workspace};
+use crate::api::dispatch::service;
+use crate::api::executions::reading;
+use crate::api::journeys::drafts::{self, Saving};
+use crate::dashboards::definition::Dashboard;
+use crate::dashboards::schedule::{Schedule, Timing};
+use crate::dashboards::{self, delivery, recipients};
+use crate::forward::context::CallContext;
+use crate::{errors, limits, notify};
+use futures::future::join_all;
+use sojourn_engine::access::Permission;
+use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::v1;
+use tonic::Status;
+
+service!(DashboardsService);
+
+/// A stored dashboard with its position.
+fn to_proto(state: &CatalogState, stored: &CatalogDraft) -> (i32, v1::Dashboard) {
+    let read = Dashboard::read(&stored.text).ok();
+    let read = read.as_ref();
+    let schedule = stored_schedule(state, &stored.workspace, &stored.journey);
+    let dashboard = v1::Dashboard {
+        name: stored.journey.clone(),
+        title: read.map_or(&*stored.journey, Dashboard::title).to_owned(),
+        text: stored.text.clone(),
+        definition: read.map(Dashboard::to_json).unwrap_or_default().to_string(),
+        revision: stored.revision,
+        actor: stored.actor.clone(),
+        saved_at: stored.at,
+        schedule: schedule.as_ref().map(Schedule::to_proto),
+    };
+    (read.map_or(0, |read| read.position), dashboard)
+}
+
+fn stored_schedule(state: &CatalogState, workspace: &str, name: &str) -> Option<Schedule> {
+    Schedule::read(state.dashboard_schedules.get(workspace, name)?)
+}
+
+fn deletion(stored: &CatalogDraft) -> DraftChange {
+    DraftChange {
+        workspace: stored.workspace.clone(),
+        journey: stored.journey.clone(),
+        expected: stored.revision,
+        save: None,
+    }
+}
+
+impl DashboardsService {
+    pub(super) async fn put(
+        &self,
+        call: &CallContext,
+        request: &v1::PutDashboardRequest,
+    ) -> Result<v1::PutDashboardResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
+        let dashboard = dashboards::parse(request.text.clone()).await?;
+        let name = dashboard.dashboard.clone();
+        let draft = CatalogDraft {
+            workspace: space.to_owned(),
+            journey: name.clone(),
+            text: request.text.clone(),
+            actor: by.to_owned(),
+            ..Default::default()
+        };
+        drafts::validate(&draft, "dashboard")?;
+        let (api, of) = (self.api.clone(), space.to_owned());
+        let checked = reading(move || {
+            let valid = dashboard.validate();
+            valid.map_err(|why| errors::invalid_field("text", why))?;
+            let cards = dashboard.cards.iter().zip(1..);
+            let warnings = cards.filter_map(|(card, number): (_, u32)| {
+                let why = dashboards::check_source(&api, &of, card).err()?;
+                Some(format!("card {number} ({}): {why}", card.short_title()))
+            });
+            Ok(warnings.collect::<Vec<String>>())
+        });
+        let warnings = checked.await?;
+        let mut saved = true;
+        let save = |all: &Texts| {
+            let revision = all.get(space, &name).map_or(0, |now| now.revision);
+            if revision == 0 && all.of(space).count() >= limits::DASHBOARDS {
+                return Err(format!(
+                    "workspace {space} has reached the limit of {} dashboards; delete one first",
+                    limits::DASHBOARDS
+                ));
+            }
+            let save = drafts::saving(all, draft, request.expected_revision.unwrap_or(revision))?;
+            saved = !matches!(save, Saving::Conflict);
+            Ok(save.change())
+        };
+        let catalog = &self.api.catalog;
+        let changed = catalog.change_texts(TextKind::Dashboard, by, call.left(), save);
+        let all = changed.await.map_err(errors::not_changed)?;
+        let current = all.get(space, &name);
+        Ok(v1::PutDashboardResponse {
+            saved,
+            dashboard: current.map(|stored| to_proto(&catalog.state(), stored).1),
+            warnings,
+        })
+    }
+
+    pub(super) async fn list(
+        &self,
+        _: CallContext,
+        request: v1::ListDashboardsRequest,
+    ) -> Result<v1::ListDashboardsResponse, Status> {
+        let state = self.api.catalog.state();
+        reading(move || {
+            let stored = state.dashboards.of(workspace(&request.workspace)?);
+            let mut all: Vec<_> = stored.map(|stored| to_proto(&state, stored)).collect();
+            all.sort_by_cached_key(|(position, one)| (*position, one.title.to_lowercase()));
+            let dashboards = all.into_iter().map(|(_, one)| one).collect();
+            Ok(v1::ListDashboardsResponse { dashboards })
+        })
+        .await
+    }
+
+    pub(super) async fn delete(
+        &self,
+        call: &CallContext,
+        request: &v1::DeleteDashboardRequest,
+    ) -> Result<v1::DeleteDashboardResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
+        let mut deleted = false;
+        let delete = |all: &Texts| {
+            let stored = all.get(space, &request.name);
+            deleted = stored.is_some();
+            Ok(stored.map(|stored| deletion(stored)))
+        };
+        let catalog = &self.api.catalog;
+        let changed = catalog.change_texts(TextKind::Dashboard, by, call.left(), delete);
+        changed.await.map_err(errors::not_changed)?;
+        Ok(v1::DeleteDashboardResponse { deleted })
+    }
+
+    pub(super) async fn run(
+        &self,
+        call: CallContext,
+        request: v1::RunDashboardRequest,
+    ) -> Result<v1::RunDashboardResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let text = if request.text.is_empty() {
+            let access = self.api.catalog.access();
+            call.caller
+                .require(&access, Permission::ReportsRead, space)?;
+            dashboards::saved(&self.api, space, &request.name)?
+        } else {
+            request.text.clone()
+        };
+        let dashboard = dashboards::parse(text).await?;
+        let overrides = (request.period.as_str(), request.time_zone.as_str());
+        dashboards::run(&self.api, &call, space, dashboard, overrides).await
+    }
+
+    pub(super) async fn send(
+        &self,
+        call: CallContext,
+        request: v1::SendDashboardRequest,
+    ) -> Result<v1::SendDashboardResponse, Status> {
+        let (api, name) = (&self.api, request.name.as_str());
+        let space = workspace(&request.workspace)?;
+        let to = recipients::validate(&request.to)?;
+        let schedule = stored_schedule(&api.catalog.state(), space, name);
+        let approved = schedule.map(|one| one.guests).unwrap_or_default();
+        recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
+        let overrides = (request.period.as_str(), request.time_zone.as_str());
+        let rendered = Box::pin(delivery::render(api, &call, (space, name), overrides)).await?;
+        let (message, now) = (&rendered.message, dashboards::now());
+        let send = |to: String| async move {
+            let id = format!("dashboard {space} {name} {now} {to}");
+            let sending = notify::email(api, space, &id, &to, message);
+            let sent = tokio::time::timeout_at(call.until, sending).await;
+            let late = "the relay did not respond in time; the email may still arrive";
+            let error = sent.unwrap_or_else(|_| Err(late.to_owned())).err();
+            v1::DashboardDelivery {
+                to,
+                sent: error.is_none(),
+                error: error.unwrap_or_default(),
+            }
+        };
+        Ok(v1::SendDashboardResponse {
+            deliveries: join_all(to.into_iter().map(send)).await,
+        })
+    }
+
+    pub(super) async fn schedule(
+        &self,
+        call: &CallContext,
+        request: &v1::ScheduleDashboardRequest,
+    ) -> Result<v1::ScheduleDashboardResponse, Status> {
+        let (api, name) = (&self.api, request.name.as_str());
+        let space = workspace(&request.workspace)?;
+        let by = actor(&request.actor)?;
+        let dashboard = dashboards::parse(dashboards::saved(api, space, name)?).await?;
+        let mut wanted = None;
+        if let Some(asked) = &request.schedule {
+            let timing = Timing::new(asked, dashboards::time_zone(api, space, &dashboard))?;
+            let to = recipients::validate(&asked.to)?;
+            let previous = stored_schedule(&api.catalog.state(), space, name);
+            let approved = previous.map(|one| one.guests).unwrap_or_default();
+            let access = api.catalog.access();
+            let guests = recipients::authorize(&access, &call.caller, space, &to, &approved)?;
+            wanted = Some((to, guests, timing));
+        }
+        let prepare = |state: &CatalogState| {
+            if state.dashboards.get(space, name).is_none() {
+                return Err(dashboards::missing(name));
+            }
+            let stored = state.dashboard_schedules.get(space, name);
+            let change = match wanted {
+                None => stored.map(|stored| deletion(stored)),
+                Some((to, guests, timing)) => {
+                    let previous = stored_schedule(state, space, name);
+                    let schedule = Schedule::new(to, guests, timing, previous, dashboards::now());
+                    Some(schedule.change(space, name, stored.map_or(0, |one| one.revision)))
+                }
+            };
+            Ok(change.map(Change::DashboardSchedule))
+        };
+        let changed = api.catalog.change_unviewed(by, call.left(), prepare);
+        changed.await.map_err(errors::not_changed)?;
+        let schedule = stored_schedule(&api.catalog.state(), space, name);
+        Ok(v1::ScheduleDashboardResponse {
+            schedule: schedule.as_ref().map(Schedule::to_proto),
+            warning: match (&schedule, &api.actions.relay) {
+                (Some(_), None) => {
+                    "the server has no email relay, so nothing can be sent until you set `email.relay`".to_owned()
+                }
+                _ => String::new(),
+            },
+        })
+    }
+}

@@ -1,0 +1,50 @@
+dashboard: sales
+title: Sales overview
+period: 90d
+cards:
+  - { title: New prospects, type: number, paths: home_buyers }
+  - { title: Homes sold, type: number, paths: home_buyers, activities: Bought, period_of: events }
+  - title: Loans paid out
+    type: number
+    stages_of: home_loan
+    variables: { amount: signal.data.amount }
+    metric: sum
+    variable: amount
+    activities: paid_out
+    period_of: events
+  - { title: Cart conversion, type: number, stages_of: abandoned_cart, metric: conversion }
+  - title: Buyer activity
+    type: line
+    wide: true
+    paths: home_buyers
+    metric: events
+    activities: [Brochure, Enquiry, Viewing, Offer]
+    by: week
+    split: activity
+    period_of: events
+  - title: From enquiry to purchase
+    type: funnel
+    paths: home_buyers
+    steps: [Enquiry, Viewing, Offer, Bought]
+    window: 60d
+  - title: Shop revenue
+    type: bar
+    stages_of: abandoned_cart
+    variables: { total: signal.data.total }
+    metric: sum
+    variable: total
+    activities: [purchased, recovered]
+    by: week
+    period_of: events
+  - title: Buyers by channel
+    type: funnel
+    paths: home_buyers
+    steps: [Enquiry, Viewing, Bought]
+    split: vars.channel
+  - title: What leads to a sale
+    type: attribution
+    paths: home_buyers
+    model: linear
+    channels: [Brochure, Webinar attended, Consultation, Enquiry]
+  - { title: Prospects who stay active, type: cohort, wide: true, paths: home_buyers, by: week }
+  - { title: Time per loan stage, type: pivot, wide: true, stages_of: home_loan, metric: wait, by: activity, split: begun_month }

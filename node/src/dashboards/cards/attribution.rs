@@ -1,0 +1,82 @@
+//! Attribution cards: the conversions, and optionally their value, that one model credits to each channel.
+
+use super::{cell, count, heading, named, records, total, whole};
+use crate::dashboards::definition::MODELS;
+use crate::dashboards::plan::Plan;
+use serde_json::{Value, json};
+use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, CardUnit};
+
+pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
+    let model = plan.card.model.as_deref().unwrap_or("linear");
+    let credited = |channel: Option<&str>| {
+        let mut credited = plan.attribution();
+        credited["channel"] = json!(channel);
+        credited["model"] = json!(model);
+        json!({ "credited": credited })
+    };
+    let row =
+        |heading: CardHeading, conversions: CardCell, condition: &Value, value: Option<f64>| {
+            let mut cells = vec![conversions];
+            if let Some(variable) = &plan.card.variable {
+                let mut condition = condition.clone();
+                condition["vars"] = json!({ variable: {} });
+                let value = value.unwrap_or_default();
+                let records = records(None, &condition).filter(|_| value != 0.0);
+                cells.push(cell(Some(value), CardUnit::Number, records));
+            }
+            let heading = Some(heading);
+            CardRow { heading, cells }
+        };
+
+    let credits = report["models"][model].as_object().into_iter().flatten();
+    let credits = credits.map(|(channel, credit)| (channel, credit.as_f64().unwrap_or_default()));
+    let mut credits: Vec<(&String, f64)> = credits.filter(|(_, credit)| *credit > 0.0).collect();
+    credits.sort_by(|a, b| b.1.total_cmp(&a.1).then(a.0.cmp(b.0)));
+    // Other models divide a conversion, so their credit is not a number of paths.
+    let is_whole = matches!(model, "first_touch" | "last_touch");
+    let values = &report["value"];
+    let mut rows = Vec::new();
+    for (channel, credit) in credits {
+        let condition = credited(Some(channel.as_str()));
+        let paths = records(is_whole.then_some(credit.round() as u64), &condition);
+        rows.push(row(
+            named(plan.title(channel)),
+            cell(Some(credit), CardUnit::Number, paths),
+            &condition,
+            values["models"][model][channel].as_f64(),
+        ));
+    }
+    let unattributed = whole(&report["unattributed"]);
+    if unattributed > 0 {
+        let condition = credited(None);
+        rows.push(row(
+            heading("No channel", CardHeadingKind::Remainder),
+            count(unattributed, &condition),
+            &condition,
+            values["unattributed"].as_f64(),
+        ));
+    }
+    let converted = json!({ "converted": true });
+    // The report's totals cover only the conversions that have a channel.
+    let attributed = report["conversions"].as_f64().unwrap_or_default() as u64;
+    let conversions = count(attributed + unattributed, &converted);
+    let parts = ["total", "unattributed"].into_iter();
+    let value = parts
+        .filter_map(|part| values[part].as_f64())
+        .reduce(|a, b| a + b);
+    rows.push(row(total(), conversions, &converted, value));
+
+    let variable = plan.card.variable.iter();
+    let value = variable.map(|variable| named(format!("Sum of {variable}")));
+    let name = MODELS.iter().find(|(key, _)| *key == model);
+    CardResult {
+        metric: format!(
+            "Conversions by channel, {} model",
+            name.map_or(model, |(_, name)| *name)
+        ),
+        row_heading: "Channel".to_owned(),
+        columns: std::iter::once(named("Conversions")).chain(value).collect(),
+        rows,
+        ..Default::default()
+    }
+}

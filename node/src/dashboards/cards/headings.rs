@@ -1,0 +1,146 @@
+//! The headings of grouped rows and columns.
+
+use super::{heading, items, named, text, whole};
+use crate::dashboards::calendar::{Grain, midnight};
+use crate::dashboards::plan::Plan;
+use crate::limits;
+use jiff::Timestamp;
+use jiff::civil::Date;
+use serde_json::{Value, json};
+use sojourn_proto::v1::{CardHeading, CardHeadingKind};
+
+const WEEKDAYS: [&str; 7] = [
+    "Monday",
+    "Tuesday",
+    "Wednesday",
+    "Thursday",
+    "Friday",
+    "Saturday",
+    "Sunday",
+];
+
+/// One row or column.
+pub(super) struct Group {
+    pub heading: CardHeading,
+    /// Its position in the report, or `None` for an empty period that the report omits.
+    pub index: Option<usize>,
+    /// How conditions refer to it: the grouping and the key.
+    pub at: Value,
+}
+
+/// The name of a grouping.
+pub(super) fn title(axis: &str) -> String {
+    let unit = |name: &str| match name {
+        "weekday" => "day of the week".to_owned(),
+        name => name.to_owned(),
+    };
+    if let Some(variable) = axis.strip_prefix("vars.") {
+        return variable.to_owned();
+    }
+    let words = match (axis, axis.strip_prefix("begun_")) {
+        (_, Some(name)) => format!("start {}", unit(name)),
+        ("next" | "first" | "last", _) => format!("{axis} activity"),
+        _ => unit(axis),
+    };
+    let mut letters = words.chars();
+    let first = letters.next().map(|letter| letter.to_ascii_uppercase());
+    first.into_iter().chain(letters).collect()
+}
+
+/// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is older, comes first.
+pub(super) fn groups(plan: &Plan, axis: &str, keys: &Value) -> Vec<Group> {
+    let grain = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis));
+    let day_of = |key: &Value| {
+        let from = text(&key["from"]).parse::<Timestamp>().ok()?;
+        Some(plan.setting.zone.to_datetime(from).date())
+    };
+    let keys = items(keys);
+    let mut groups = Vec::new();
+    for (index, key) in keys.iter().enumerate() {
+        let group = Group {
+            heading: match grain.zip(day_of(key)) {
+                Some((grain, day)) => period(plan, grain, day),
+                None => category(plan, axis, key),
+            },
+            index: Some(index),
+            at: json!([axis, key.get("select").unwrap_or(&key["key"])]),
+        };
+        match grain {
+            Some(_) if key["key"].is_null() => groups.insert(0, group),
+            _ => groups.push(group),
+        }
+    }
+    let Some(grain) = grain else {
+        return groups;
+    };
+    let days: Vec<Date> = keys.iter().filter_map(day_of).collect();
+    let (before, after) = padding(plan, grain, &days);
+    let empty = |day: Date| Group {
+        heading: period(plan, grain, day),
+        index: None,
+        at: Value::Null,
+    };
+    // Periods before a remainder are part of it, and not empty.
+    let before = before.into_iter().filter(|_| days.len() == keys.len());
+    let after = after.into_iter().map(empty);
+    before.map(empty).chain(groups).chain(after).collect()
+}
+
+/// The empty periods that extend an axis to both ends of the dashboard's period, but not into the future.
+fn padding(plan: &Plan, grain: Grain, days: &[Date]) -> (Vec<Date>, Vec<Date>) {
+    let setting = &plan.setting;
+    let today = setting.zone.to_datetime(setting.now).date();
+    let (first, last) = (setting.period.first, setting.period.last);
+    let end = first.or(last).map(|_| last.unwrap_or(today).min(today));
+    let from = |start: Option<Date>, step: i32| {
+        std::iter::successors(start, move |day| Some(grain.shift(*day, step)))
+    };
+    let next = days.last().map(|day| grain.shift(*day, 1));
+    let after: Vec<Date> = from(next.or(first.map(|day| grain.start(day))), 1)
+        .take_while(|day| end.is_some_and(|end| *day <= end))
+        .take(limits::CARD_EMPTY_PERIODS)
+        .collect();
+    let mut before: Vec<Date> = from(days.first().map(|day| grain.shift(*day, -1)), -1)
+        .take_while(|day| first.is_some_and(|first| *day >= grain.start(first)))
+        .take(limits::CARD_EMPTY_PERIODS)
+        .collect();
+    before.reverse();
+    (before, after)
+}
+
+/// The heading of the period that starts on `day`.
+pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
+    let setting = &plan.setting;
+    let next = grain.shift(day, 1);
+    let (first, last) = (setting.period.first, setting.period.last);
+    let is_cut = first.is_some_and(|first| day < first)
+        || last.is_some_and(|last| day <= last && Grain::Day.shift(last, 1) < next);
+    CardHeading {
+        incomplete: is_cut || midnight(next, &setting.zone) > setting.now,
+        ..heading(grain.label(day), CardHeadingKind::Time)
+    }
+}
+
+fn category(plan: &Plan, axis: &str, key: &Value) -> CardHeading {
+    let Some(name) = key["key"].as_str() else {
+        let is_time = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis)).is_some();
+        let label = match is_time {
+            true => "Earlier".to_owned(),
+            false => format!("Others ({})", whole(&key["others"])),
+        };
+        return heading(label, CardHeadingKind::Remainder);
+    };
+    named(match axis {
+        _ if axis.starts_with("vars.") && name.is_empty() => "Not set".to_owned(),
+        _ if axis.starts_with("vars.") => name.to_owned(),
+        "version" => format!("Version {name}"),
+        "hour" | "begun_hour" => format!("{name}:00"),
+        "weekday" | "begun_weekday" => {
+            let mut days = WEEKDAYS.iter().zip(1_u8..);
+            let day = days.find(|(_, number)| name.parse() == Ok(*number));
+            day.map_or(name, |(day, _)| *day).to_owned()
+        }
+        _ if name == "__END__" => "End of path".to_owned(),
+        _ => plan.title(name).to_owned(),
+    })
+}

@@ -1,0 +1,205 @@
+//! Emails dashboards. The catalog's owner sends the scheduled ones.
+//!
+//! It commits a claim for each recipient before it contacts the relay, so neither a restart nor a second owner can send
+//! the same report again.
+
+use super::schedule::{Progress, Report, Schedule};
+use super::{email, now, recipients};
+use crate::context::ApiContext;
+use crate::forward::context::CallContext;
+use crate::{errors, limits, notify, workspaces};
+use futures::StreamExt as _;
+use sojourn_engine::catalog::{TextKind, Texts};
+use std::sync::Arc;
+use std::time::Duration;
+use tonic::Status;
+
+const INTERVAL: Duration = Duration::from_secs(2);
+/// The actor of these changes.
+const ACTOR: &str = "sojourn";
+/// The number of dashboards, and of each one's recipients, that are handled at a time.
+const CONCURRENCY: usize = 4;
+/// The number of attempts that wait for unavailable shards. Later ones send what there is, with a warning.
+const PATIENT_ATTEMPTS: usize = 3;
+/// What a claimed delivery reports until its result is recorded.
+const UNCONFIRMED: &str = "the email was being sent, and the relay has not confirmed it";
+
+/// A dashboard as an email.
+pub(crate) struct Rendered {
+    pub message: notify::Message,
+    is_complete: bool,
+}
+
+/// Computes a saved dashboard and renders it. `overrides` are a period and a time zone, which may be empty.
+///
+/// # Errors
+/// The dashboard does not exist or cannot be computed.
+pub(crate) async fn render(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
+    (workspace, name): (&str, &str),
+    overrides: (&str, &str),
+) -> Result<Rendered, Status> {
+    let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
+    let result = super::run(api, call, workspace, dashboard, overrides).await?;
+    let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
+    Ok(Rendered {
+        message: email::message(&result, &link),
+        is_complete: result.missing_shards.is_empty(),
+    })
+}
+
+/// Sends scheduled reports until the node stops.
+pub(crate) async fn run(api: Arc<ApiContext>) {
+    loop {
+        tokio::time::sleep(INTERVAL).await;
+        if !api.membership.owns_catalog() || api.topology.is_suspended() {
+            continue;
+        }
+        let jobs = futures::stream::iter(due(&api));
+        let attempts = jobs.for_each_concurrent(CONCURRENCY, |job: Job| async move {
+            if let Err(status) = job.attempt().await {
+                job.warn(status.message());
+            }
+        });
+        attempts.await;
+    }
+}
+
+fn due(api: &Arc<ApiContext>) -> Vec<Job> {
+    let (state, now) = (api.catalog.state(), now());
+    let due = state.dashboard_schedules.all().filter(|stored| {
+        Schedule::read(stored).is_some_and(|schedule| schedule.is_due(now))
+            && workspaces::require_open(api, &stored.workspace).is_ok()
+    });
+    due.map(|stored| Job {
+        api: api.clone(),
+        workspace: stored.workspace.clone(),
+        name: stored.journey.clone(),
+    })
+    .collect()
+}
+
+/// A schedule that is due.
+struct Job {
+    api: Arc<ApiContext>,
+    workspace: String,
+    name: String,
+}
+
+impl Job {
+    async fn attempt(&self) -> Result<(), Status> {
+        let started = self
+            .update(|schedule| schedule.start_attempt(now()))
+            .await?;
+        let Some(report) = started.and_then(|schedule| schedule.latest) else {
+            return Ok(());
+        };
+        let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
+        let dashboard = (self.workspace.as_str(), self.name.as_str());
+        let message = match Box::pin(render(&self.api, &call, dashboard, ("", ""))).await {
+            Ok(rendered) if rendered.is_complete || report.attempts > PATIENT_ATTEMPTS => {
+                Ok(rendered.message)
+            }
+            Ok(_) => Err("some shards are unavailable, so the numbers are incomplete".to_owned()),
+            Err(status) => Err(status.message().to_owned()),
+        };
+        let pending = report.deliveries.iter();
+        let pending = pending.filter(|one| one.progress == Progress::Pending);
+        let pending: Vec<String> = pending.map(|one| one.to.clone()).collect();
+        let (report, message) = (&report, &message);
+        let each = |to: String| async move {
+            if let Err(status) = self.deliver(report, &to, message).await {
+                self.warn(status.message());
+            }
+        };
+        let pending = futures::stream::iter(pending);
+        pending.for_each_concurrent(CONCURRENCY, each).await;
+        Ok(())
+    }
+
+    /// Sends a report to one recipient, or records why there is nothing to send.
+    async fn deliver(
+        &self,
+        report: &Report,
+        to: &str,
+        message: &Result<notify::Message, String>,
+    ) -> Result<(), Status> {
+        let mut claimed = None;
+        let claim = self.update(|schedule| {
+            let is_allowed = schedule.guests.iter().any(|guest| guest == to)
+                || recipients::is_reader(&self.api.catalog.access(), &self.workspace, to);
+            let (progress, error) = match message {
+                _ if !is_allowed => (
+                    Progress::Withheld,
+                    "this person can no longer view the workspace's reports",
+                ),
+                Err(error) => (Progress::Pending, error.as_str()),
+                Ok(_) => (Progress::Claimed, UNCONFIRMED),
+            };
+            let moved = advance(schedule, report, to, [Progress::Pending, progress], error);
+            claimed = message.as_ref().ok().filter(|_| moved && is_allowed);
+        });
+        claim.await?;
+        let Some(message) = claimed else {
+            return Ok(());
+        };
+        let (workspace, name) = (&self.workspace, &self.name);
+        let id = format!("dashboard {workspace} {name} {} {to}", report.due_at);
+        let (progress, error) = match notify::email(&self.api, workspace, &id, to, message).await {
+            Ok(()) => (Progress::Sent, String::new()),
+            Err(error) => {
+                self.warn("the email relay did not accept it; `sojourn dashboard list` shows why");
+                (Progress::Pending, error)
+            }
+        };
+        let record = |schedule: &mut Schedule| {
+            advance(schedule, report, to, [Progress::Claimed, progress], &error);
+        };
+        self.update(record).await.map(drop)
+    }
+
+    /// Edits the committed schedule and commits the result. Returns it, unless the edit changed nothing.
+    async fn update(&self, edit: impl FnOnce(&mut Schedule)) -> Result<Option<Schedule>, Status> {
+        let mut edited = None;
+        let prepare = |all: &Texts| {
+            let stored = all.get(&self.workspace, &self.name);
+            Ok(stored.and_then(|stored| {
+                let before = Schedule::read(stored)?;
+                let mut after = before.clone();
+                edit(&mut after);
+                edited = (after != before).then_some(after);
+                let after = edited.as_ref()?;
+                Some(after.change(&self.workspace, &self.name, stored.revision))
+            }))
+        };
+        let (catalog, kind) = (&self.api.catalog, TextKind::DashboardSchedule);
+        let changed = catalog.change_texts(kind, ACTOR, limits::DEADLINE_MAX, prepare);
+        changed.await.map_err(errors::not_changed)?;
+        Ok(edited)
+    }
+
+    fn warn(&self, error: &str) {
+        let (workspace, dashboard) = (self.workspace.as_str(), self.name.as_str());
+        tracing::warn!(workspace, dashboard, error, "a scheduled report failed");
+    }
+}
+
+/// Moves a delivery of `report` from one state to another. Returns false if it is no longer in the first.
+fn advance(
+    schedule: &mut Schedule,
+    report: &Report,
+    to: &str,
+    [from, progress]: [Progress; 2],
+    error: &str,
+) -> bool {
+    let latest = schedule.latest.iter_mut();
+    let same = latest.filter(|latest| latest.due_at == report.due_at);
+    let mut deliveries = same.flat_map(|latest| &mut latest.deliveries);
+    let Some(delivery) = deliveries.find(|one| one.to == to && one.progress == from) else {
+        return false;
+    };
+    delivery.progress = progress;
+    error.clone_into(&mut delivery.error);
+    true
+}

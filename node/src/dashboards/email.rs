@@ -1,0 +1,190 @@
+//! Renders a computed dashboard as an email, in HTML and plain text. It uses tables and inline styles only, and names no
+//! customers unless a card groups by a variable that does.
+
+use crate::notify::Message;
+use sojourn_journey::template::escape_html;
+use sojourn_proto::v1::{
+    CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, RunDashboardResponse,
+};
+
+/// The most rows and columns of a card that an email shows, including totals.
+const ROWS: usize = 32;
+const COLUMNS: usize = 10;
+/// The width of the longest bar in pixels.
+const BAR_WIDTH: f64 = 160.0;
+
+const CELL_STYLE: &str = "padding:4px 8px;border-bottom:1px solid #e4e4e7";
+const NOTE_STYLE: &str = "margin:4px 0;color:#52525b;font-size:13px";
+
+/// The same content in both formats.
+#[derive(Default)]
+struct Body {
+    text: String,
+    html: String,
+}
+
+pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
+    let mut body = Body::default();
+    body.line("h1", "margin:0;font-size:22px", &result.title);
+    body.note(&format!("Period: {} ({})", result.period, result.time_zone));
+    if !result.missing_shards.is_empty() {
+        body.note("These numbers are incomplete, because some shards were unavailable.");
+    }
+    if result.dropped > 0 {
+        body.note("Only the latest 4,096 events of each customer are counted.");
+    }
+    for card in &result.cards {
+        body.card(card);
+    }
+    body.text += &format!("\nOpen the dashboard: {link}\n");
+    body.html += &format!(
+        r#"<p style="margin-top:28px"><a href="{}">Open the dashboard</a></p>"#,
+        escape_html(link)
+    );
+    body.note("To change or stop this report, open the dashboard and choose Email.");
+    let html = format!(
+        r#"<!doctype html><html lang="en"><head><meta charset="utf-8"></head><body style="max-width:720px;margin:16px auto;font:14px/1.4 system-ui,sans-serif;color:#18181b">{}</body></html>"#,
+        body.html
+    );
+    Message {
+        subject: format!("{}: {}", result.title, result.period),
+        text: body.text,
+        html: Some(html),
+    }
+}
+
+impl Body {
+    fn line(&mut self, tag: &str, style: &str, text: &str) {
+        self.text += &format!("{text}\n");
+        self.html += &format!("<{tag} style=\"{style}\">{}</{tag}>\n", escape_html(text));
+    }
+
+    fn note(&mut self, text: &str) {
+        self.line("p", NOTE_STYLE, text);
+    }
+
+    fn card(&mut self, card: &CardResult) {
+        self.text.push('\n');
+        self.line("h2", "margin:28px 0 0;font-size:16px", &card.title);
+        if !card.error.is_empty() {
+            self.note(&format!("This card could not be computed: {}", card.error));
+            return;
+        }
+        self.note(&format!("{}; {}", card.metric, card.scope));
+        if card.r#type == "number" {
+            let cell = card.rows.first().and_then(|row| row.cells.first());
+            let number = cell.map(value).unwrap_or_default();
+            self.line("p", "margin:0;font-size:28px;font-weight:600", &number);
+        } else {
+            self.table(card);
+        }
+        for warning in &card.warnings {
+            self.note(&format!("Note: {warning}"));
+        }
+    }
+
+    fn table(&mut self, card: &CardResult) {
+        let blank = CardHeading::default();
+        let headings = card.rows.iter().map(|row| row.heading.as_ref());
+        let headings: Vec<&CardHeading> = headings.map(|one| one.unwrap_or(&blank)).collect();
+        let rows = selection(&headings, ROWS);
+        let columns = selection(&Vec::from_iter(&card.columns), COLUMNS);
+        let has_bars =
+            card.columns.len() == 1 || (card.r#type == "funnel" && card.row_heading == "Step");
+        let bar = |at: usize| {
+            let value = card.rows[at].cells.first().and_then(|cell| cell.value);
+            value.filter(|_| has_bars && headings[at].kind() != CardHeadingKind::Total)
+        };
+        let longest = rows.iter().filter_map(|at| bar(*at)).fold(0.0, f64::max);
+
+        let mut lines = vec![vec![card.row_heading.clone()]];
+        lines[0].extend(columns.iter().map(|at| label(&card.columns[*at])));
+        self.html += "<table style=\"border-collapse:collapse\">\n";
+        self.html_row("th", &lines[0], None);
+        for at in rows.iter().copied() {
+            let line = row(headings[at], &card.rows[at], &columns);
+            let width = bar(at).filter(|value| *value > 0.0);
+            self.html_row("td", &line, width.map(|value| BAR_WIDTH * value / longest));
+            lines.push(line);
+        }
+        self.html += "</table>\n";
+        self.text_table(&lines);
+        if lines.iter().flatten().any(|text| text.ends_with(" *")) {
+            self.note("* Incomplete period.");
+        }
+        if rows.len() < card.rows.len() || columns.len() < card.columns.len() {
+            self.note("This table is shortened. The dashboard has all rows and columns.");
+        }
+    }
+
+    fn html_row(&mut self, tag: &str, cells: &[String], bar: Option<f64>) {
+        self.html += "<tr>";
+        for (at, cell) in cells.iter().enumerate() {
+            let (align, cell) = (if at == 0 { "left" } else { "right" }, escape_html(cell));
+            self.html += &format!(r#"<{tag} align="{align}" style="{CELL_STYLE}">{cell}</{tag}>"#);
+        }
+        if let Some(width) = bar {
+            self.html += &format!(
+                r#"<td><div style="width:{width:.0}px;height:10px;background:#4f6bed"></div></td>"#
+            );
+        }
+        self.html += "</tr>\n";
+    }
+
+    fn text_table(&mut self, lines: &[Vec<String>]) {
+        let width = |at: usize| {
+            let cells = lines.iter().filter_map(|line| line.get(at));
+            cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+        };
+        let widths: Vec<usize> = (0..=COLUMNS).map(width).collect();
+        for line in lines {
+            for (at, (cell, width)) in line.iter().zip(widths.iter().copied()).enumerate() {
+                self.text += &match at {
+                    0 => format!("{cell:<width$}"),
+                    _ => format!("  {cell:>width$}"),
+                };
+            }
+            self.text.push('\n');
+        }
+    }
+}
+
+/// The positions of at most `limit` rows or columns: the newest periods, or else the first ones and the last.
+fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
+    let count = headings.len();
+    if count <= limit {
+        return (0..count).collect();
+    }
+    match headings
+        .iter()
+        .any(|one| one.kind() == CardHeadingKind::Time)
+    {
+        true => (count - limit..count).collect(),
+        false => (0..limit - 1).chain([count - 1]).collect(),
+    }
+}
+
+fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
+    let cells = columns.iter().filter_map(|at| row.cells.get(*at));
+    std::iter::once(label(heading))
+        .chain(cells.map(value))
+        .collect()
+}
+
+/// A heading on one line of bounded length, whatever a variable's value holds.
+fn label(heading: &CardHeading) -> String {
+    let characters = heading.label.chars().take(80);
+    let line = characters.map(|c| if c.is_control() { ' ' } else { c });
+    marked(line.collect(), heading.incomplete)
+}
+
+fn value(cell: &CardCell) -> String {
+    match cell.value {
+        Some(_) => marked(cell.text.clone(), cell.incomplete),
+        None => "–".to_owned(),
+    }
+}
+
+fn marked(text: String, is_incomplete: bool) -> String {
+    if is_incomplete { text + " *" } else { text }
+}

@@ -1,0 +1,83 @@
+//! Decides which addresses a dashboard may be emailed to.
+//!
+//! A *reader* is a person who could open the dashboard in the console. Any other address is a *guest*, and adding one
+//! takes `workspace.write`.
+
+use crate::access::Caller;
+use crate::{errors, limits, notify};
+use sojourn_engine::access::{AccessState, Permission};
+use tonic::{Code, Status};
+
+/// What it takes to see a dashboard's numbers.
+const TO_READ: [Permission; 2] = [Permission::ReportsRead, Permission::PathsRead];
+
+/// Validates a list of addresses and removes repeats.
+///
+/// # Errors
+/// The list is empty or too long, or an entry is not a bare email address.
+pub(crate) fn validate(to: &[String]) -> Result<Vec<String>, Status> {
+    let limit = limits::DASHBOARD_RECIPIENTS;
+    if !(1..=limit).contains(&to.len()) {
+        let why = format!("expected 1 to {limit} recipients; use a mailing list for more");
+        return Err(errors::invalid_field("to", why));
+    }
+    let mut addresses: Vec<String> = Vec::new();
+    for given in to {
+        let address =
+            notify::check_address(given).map_err(|why| errors::invalid_field("to", why))?;
+        if address.contains('<') {
+            let why = "give each recipient as an address alone, without a name";
+            return Err(errors::invalid_field("to", why));
+        }
+        if !addresses.iter().any(|known| is_same(known, &address)) {
+            addresses.push(address);
+        }
+    }
+    Ok(addresses)
+}
+
+/// Checks that the caller may send the workspace's dashboards to these addresses, and returns the guests among them.
+/// `approved` are guests that someone with the permission has already added.
+///
+/// # Errors
+/// The caller cannot read dashboards, or may not add a guest.
+pub(crate) fn authorize(
+    access: &AccessState,
+    caller: &Caller,
+    workspace: &str,
+    to: &[String],
+    approved: &[String],
+) -> Result<Vec<String>, Status> {
+    for permission in TO_READ {
+        caller.require(access, permission, workspace)?;
+    }
+    let guests = to.iter().filter(|to| !is_reader(access, workspace, to));
+    let guests: Vec<String> = guests.cloned().collect();
+    let permissions = caller.permissions(access, workspace);
+    let mut added = guests.iter();
+    match added.find(|guest| !approved.iter().any(|known| is_same(known, guest))) {
+        Some(guest) if !permissions.contains(Permission::WorkspaceWrite) => {
+            let text = format!(
+                "{guest} is not a member of workspace {workspace} who can view its reports; sending to other addresses \
+                 needs the permission workspace.write, so ask an administrator to add this recipient"
+            );
+            let code = Code::PermissionDenied;
+            Err(errors::with_reason(code, "permission_denied", text))
+        }
+        Some(_) | None => Ok(guests),
+    }
+}
+
+/// Whether an address belongs to a person who may view the workspace's dashboards.
+pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) -> bool {
+    let mut people = access.principals().filter(|one| one.account.is_none());
+    let person = people.find(|person| is_same(&person.name, address));
+    person.is_some_and(|person| {
+        let held = access.permissions(person, None, workspace);
+        TO_READ.into_iter().all(|needed| held.contains(needed))
+    })
+}
+
+fn is_same(one: &str, other: &str) -> bool {
+    one.eq_ignore_ascii_case(other)
+}
