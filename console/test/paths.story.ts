@@ -313,23 +313,24 @@ test("any figure is a table or lines over time, and a cell opens its customers",
   await user.open(`/w/${space}/`);
   user.begin();
   await user.click(user.link("Analytics"));
-  await user.click(user.button("Conversion by entry week"));
-  expect(user.clicks).toBe(2);
-  await user.page.getByLabel("Goal", { exact: true }).selectOption({ label: "Goal: paid" });
+  await user.click(user.link("Explore"));
+  await user.click(user.button("Conversion by start week"));
+  expect(user.clicks).toBe(3);
+  await user.page.getByLabel("Goal", { exact: true }).selectOption({ label: "paid" });
   const rows = user.page.locator("tbody tr");
   await rows.last().getByText("53 % (53 of 100)").waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Activity by month"));
-  const ordered = rows.filter({ hasText: /^ordered/ });
+  const ordered = rows.filter({ hasText: /^shop\.ordered/ });
   await user.click(ordered.getByRole("link", { name: "83" }).last());
   await user.sees(/^83 customers$/);
   await user.page.goBack();
   await user.page.getByLabel("Columns").selectOption({ label: "Day" });
   await user.click(user.button("Lines"));
-  await user.page.getByRole("img", { name: "Customers, as lines" }).waitFor();
+  await user.page.getByRole("group", { name: "Customers, as lines" }).waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.page.reload();
-  await user.page.getByRole("img", { name: "Customers, as lines" }).waitFor();
+  await user.page.getByRole("group", { name: "Customers, as lines" }).waitFor();
   expect(user.errors).toEqual([]);
 });
 
@@ -367,7 +368,7 @@ test("saved figures are a dashboard", async () => {
   await user.open(`/w/${space}/dashboard`);
   await user.sees("No saved reports yet");
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.link("Open Analytics"));
+  await user.click(user.link("Explore your data"));
   for (const question of ["Busiest hours", "Activity by month"]) {
     await user.click(user.button(question));
     await user.page.locator("tbody tr").first().waitFor();
@@ -376,7 +377,7 @@ test("saved figures are a dashboard", async () => {
     await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }));
     await user.button(`Saved as ${question}`).waitFor();
   }
-  await user.click(user.link("Dashboard"));
+  await user.click(user.link("Saved reports"));
   const hours = user.page.getByRole("region", { name: "Busiest hours" });
   await hours.getByRole("columnheader", { name: "All" }).waitFor();
   const months = user.page.getByRole("region", { name: "Activity by month" });
@@ -466,7 +467,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   await rows.filter({ hasText: "Not set" }).getByText("47").first().waitFor();
   await user.click(rows.filter({ hasText: "yes" }).getByRole("link", { name: "53" }).first());
   await user.sees(/^53 customers$/);
-  await user.sees("bought is yes");
+  await user.sees("Explore · yes");
   await user.page.getByRole("columnheader", { name: "bought" }).waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.open(here);

@@ -86,6 +86,7 @@ const routes = (): Route[] => [
   { page: "paths", stages: "welcome", view: "funnel" },
   { page: "definitions" },
   { page: "definition", name: "trial" },
+  { page: "analytics" },
   { page: "dashboard" },
   { page: "journeys" },
   { page: "journey", name: "welcome", at: "new" },

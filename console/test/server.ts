@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../src/api";
+import { Dashboards } from "../src/api/dashboards";
 import { Suppressions } from "../src/api/suppressions";
 import { Tasks } from "../src/api/tasks";
 import { Templates } from "../src/api/templates";
@@ -29,6 +30,7 @@ export function binary(): string {
 export interface Api {
   cluster: Client<typeof Cluster>;
   customers: Client<typeof Customers>;
+  dashboards: Client<typeof Dashboards>;
   executions: Client<typeof Executions>;
   journeys: Client<typeof Journeys>;
   linking: Client<typeof Linking>;
@@ -56,6 +58,7 @@ export function apiOf(url: string): Api {
   return {
     cluster: createClient(Cluster, transport),
     customers: createClient(Customers, transport),
+    dashboards: createClient(Dashboards, transport),
     executions: createClient(Executions, transport),
     journeys: createClient(Journeys, transport),
     linking: createClient(Linking, transport),

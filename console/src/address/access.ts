@@ -13,6 +13,7 @@ const pageNeeds: Partial<Record<Route["page"], string>> = {
   paths: "paths.read",
   definitions: "paths.read",
   definition: "paths.read",
+  analytics: "reports.read",
   dashboard: "reports.read",
   journeys: "journeys.read",
   journey: "journeys.read",

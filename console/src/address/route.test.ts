@@ -6,6 +6,7 @@ const places: WorkspaceRoute[] = [
   { page: "home", workspace },
   { page: "paths", workspace },
   { page: "paths", workspace, during: "2026-12-01..2026-12-24" },
+  { page: "analytics", workspace, name: "sales", period: "2026-01-01..", zone: "Asia/Tokyo" },
   { page: "definitions", workspace },
   { page: "definition", workspace, name: "trial", title: "Trial & more" },
   {

@@ -43,7 +43,7 @@ export const pathViews = [
 export type PathView = (typeof pathViews)[number];
 export const pathMeasures = ["times", "customers", "median", "p95", "sum"] as const;
 export type PathMeasure = (typeof pathMeasures)[number];
-export const pathFigures = ["customers", "times", "ends", "goal", "wait", "duration"] as const;
+export const pathFigures = ["customers", "times", "ends", "goal", "wait", "duration", "sum", "mean"] as const;
 export type PathFigure = (typeof pathFigures)[number];
 export const funnelModes = ["window", "loose", "strict"] as const;
 export type FunnelMode = (typeof funnelModes)[number];
@@ -99,6 +99,11 @@ export interface PathsPlace {
   rows?: string;
   columns?: string;
   figure?: PathFigure;
+  /** The variable that a sum or mean measures. */
+  variable?: string;
+  /** The report configuration, as JSON, that selects the paths behind a number in Analytics. `label` names the number. */
+  config?: string;
+  label?: string;
 }
 
 /** The paths of a data source as a list in Records. */
@@ -112,6 +117,8 @@ export type Route =
   // `title`: of a definition that is being created
   | { page: "definition"; name: string; title?: string }
   | { page: "export"; journey?: string }
+  // Without a name: the first dashboard. `period` and `zone` override its own.
+  | { page: "analytics"; name?: string; period?: string; zone?: string }
   // figures that somebody saved, of paths that began in a time
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
@@ -178,6 +185,11 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       const [, ...keys] = Object.keys(readPaths(new Taker([]))) as (keyof PathsPlace)[];
       return [`/${place.page}`, pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
     }
+    case "analytics":
+      return [
+        place.name === undefined ? "/analytics" : `/analytics/${name(place.name)}`,
+        pairsOf({ period: place.period, zone: place.zone }),
+      ];
     case "dashboard":
       return ["/dashboard", pairsOf({ since: place.since, until: place.until })];
     case "journeys":
@@ -316,6 +328,9 @@ const readPaths = (taker: Taker): PathsPlace => ({
   rows: taker.text("rows"),
   columns: taker.text("columns"),
   figure: taker.one("figure", pathFigures),
+  variable: taker.text("variable"),
+  config: taker.text("config"),
+  label: taker.text("label"),
 });
 
 function known(path: string[], taker: Taker): Route | undefined {
@@ -346,6 +361,8 @@ function known(path: string[], taker: Taker): Route | undefined {
   if (first === "paths" && second === undefined) return readPaths(taker);
   if (first === "records" && second === undefined) return { ...readPaths(taker), page: "records" };
   if (first === "records" && second === "export") return { page: "export", journey: taker.text("journey") };
+  if (first === "analytics")
+    return { page: "analytics", name: second, period: taker.text("period"), zone: taker.text("zone") };
   if (first === "dashboard" && second === undefined)
     return { page: "dashboard", since: taker.text("since"), until: taker.text("until") };
   if (first === "journeys" && second === undefined) return { page: "journeys" };

@@ -12,7 +12,7 @@ export const reads: Record<string, string> = {
     "Customers.Find Customers.Get Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
     "Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read": "Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Templates.List",
-  "reports.read": "Experiments.Get Journeys.Report Views.List",
+  "reports.read": "Dashboards.List Experiments.Get Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",
   "cluster.read": "Cluster.GetStatus",

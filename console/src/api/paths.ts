@@ -1,5 +1,5 @@
 // The reports of Path Finder, which come as JSON. docs/paths.md says what each figure means.
-import { conditionsOf, rangeOf, thisHour } from "../address/conditions";
+import { conditionOf, conditionsOf, rangeOf, thisHour } from "../address/conditions";
 import { call } from "./client";
 import { Paths } from "./generated/sojourn/v1/paths_pb";
 import { type AskOptions, type Read, keyOf, useAnswer, useRead } from "./read";
@@ -102,41 +102,6 @@ export interface Conformance {
   };
 }
 
-/** A row or a column; without a key it is all others together. */
-export interface PivotKey {
-  key: string | null;
-  others?: number;
-  /** Of a time that happens once. */
-  from?: string;
-  to?: string;
-}
-
-interface Spread {
-  median: number | null;
-}
-
-export interface PivotCell {
-  times: number;
-  cases: number;
-  ended: number;
-  converted?: number;
-  conversion?: number | null;
-  wait: Spread;
-  duration: Spread;
-}
-
-interface PivotRow {
-  cells: (PivotCell | null)[];
-  all: PivotCell | null;
-}
-
-export interface Pivot {
-  rows: PivotKey[];
-  columns: PivotKey[];
-  table: PivotRow[];
-  all: PivotRow;
-}
-
 export interface Reports {
   summary: {
     cases: number;
@@ -163,7 +128,6 @@ export interface Reports {
   cases: { total: number; customers: number; cases: Case[] };
   compare: Compared;
   conformance: Conformance;
-  pivot: Pivot;
 }
 
 export interface Answered<K extends keyof Reports> {
@@ -214,6 +178,8 @@ export interface Whose {
   details?: boolean;
   /** Without the events of these activities. */
   hide?: readonly string[];
+  /** A report configuration, as JSON, that the other keys add to. */
+  config?: string;
   /** Only some of them: see `conditionsOf`. */
   only?: readonly string[];
   since?: string;
@@ -222,16 +188,24 @@ export interface Whose {
   during?: string;
 }
 
+/** The keys of `Whose.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
+function baseOf({ config = "{}" }: Whose): { filter?: unknown; hide?: unknown } {
+  const base: unknown = conditionOf(config);
+  return typeof base === "object" && base !== null ? base : { filter: config };
+}
+
 function configOf(whose: Whose, config: object): string {
-  const filter = conditionsOf(whose);
+  const base = baseOf(whose);
+  const filter = [base.filter ?? [], conditionsOf(whose)].flat();
   const { hide = [], details, during } = whose;
   return JSON.stringify({
     // A number and the list behind it must agree on who still has time.
     as_of: new Date(thisHour()).toISOString(),
     ...(during && { during: rangeOf(during) }),
+    ...base,
     ...config,
     ...(details && { details }),
-    ...(hide.length > 0 && { hide }),
+    ...(hide.length > 0 && { hide: [base.hide ?? [], hide].flat() }),
     ...(filter.length > 0 && { filter }),
   });
 }

@@ -38,11 +38,11 @@ const entries: Entry[] = [
     has: (place) => !isAnalytics(place),
   },
   {
-    to: { page: "paths", view: "figures" },
+    to: { page: "analytics" },
     words: "Analytics",
     icon: "figures",
-    pages: ["paths", "dashboard"],
-    has: (place) => place.page === "dashboard" || isAnalytics(place),
+    pages: ["paths", "analytics", "dashboard"],
+    has: (place) => place.page !== "paths" || isAnalytics(place),
   },
   {
     to: { page: "journeys" },

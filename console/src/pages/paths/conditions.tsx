@@ -246,6 +246,11 @@ export function Conditions({
     change({ [key]: next.length > 0 ? [...new Set(next)] : undefined }, false);
   return (
     <>
+      {place.config !== undefined && (
+        <Chip description="this filter" remove={() => change({ config: undefined, label: undefined }, false)}>
+          {place.label ?? "Selection from Analytics"}
+        </Chip>
+      )}
       {only.map((text) => (
         <Chip
           key={text}

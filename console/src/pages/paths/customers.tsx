@@ -150,7 +150,7 @@ export function CustomersView({ place, names, change }: Pick<ViewProps, "place" 
               />
             )}
           </Panel>
-          <AsCommand>{command(place, top)}</AsCommand>
+          {place.config === undefined && <AsCommand>{command(place, top)}</AsCommand>}
         </>
       )}
     </Shown>

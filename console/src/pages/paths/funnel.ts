@@ -38,7 +38,7 @@ export function suggested({ log }: Ranked): string[] {
   return steps.length > MOST ? [...steps.slice(0, MOST - 1), ...steps.slice(-1)] : steps;
 }
 
-export function moved(steps: readonly string[], from: number, to: number): string[] {
+export function moved<T>(steps: readonly T[], from: number, to: number): T[] {
   const others = steps.filter((_, at) => at !== from);
   return [...others.slice(0, to), ...steps.slice(from, from + 1), ...others.slice(to)];
 }

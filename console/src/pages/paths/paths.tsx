@@ -5,12 +5,13 @@ import { Button, buttonClass, Choice, Empty, Notice, Page, Panel, Shown } from "
 import { many } from "../../words/numbers";
 import { date, micros, span } from "../../words/times";
 import { type Answered, usePathReports } from "../../api/paths";
+import { ExploreView } from "./analytics/explore";
+import { Tabs } from "./analytics/tabs";
 import { type Log, rank } from "./choose";
 import { CompareView } from "./compareview";
 import { Conditions } from "./conditions";
 import { ConformanceView } from "./conformanceview";
 import { CustomersView } from "./customers";
-import { FiguresView } from "./figuresview";
 import { FlowView } from "./flowview";
 import { FunnelView } from "./funnelview";
 import { MapView } from "./map";
@@ -130,7 +131,7 @@ const shows: Record<PathView, ComponentType<ViewProps>> = {
   customers: CustomersView,
   compare: CompareView,
   conformance: ConformanceView,
-  figures: FiguresView,
+  figures: ExploreView,
 };
 
 export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { page: "paths" }> }) {
@@ -144,7 +145,9 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   const View = shows[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
-  const narrowed = [place.only, place.hide, place.since, place.until, place.during].some((part) => part !== undefined);
+  const narrowed = [place.config, place.only, place.hide, place.since, place.until, place.during].some(
+    (part) => part !== undefined,
+  );
   return (
     <Page
       title={title}
@@ -156,6 +159,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
       }
       beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}
     >
+      {view === "figures" && <Tabs place={place} />}
       <div className={style.bar}>
         {log && !empty && (
           <Choice
@@ -165,7 +169,6 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
             choose={(next) => change({ view: next === "map" ? undefined : next }, false)}
           />
         )}
-        {view === "figures" && <Link to={{ page: "dashboard" }}>Dashboard</Link>}
       </div>
       <div className={style.controls}>
         <Source place={place} />
@@ -191,7 +194,15 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
                     look="primary"
                     onClick={() =>
                       change(
-                        { only: undefined, hide: undefined, since: undefined, until: undefined, during: undefined },
+                        {
+                          config: undefined,
+                          label: undefined,
+                          only: undefined,
+                          hide: undefined,
+                          since: undefined,
+                          until: undefined,
+                          during: undefined,
+                        },
                         false,
                       )
                     }

@@ -1,0 +1,74 @@
+// Dashboards and their computed cards. docs/analytics.md describes the keys.
+import { call } from "./client";
+import { type Dashboard, Dashboards } from "./generated/sojourn/v1/dashboards_pb";
+import { type AskOptions, keyOf, queries, useAnswer, useRead } from "./read";
+
+export * from "./generated/sojourn/v1/dashboards_pb";
+
+export type CardType = "number" | "bar" | "line" | "pivot" | "funnel" | "cohort" | "attribution";
+export type Metric = "paths" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
+
+export interface Card {
+  title: string;
+  type: CardType;
+  wide?: boolean;
+  paths?: string;
+  stages_of?: string;
+  signals_of?: string;
+  version?: number;
+  details?: boolean;
+  hide?: readonly string[];
+  filter?: readonly unknown[];
+  goals?: readonly string[];
+  variables?: Readonly<Record<string, string>>;
+  period?: string;
+  period_of?: "starts" | "events";
+  metric?: Metric;
+  variable?: string;
+  activities?: readonly string[];
+  by?: string;
+  split?: string;
+  steps?: readonly (string | readonly string[])[];
+  window?: string;
+  step_windows?: readonly (string | null)[];
+  strict?: boolean;
+  periods?: number;
+  model?: string;
+  channels?: readonly string[];
+}
+
+export interface Definition {
+  position?: number;
+  period?: string;
+  time_zone?: string;
+  cards: readonly Card[];
+}
+
+/** The most cards that a dashboard can have. */
+export const mostCards = 50;
+
+export const definitionOf = ({ definition }: Dashboard): Definition =>
+  (JSON.parse(definition) as Definition | null) ?? { cards: [] };
+
+export const useDashboards = (workspace: string) => useRead(Dashboards.method.list, { workspace }, { every: 15_000 });
+
+interface Run {
+  workspace: string;
+  cards: readonly Card[];
+  period?: string;
+  timeZone?: string;
+}
+
+/** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
+export function useCards({ workspace, cards, period, timeZone }: Run, options: AskOptions = {}) {
+  const request = { workspace, text: JSON.stringify({ dashboard: "cards", cards }), period, timeZone };
+  const run = async (signal: AbortSignal) => ({
+    cards,
+    result: await call(Dashboards.method.run, request, signal, 30_000),
+  });
+  return useAnswer(keyOf(Dashboards.method.run, request), run, { every: 30_000, ...options });
+}
+
+/** Reloads the list after a change. Cards are recomputed only if they have changed. */
+export const refreshDashboards = () =>
+  queries.invalidateQueries({ queryKey: [Dashboards.typeName, Dashboards.method.list.name] });

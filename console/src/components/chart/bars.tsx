@@ -1,0 +1,37 @@
+// Vertical bars over time. Several series stand side by side, because their values need not add up.
+import { type ChartProps, colourOf, Legend, Mark, Plot, scaleOf, space, useWidth } from "./axes";
+import style from "./chart.module.css";
+
+export function Bars(chart: ChartProps) {
+  const { places, series } = chart;
+  const [frame, width] = useWidth();
+  const end = width - 12;
+  const scale = scaleOf(series);
+  const slot = (end - space.left) / Math.max(1, places.length);
+  const bar = Math.min(48, (slot * 0.8) / Math.max(1, series.length));
+  const x = (at: number) => space.left + slot * (at + 0.5);
+  return (
+    <div ref={frame} className={style.frame}>
+      <Plot chart={chart} width={width} end={end} x={x} scale={scale}>
+        {[...series.entries()].map(([index, { values }]) => (
+          <g key={index} className={style.series} style={colourOf(index)}>
+            {[...values.entries()].map(
+              ([at, value]) =>
+                value !== null && (
+                  <Mark key={at} chart={chart} of={index} at={at}>
+                    <rect
+                      x={x(at) + bar * (index - series.length / 2)}
+                      y={scale.y(Math.max(0, value))}
+                      width={Math.max(0, bar)}
+                      height={Math.abs(scale.y(value) - scale.y(0))}
+                    />
+                  </Mark>
+                ),
+            )}
+          </g>
+        ))}
+      </Plot>
+      {series.length > 1 && <Legend names={series.map(({ name }) => name)} />}
+    </div>
+  );
+}

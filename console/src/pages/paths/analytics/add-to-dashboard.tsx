@@ -1,0 +1,51 @@
+// Adds a report from Explore to a dashboard.
+import { useState } from "react";
+import { go, type PathsPlace } from "../../../address";
+import { useDashboards } from "../../../api/dashboards";
+import { Decision, SelectField, TextField } from "../../../components";
+import { bind } from "../../../components/submit";
+import { save } from "./edits";
+import { optionsOf } from "./fields";
+import { cardOf } from "./places";
+import { create } from "./settings";
+
+export default function AddToDashboard({
+  place,
+  close,
+}: {
+  place: PathsPlace & { workspace: string };
+  close: () => void;
+}) {
+  const { workspace } = place;
+  const all = useDashboards(workspace).data?.dashboards;
+  const [title, setTitle] = useState("");
+  const [chosen, setChosen] = useState<string>();
+  const [newTitle, setNewTitle] = useState("");
+  const name = chosen ?? all?.[0]?.name ?? "";
+  const dashboard = all?.find((one) => one.name === name);
+  const act = async () => {
+    const card = cardOf(title.trim(), { ...place, since: undefined, until: undefined });
+    delete card.period;
+    if (!dashboard) return create(workspace, all ?? [], newTitle.trim(), card);
+    await save(workspace, dashboard, { add: card });
+    return go({ page: "analytics", name });
+  };
+  return (
+    <Decision
+      title="Add to a dashboard"
+      verb="Add card"
+      ready={all !== undefined}
+      needs={[...(title.trim() ? [] : ["a title"]), ...(dashboard || newTitle.trim() ? [] : ["a dashboard name"])]}
+      close={close}
+      act={act}
+      done="Card added"
+    >
+      <TextField data-first label="Card title" maxLength={100} {...bind(title, setTitle)} />
+      <SelectField label="Dashboard" hint="The card will follow the dashboard’s period." {...bind(name, setChosen)}>
+        {optionsOf((all ?? []).map((one) => [one.name, one.title]))}
+        <option value="">New dashboard…</option>
+      </SelectField>
+      {!dashboard && <TextField label="Dashboard name" maxLength={100} {...bind(newTitle, setNewTitle)} />}
+    </Decision>
+  );
+}

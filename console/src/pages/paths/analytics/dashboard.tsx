@@ -1,0 +1,192 @@
+// A dashboard, with its period, its cards and the controls that edit it.
+import { useEffect, useState } from "react";
+import { go, type WorkspaceRoute } from "../../../address";
+import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/dashboards";
+import { Button, Decision, Empty, IconButton, Notice, Page, Panel, Shown, TroubleBox } from "../../../components";
+import { type ApiError, Failed } from "../../../words/api-error";
+import style from "./analytics.module.css";
+import { CardEditor } from "./editor";
+import { type Edit, save } from "./edits";
+import { EmailDialog } from "./email";
+import { CardGrid } from "./grid";
+import { PeriodFields, ZoneField } from "./period";
+import { DeleteDashboard, NewDashboard, Settings } from "./settings";
+import { Tabs, useSavedReports } from "./tabs";
+
+type Place = Extract<WorkspaceRoute, { page: "analytics" }>;
+
+/** The dialog that is open. One about a card remembers the dashboard as it was then. */
+type Open =
+  | { dialog: "email" | "settings" | "delete" }
+  | { dialog: "add"; card: Card }
+  | { dialog: "edit" | "remove"; card: Card; at: number; from: Dashboard };
+
+function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; all: readonly Dashboard[] }) {
+  const { workspace } = place;
+  const { cards, ...defaults } = definitionOf(dashboard);
+  const [open, setOpen] = useState<Open>();
+  const [isEditing, setEditing] = useState(false);
+  const [trouble, setTrouble] = useState<ApiError>();
+  const [warning, setWarning] = useState("");
+  const when = { period: place.period ?? defaults.period ?? "all", timeZone: place.zone ?? defaults.time_zone };
+  const show = (next: Partial<Place>) => go({ ...place, name: dashboard.name, ...next }, true);
+  const close = () => setOpen(undefined);
+  const common = { workspace, dashboard, close };
+
+  // A colleague's change to another card is no conflict.
+  const saveCard = ({ card, at, from }: Extract<Open, { at: number }>, edit: Edit) =>
+    save(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
+  const move = (at: number, to: number) => {
+    setTrouble(undefined);
+    save(workspace, dashboard, { move: at, to }).catch((error: unknown) => {
+      if (!(error instanceof Failed)) throw error;
+      setTrouble(error.trouble);
+    });
+  };
+  const addCard = (
+    <Button
+      look="primary"
+      needs="reports.write"
+      disabled={cards.length >= mostCards}
+      onClick={() => {
+        const { paths, stages_of, signals_of } = cards.at(-1) ?? {};
+        setOpen({ dialog: "add", card: { title: "", type: "number", paths, stages_of, signals_of } });
+      }}
+    >
+      Add card
+    </Button>
+  );
+  const tools = (at: number) => {
+    const card = cards[at];
+    if (!card) return null;
+    const about = (dialog: "edit" | "remove") => () => setOpen({ dialog, card, at, from: dashboard });
+    const { title } = card;
+    return (
+      <>
+        <IconButton
+          small
+          icon="back"
+          label={`Move ${title} earlier`}
+          disabled={at === 0}
+          onClick={() => move(at, at - 1)}
+        />
+        <IconButton
+          small
+          icon="right"
+          label={`Move ${title} later`}
+          disabled={at === cards.length - 1}
+          onClick={() => move(at, at + 1)}
+        />
+        <IconButton small icon="settings" label={`Edit ${title}`} onClick={about("edit")} />
+        <IconButton small icon="copy" label={`Duplicate ${title}`} onClick={() => setOpen({ dialog: "add", card })} />
+        <IconButton small icon="trash" label={`Remove ${title}`} onClick={about("remove")} />
+      </>
+    );
+  };
+  const hasFailed = dashboard.schedule?.deliveries.some(({ error }) => error !== "");
+  return (
+    <>
+      <div className={style.toolbar}>
+        <PeriodFields label="Period" value={when.period} set={(period) => show({ period })} />
+        <ZoneField
+          label="Time zone"
+          unset={defaults.time_zone === undefined ? "Workspace time zone" : undefined}
+          value={when.timeZone}
+          set={(zone) => show({ zone })}
+        />
+        <span className={`${style.inline} ${style.apart}`}>
+          <Button needs="reports.write" onClick={() => setOpen({ dialog: "email" })}>
+            {dashboard.schedule ? "Email (scheduled)" : "Email"}
+          </Button>
+          <Button needs="reports.write" onClick={() => setOpen({ dialog: "settings" })}>
+            Settings
+          </Button>
+          {cards.length > 0 && (
+            <>
+              <Button needs="reports.write" onClick={() => setEditing(!isEditing)}>
+                {isEditing ? "Done" : "Edit cards"}
+              </Button>
+              {addCard}
+            </>
+          )}
+        </span>
+      </div>
+      {trouble && <TroubleBox trouble={trouble} />}
+      {warning && <Notice tone="warn">The schedule is saved, but {warning}.</Notice>}
+      {hasFailed && (
+        <Notice tone="warn">The latest email report has not reached every recipient. Email has the details.</Notice>
+      )}
+      {cards.length === 0 ? (
+        <Panel>
+          <Empty title="No cards yet" action={addCard}>
+            A card shows a number, chart, table, funnel, cohorts or attribution.
+          </Empty>
+        </Panel>
+      ) : (
+        <CardGrid workspace={workspace} cards={cards} {...when} tools={isEditing ? tools : undefined} />
+      )}
+      {(open?.dialog === "add" || open?.dialog === "edit") && (
+        <CardEditor
+          workspace={workspace}
+          {...when}
+          initial={open.card}
+          isNew={open.dialog === "add"}
+          save={(card) =>
+            "at" in open ? saveCard(open, { replace: open.at, card }) : save(workspace, dashboard, { add: card })
+          }
+          close={close}
+        />
+      )}
+      {open?.dialog === "remove" && (
+        <Decision
+          danger
+          title={`Remove ${open.card.title}?`}
+          verb="Remove card"
+          close={close}
+          act={() => saveCard(open, { remove: open.at })}
+          done="Card removed"
+        >
+          <p>The card is removed from this dashboard and its email reports.</p>
+        </Decision>
+      )}
+      {open?.dialog === "email" && <EmailDialog {...common} {...when} warn={setWarning} />}
+      {open?.dialog === "settings" && <Settings {...common} all={all} remove={() => setOpen({ dialog: "delete" })} />}
+      {open?.dialog === "delete" && <DeleteDashboard {...common} />}
+    </>
+  );
+}
+
+export default function Analytics({ place }: { place: Place }) {
+  const { workspace, name } = place;
+  const read = useDashboards(workspace);
+  const all = read.data?.dashboards ?? [];
+  const dashboard = name === undefined ? all[0] : all.find((one) => one.name === name);
+  const hasOnlySaved = Boolean(useSavedReports(workspace).data?.length) && read.data?.dashboards.length === 0;
+  useEffect(() => {
+    if (hasOnlySaved && name === undefined) go({ page: "dashboard" }, true);
+  }, [hasOnlySaved, name]);
+  return (
+    <Page title="Analytics" named={dashboard?.title ?? "Analytics"} actions={<NewDashboard workspace={workspace} />}>
+      <Tabs place={place} current={dashboard?.name} />
+      <Shown read={read} lines={8}>
+        {() =>
+          dashboard ? (
+            <Board key={`${workspace} ${dashboard.name}`} place={place} dashboard={dashboard} all={all} />
+          ) : (
+            <Panel>
+              {name === undefined ? (
+                <Empty title="No dashboards yet" command="sojourn dashboard put dashboard.yaml">
+                  A dashboard puts numbers, charts and funnels on one page, and can be emailed on a schedule.
+                </Empty>
+              ) : (
+                <Empty title={`There is no dashboard “${name}”`}>
+                  It may have been deleted. Choose another one above.
+                </Empty>
+              )}
+            </Panel>
+          )
+        }
+      </Shown>
+    </Page>
+  );
+}

@@ -1,0 +1,45 @@
+// Edits a dashboard's file. Comments and the parts that don't change are kept.
+import { isSeq, parseDocument } from "yaml";
+import { change } from "../../../api/client";
+import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/dashboards";
+import { Failed, refusal } from "../../../words/api-error";
+import { myName } from "../../../words/me";
+
+export type Edit =
+  /** Sets top-level keys, and removes those that are `undefined`. */
+  | { set: Record<string, string | number | undefined> }
+  | { add: Card }
+  | { replace: number; card: Card }
+  | { remove: number }
+  | { move: number; to: number };
+
+export function edited(text: string, edit: Edit): string {
+  // With YAML 1.1's rules too, words such as "No" are quoted.
+  const document = parseDocument(text, { compat: "yaml-1.1" });
+  if ("set" in edit) {
+    for (const [key, value] of Object.entries(edit.set)) {
+      if (value === undefined) document.delete(key);
+      else document.set(key, document.createNode(value));
+    }
+  } else {
+    if (!isSeq(document.get("cards"))) document.set("cards", document.createNode([]));
+    const list = document.get("cards");
+    const cards = isSeq(list) ? list.items : [];
+    if ("add" in edit) cards.push(document.createNode(edit.add));
+    else if ("replace" in edit) cards[edit.replace] = document.createNode(edit.card);
+    else if ("remove" in edit) cards.splice(edit.remove, 1);
+    else cards.splice(edit.to, 0, ...cards.splice(edit.move, 1));
+  }
+  return document.toString({ lineWidth: 0 });
+}
+
+/** Saves an edit, unless someone else has changed the dashboard. Revision 0 creates it. Rejects with `Failed`. */
+export async function save(workspace: string, { text, revision }: Pick<Dashboard, "text" | "revision">, edit: Edit) {
+  const request = { workspace, text: edited(text, edit), expectedRevision: revision, actor: myName() };
+  const { saved } = await change(Dashboards.method.put, request);
+  await refreshDashboards();
+  if (!saved) {
+    const advice = "Nothing was saved. Check their version, then make your change again.";
+    throw new Failed(refusal("Someone else has just changed this dashboard", advice));
+  }
+}

@@ -1,0 +1,129 @@
+// The dialog that emails a dashboard now or on a schedule.
+import { useState } from "react";
+import { change } from "../../../api/client";
+import {
+  type Dashboard,
+  type DashboardDelivery,
+  Dashboards,
+  type DashboardSchedule,
+  refreshDashboards,
+} from "../../../api/dashboards";
+import { Button, Choice, Decision, Notice, SelectField, TextArea, TextField, TroubleBox } from "../../../components";
+import { bind, useSubmit } from "../../../components/submit";
+import { Failed, refusal } from "../../../words/api-error";
+import { myName } from "../../../words/me";
+import { moment } from "../../../words/times";
+import style from "./analytics.module.css";
+import { optionsOf } from "./fields";
+import { ZoneField } from "./period";
+
+const frequencies = [
+  ["now", "Once, now"],
+  ["day", "Daily"],
+  ["week", "Weekly"],
+  ["month", "Monthly"],
+] as const;
+type Frequency = (typeof frequencies)[number][0];
+
+const weekdays = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+const monthDays = Array.from({ length: 31 }, (_, at) => (at < 28 ? `${at + 1}` : `${at + 1}, or the last day`));
+
+const failure = ({ to, error }: DashboardDelivery) => `${to}: ${error}`;
+
+function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => Promise<void> }) {
+  const { busy, trouble, submit } = useSubmit(stop);
+  const failed = schedule.deliveries.filter(({ error }) => error !== "");
+  return (
+    <>
+      <Notice tone={failed.length > 0 ? "warn" : "good"}>
+        <p>The next report is due {moment(schedule.nextAt)}.</p>
+        {schedule.lastAt !== undefined && <p>The latest was due {moment(schedule.lastAt)}.</p>}
+        {failed.map((delivery) => (
+          <p key={delivery.to}>Not sent to {failure(delivery)}</p>
+        ))}
+        <Button small disabled={busy} onClick={submit}>
+          Stop scheduled emails
+        </Button>
+      </Notice>
+      {trouble && <TroubleBox trouble={trouble} />}
+    </>
+  );
+}
+
+interface EmailProps {
+  workspace: string;
+  dashboard: Dashboard;
+  /** The period and time zone on the screen, which an email sent now uses too. */
+  period: string | undefined;
+  timeZone: string | undefined;
+  /** Shows a warning after the dialog has closed. */
+  warn: (text: string) => void;
+  close: () => void;
+}
+
+export function EmailDialog({ workspace, dashboard: { name, schedule }, period, timeZone, warn, close }: EmailProps) {
+  const [recipients, setRecipients] = useState(schedule?.to.join(", ") ?? "");
+  const [every, setEvery] = useState((schedule?.every ?? "now") as Frequency);
+  const [day, setDay] = useState(String(schedule?.day ?? 1));
+  const [at, setAt] = useState(schedule?.at ?? "08:00");
+  const [zone, setZone] = useState(schedule?.timeZone);
+  const to = recipients.split(/[\s,;]+/).filter(Boolean);
+  const send = async () => {
+    const { deliveries } = await change(Dashboards.method.send, { workspace, name, to, period, timeZone }, 60_000);
+    const failed = deliveries.filter(({ sent }) => !sent);
+    if (failed.length === 0) return;
+    // Sending again must not repeat the emails that arrived.
+    setRecipients(failed.map((delivery) => delivery.to).join(", "));
+    throw new Failed(refusal("The report did not reach every recipient", failed.map(failure).join("; ")));
+  };
+  const put = async (next?: { to: string[]; every: string; day: number; at: string; timeZone?: string }) => {
+    const { warning } = await change(Dashboards.method.schedule, { workspace, name, schedule: next, actor: myName() });
+    warn(warning);
+    await refreshDashboards();
+  };
+  const isNow = every === "now";
+  return (
+    <Decision
+      title="Email this dashboard"
+      verb={isNow ? "Send now" : "Save schedule"}
+      needs={to.length === 0 ? ["a recipient"] : []}
+      close={close}
+      act={isNow ? send : () => put({ to, every, day: Number(day), at, timeZone: zone })}
+      done={isNow ? "Report sent" : "Schedule saved"}
+    >
+      {schedule && <Current schedule={schedule} stop={() => put().then(close)} />}
+      <TextArea
+        data-first
+        label="Recipients"
+        rows={2}
+        hint="Email addresses, separated by commas. Only administrators can add people outside this workspace."
+        {...bind(recipients, setRecipients)}
+      />
+      <Choice
+        label="How often"
+        value={every}
+        options={frequencies}
+        choose={(next) => {
+          setEvery(next);
+          setDay("1");
+        }}
+      />
+      {!isNow && (
+        <div className={style.fields}>
+          {every !== "day" && (
+            <SelectField label="Day" {...bind(day, setDay)}>
+              {optionsOf((every === "week" ? weekdays : monthDays).map((label, index) => [`${index + 1}`, label]))}
+            </SelectField>
+          )}
+          <TextField label="Time" type="time" required {...bind(at, setAt)} />
+          <ZoneField label="Time zone" unset="Same as the dashboard" value={zone} set={setZone} />
+        </div>
+      )}
+      <p className={style.details}>
+        {isNow
+          ? "The report covers the period that you are viewing."
+          : "Each report covers the dashboard’s default period. To report on the week or month that has just ended, choose it in Settings."}
+      </p>
+    </Decision>
+  );
+}

@@ -1,0 +1,75 @@
+// Lays out cards, which are computed together.
+import { type ReactNode, useState } from "react";
+import { type Card, useCards } from "../../../api/dashboards";
+import { Button, Panel, Shown, TroubleBox } from "../../../components";
+import style from "./analytics.module.css";
+import { CardView, isDrawn, Omissions } from "./card-view";
+import type { Computed } from "./cells";
+
+function CardPanel({ title, tools, ...of }: Computed & { title: ReactNode; tools: ReactNode }) {
+  const [asTable, setAsTable] = useState(false);
+  const { card, result } = of;
+  const toggle = isDrawn(card) && result.error === "" && (
+    <Button small look="quiet" onClick={() => setAsTable(!asTable)}>
+      {asTable ? "Chart" : "Table"}
+    </Button>
+  );
+  return (
+    <div data-size={card.wide ? "wide" : card.type === "number" ? "small" : undefined}>
+      <Panel flush title={title} beside={tools ?? toggle}>
+        <CardView {...of} asTable={asTable} />
+      </Panel>
+    </div>
+  );
+}
+
+interface GridProps {
+  workspace: string;
+  cards: readonly Card[];
+  period: string | undefined;
+  timeZone: string | undefined;
+  /** A card's heading, if it is more than its title. */
+  title?: (at: number) => ReactNode;
+  /** The buttons that edit a card. */
+  tools?: (at: number) => ReactNode;
+}
+
+export function CardGrid({ title, tools, ...run }: GridProps) {
+  const read = useCards(run, { keep: 2 });
+  return (
+    <Shown read={read} lines={8}>
+      {({ cards, result }) => {
+        // While the cards are recomputed after an edit, the previous ones stay on the screen but cannot be edited.
+        const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
+        return (
+          <>
+            {read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />}
+            <Omissions result={result} />
+            <div className={style.grid}>
+              {[...cards.entries()].map(([at, card]) => {
+                const computed = result.cards[at];
+                return (
+                  computed && (
+                    <CardPanel
+                      key={at}
+                      card={card}
+                      result={computed}
+                      title={(isCurrent && title?.(at)) || card.title}
+                      tools={
+                        tools && (
+                          <div className={style.tools} inert={!isCurrent}>
+                            {tools(at)}
+                          </div>
+                        )
+                      }
+                    />
+                  )
+                );
+              })}
+            </div>
+          </>
+        );
+      }}
+    </Shown>
+  );
+}

@@ -1,0 +1,149 @@
+// The dialogs that create a dashboard, change its settings and delete it.
+import { useState } from "react";
+import { go } from "../../../address";
+import { change } from "../../../api/client";
+import {
+  type Card,
+  type Dashboard,
+  Dashboards,
+  definitionOf,
+  refreshDashboards,
+  useDashboards,
+} from "../../../api/dashboards";
+import { Button, Decision, SelectField, TextField } from "../../../components";
+import { bind } from "../../../components/submit";
+import { freeId, slug } from "../../../document/ids";
+import { myName } from "../../../words/me";
+import { zoneName } from "../../../words/times";
+import style from "./analytics.module.css";
+import { edited, save } from "./edits";
+import { optionsOf } from "./fields";
+import { PeriodFields, ZoneField } from "./period";
+
+interface DialogProps {
+  workspace: string;
+  /** All dashboards, in order. */
+  all: readonly Dashboard[];
+  close: () => void;
+}
+
+/** Creates a dashboard after the others, and opens it. */
+export async function create(workspace: string, all: readonly Dashboard[], title: string, first?: Card) {
+  const taken = all.map(({ name }) => name);
+  const name = freeId(slug(title, "dashboard"), taken);
+  const position = Math.max(0, ...all.map((one) => definitionOf(one).position ?? 0)) + 1;
+  const set = { title, position, period: first ? "all" : "90d", time_zone: zoneName() };
+  const text = edited(`dashboard: ${JSON.stringify(name)}\n`, { set });
+  await save(workspace, { text, revision: 0n }, first ? { add: first } : { set: {} });
+  go({ page: "analytics", name });
+}
+
+/** The button that creates a dashboard. */
+export function NewDashboard({ workspace }: { workspace: string }) {
+  const all = useDashboards(workspace).data?.dashboards;
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Button needs="reports.write" look={all?.length === 0 ? "primary" : "plain"} onClick={() => setOpen(true)}>
+        New dashboard
+      </Button>
+      {isOpen && all && <NameDialog workspace={workspace} all={all} close={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function NameDialog({ workspace, all, close }: DialogProps) {
+  const [title, setTitle] = useState("");
+  return (
+    <Decision
+      title="New dashboard"
+      verb="Create dashboard"
+      needs={title.trim() === "" ? ["a name"] : []}
+      close={close}
+      act={() => create(workspace, all, title.trim())}
+      done="Dashboard created"
+    >
+      <TextField
+        data-first
+        label="Name"
+        hint="Everyone who can view this workspace’s reports will see it."
+        maxLength={100}
+        {...bind(title, setTitle)}
+      />
+    </Decision>
+  );
+}
+
+export function Settings({
+  workspace,
+  all,
+  dashboard,
+  close,
+  remove,
+}: DialogProps & { dashboard: Dashboard; remove: () => void }) {
+  const definition = definitionOf(dashboard);
+  const index = all.findIndex(({ name }) => name === dashboard.name);
+  const others = all.toSpliced(index, 1);
+  const [title, setTitle] = useState(dashboard.title);
+  const [period, setPeriod] = useState<string | undefined>(definition.period ?? "all");
+  const [zone, setZone] = useState(definition.time_zone);
+  const [place, setPlace] = useState(String(index));
+  const act = async () => {
+    const isMoved = Number(place) !== index;
+    const position = isMoved ? Number(place) + 1 : definition.position || undefined;
+    await save(workspace, dashboard, { set: { title: title.trim(), period, time_zone: zone, position } });
+    if (isMoved) {
+      const renumbered = others.map((other, at) => [other, at + (at < Number(place) ? 1 : 2)] as const);
+      const changed = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
+      await Promise.all(changed.map(([other, to]) => save(workspace, other, { set: { position: to } })));
+    }
+    go({ page: "analytics", name: dashboard.name }, true);
+  };
+  return (
+    <Decision
+      title="Dashboard settings"
+      verb="Save settings"
+      needs={title.trim() === "" ? ["a name"] : []}
+      close={close}
+      act={act}
+      done="Settings saved"
+    >
+      <TextField data-first label="Name" maxLength={100} {...bind(title, setTitle)} />
+      <div className={style.fields}>
+        <PeriodFields label="Default period" value={period} set={setPeriod} />
+        <ZoneField label="Default time zone" unset="Same as the workspace" value={zone} set={setZone} />
+        {others.length > 0 && (
+          <SelectField label="Position" {...bind(place, setPlace)}>
+            <option value="0">First</option>
+            {optionsOf(others.map((other, at) => [String(at + 1), `After ${other.title}`]))}
+          </SelectField>
+        )}
+      </div>
+      <div>
+        <Button small onClick={remove}>
+          Delete dashboard…
+        </Button>
+      </div>
+    </Decision>
+  );
+}
+
+export function DeleteDashboard({ workspace, dashboard, close }: Omit<DialogProps, "all"> & { dashboard: Dashboard }) {
+  const act = async () => {
+    await change(Dashboards.method.delete, { workspace, name: dashboard.name, actor: myName() });
+    await refreshDashboards();
+    go({ page: "analytics" }, true);
+  };
+  return (
+    <Decision
+      danger
+      title={`Delete ${dashboard.title}?`}
+      verb="Delete dashboard"
+      close={close}
+      act={act}
+      done="Dashboard deleted"
+    >
+      <p>Its cards and its email schedule are deleted for everyone. No customer data is affected.</p>
+    </Decision>
+  );
+}

@@ -1,0 +1,350 @@
+// Dashboards. The expected records are worked out here from the raw events, independently of the server.
+import { join } from "node:path";
+import type { Locator } from "playwright-core";
+import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import type { Card, Metric } from "../src/api/dashboards";
+import { sharedBrowser } from "./browser";
+import { apiOf } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, run, send } from "./world";
+
+const browser = await sharedBrowser();
+const api = apiOf(inject("server"));
+const workspace = `analytics-${run}`;
+const here = `/w/${workspace}/analytics`;
+const [hour, day] = [3_600_000, 86_400_000];
+
+interface Path {
+  who: string;
+  plan?: string;
+  amount?: number;
+  events: { name: string; at: number }[];
+}
+
+const ways = ["ad cart paid", "mail cart", "ad mail cart paid", "cart", "ad", "mail ad cart cart paid", "paid"];
+
+/** Paths around New Year 2024. Half past the hour keeps them clear of every boundary. */
+const paths: Path[] = Array.from({ length: 42 }, (_, n) => ({
+  who: `c${n}@example.com`,
+  plan: [undefined, "pro", "free"][n % 3],
+  amount: n % 4 === 0 ? undefined : n * 10,
+  events: (ways[n % ways.length] ?? "").split(" ").map((name, step) => ({
+    name,
+    at: Date.UTC(2023, 11, 20, 13, 30) + (n % 11) * 2 * day + (n % 4) * hour + step * (1 + (n % 5)) * 25 * hour,
+  })),
+}));
+/** Has only just entered the funnel. */
+const recent: Path = { who: "new@example.com", events: [{ name: "cart", at: Date.now() - 2 * hour }] };
+
+const definition = `
+paths: shop
+goal: paid
+repeats: keep
+ends: { after: never }
+variables: { plan: signal.data.plan, amount: signal.data.amount }
+stages: [${["ad", "mail", "cart", "paid"].map((name) => `{ stage: ${name}, on: shop.${name} }`).join(", ")}]
+`;
+
+const journey = `
+journey: ads
+entry: [{ on: shop.ad }]
+stages: [{ stage: seen, transitions: [{ to: won, on: shop.paid }] }, { stage: won, end: converted }]
+`;
+
+beforeAll(async () => {
+  await api.paths.publishDefinition({ workspace, text: definition, actor: "Ada" });
+  await publish(api, journey, "Ada", workspace);
+  const steps = [...paths, recent].flatMap(({ who, plan, amount, events }) =>
+    events.map(({ name, at }) => ({ who, type: `shop.${name}`, data: { plan, amount }, ago: (Date.now() - at) / day })),
+  );
+  await send(api, steps, workspace);
+});
+afterEach(everybodyLeaves);
+
+/** A period's label in Tokyo. */
+function periodOf(unit: string, at: number): string {
+  const local = new Date(at + 9 * hour);
+  const text = local.toISOString();
+  const thursday = new Date(+local + (3 - ((local.getUTCDay() + 6) % 7)) * day);
+  const week = Math.floor((+thursday - Date.UTC(thursday.getUTCFullYear(), 0)) / (7 * day)) + 1;
+  const labels: Record<string, string> = {
+    hour: `${text.slice(11, 13)}:00`,
+    weekday: local.toLocaleDateString("en", { weekday: "long", timeZone: "UTC" }),
+    day: text.slice(0, 10),
+    week: `${thursday.getUTCFullYear()}-W${String(week).padStart(2, "0")}`,
+    month: text.slice(0, 7),
+    quarter: `${text.slice(0, 4)}-Q${Math.floor(local.getUTCMonth() / 3) + 1}`,
+    year: text.slice(0, 4),
+  };
+  return labels[unit] ?? "";
+}
+
+function labelOf(axis: string, { events, plan }: Path, index: number): string | undefined {
+  if (axis === "activity") return events[index]?.name;
+  if (axis === "next") return events[index + 1]?.name ?? "End of path";
+  if (axis === "first") return events[0]?.name;
+  if (axis === "last") return events.at(-1)?.name;
+  if (axis === "vars.plan") return plan ?? "Not set";
+  const isStart = axis.startsWith("begun_");
+  return periodOf(axis.replace("begun_", ""), events[isStart ? 0 : index]?.at ?? 0);
+}
+
+const has = ({ events }: Path, wanted: string) => events.some(({ name }) => name === wanted);
+
+/** Whether a metric counts a path because of its event at `index`. */
+function counts(metric: Metric, path: Path, index: number): boolean {
+  const isLast = index === path.events.length - 1;
+  if (metric === "drop_offs") return isLast;
+  if (metric === "wait") return !isLast;
+  if (metric === "conversion") return has(path, "paid");
+  return (metric !== "sum" && metric !== "mean") || path.amount !== undefined;
+}
+
+async function show(name: string, cards: Card[], period = "2023-12-01..2024-02-29") {
+  const text = JSON.stringify({ dashboard: name, period, time_zone: "Asia/Tokyo", cards });
+  await api.dashboards.put({ workspace, text, actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  await user.open(`${here}/${name}`);
+  return user;
+}
+
+const card = (user: User, name: string) => user.page.getByRole("region", { name, exact: true });
+
+/** Follows a link, checks that the list has exactly these paths, and returns to the dashboard. */
+async function opens(user: User, link: Locator, expected: readonly Path[], what: string) {
+  expect(expected.length, what).toBeGreaterThan(0);
+  await link.click();
+  const list = user.page.getByRole("table", { name: "Customers, most recently active first" });
+  const listed = async () => (await list.locator("tbody tr td:first-child").allTextContents()).toSorted();
+  await expect.poll(listed, { message: what, timeout: 20_000 }).toEqual(expected.map(({ who }) => who).toSorted());
+  await user.page.goBack();
+}
+
+async function picture(user: User, name: string) {
+  if (process.env.PICTURES)
+    await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
+}
+
+const metrics: Metric[] = ["paths", "events", "drop_offs", "conversion", "wait", "duration", "sum", "mean"];
+const units = ["hour", "weekday", "day", "week", "month", "quarter", "year"];
+const axes = ["activity", "next", "first", "last", "vars.plan", ...units, ...units.map((unit) => `begun_${unit}`)];
+
+test("a cell of every metric and axis opens exactly the records that it counted", async () => {
+  const asked = [
+    ...metrics.map((metric) => ({ metric, by: "activity" })),
+    ...axes.slice(1).map((by, at) => ({ by, metric: metrics[(at + 2) % metrics.length] ?? "paths" })),
+  ];
+  const cards = asked.map(({ metric, by }): Card => {
+    const variable = metric === "sum" || metric === "mean" ? "amount" : undefined;
+    return { title: `${metric} by ${by}`, type: "pivot", paths: "shop", metric, variable, by, split: "vars.plan" };
+  });
+  const user = await show("cells", cards, "..2024-01-31");
+  for (const { metric, by } of asked) {
+    const table = card(user, `${metric} by ${by}`);
+    await table.getByRole("columnheader", { name: "Not set" }).waitFor();
+    const column = (await table.getByRole("columnheader").allTextContents()).indexOf("Not set") + 1;
+    const link = `td:nth-child(${column}) > span > a`;
+    const row = table.locator(`tbody tr:has(${link})`).first();
+    const label = (await row.getByRole("cell").first().textContent())?.replace("*", "");
+    const expected = paths.filter(
+      (path) =>
+        path.plan === undefined &&
+        path.events.some((_, index) => labelOf(by, path, index) === label && counts(metric, path, index)),
+    );
+    if (metric === "paths" || metric === "drop_offs")
+      expect(await row.locator(link).textContent()).toBe(`${expected.length}`);
+    await opens(user, row.locator(link), expected, `${metric} by ${by} at ${label}`);
+  }
+  expect(user.errors).toEqual([]);
+}, 180_000);
+
+test("a number on every type of card opens exactly the records that it counted", async () => {
+  const shop = { paths: "shop" };
+  const funnel = { ...shop, type: "funnel", steps: ["cart", "paid"], window: "3d" } as const;
+  const user = await show("types", [
+    { ...shop, title: "Revenue", type: "number", metric: "sum", variable: "amount", activities: ["paid"] },
+    { ...shop, title: "Rate", type: "number", metric: "conversion" },
+    { ...shop, title: "Plans", type: "bar", by: "vars.plan" },
+    { ...shop, title: "Monthly", type: "bar", by: "month", activities: ["paid"], period_of: "events" },
+    { ...shop, title: "Daily", type: "line", metric: "events", by: "day", period: "2023-03-01..2024-02-29" },
+    { ...funnel, title: "Checkout", period: "all" },
+    { ...funnel, title: "By plan", split: "vars.plan" },
+    { ...shop, title: "Cohorts", type: "cohort", by: "month", periods: 2, period: "all" },
+    { ...shop, title: "Credit", type: "attribution", model: "last_touch", channels: ["ad", "mail"] },
+    { title: "Versions", type: "pivot", stages_of: "ads", by: "version" },
+  ]);
+  const calls: string[] = [];
+  user.page.on("request", (request) => calls.push(request.url()));
+  await user.page.reload();
+  const link = (title: string, name: string | RegExp) => card(user, title).getByRole("link", { name });
+  const cell = (title: string, row: RegExp, column: number) =>
+    card(user, title).getByRole("row", { name: row }).getByRole("cell").nth(column).getByRole("link");
+  const paid = paths.filter((path) => has(path, "paid"));
+  const valued = paid.filter(({ amount }) => amount !== undefined);
+  const revenue = valued.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
+  await link("Revenue", revenue).waitFor();
+  expect(calls.filter((url) => /Dashboards\/Run|Paths\/Report/.test(url))).toHaveLength(1);
+  await picture(user, "analytics-cards");
+  expect(await user.barriers()).toEqual([]);
+
+  await opens(user, link("Revenue", revenue), valued, "a sum");
+  await opens(user, link("Rate", /%/), paid, "a rate");
+  await opens(user, link("Rate", "42"), paths, "the base of a rate");
+  const pro = card(user, "Plans").locator("dl > div", { hasText: "pro" }).getByRole("link");
+  await opens(
+    user,
+    pro,
+    paths.filter(({ plan }) => plan === "pro"),
+    "a bar",
+  );
+  const inJanuary = ({ at }: Path["events"][number]) => periodOf("month", at) === "2024-01";
+  const january = paths.filter(({ events }) => events.some((event) => event.name === "paid" && inJanuary(event)));
+  await opens(user, link("Monthly", `2024-01: ${january.length}`), january, "a bar over time");
+
+  // Every day of the year is a point, including those without events.
+  await expect.poll(() => card(user, "Daily").locator("circle").count()).toBe(366);
+  const busy = paths.filter(({ events }) => events.some(({ at }) => periodOf("day", at) === "2024-01-03"));
+  await link("Daily", /2024-01-03/).dispatchEvent("click");
+  await user.sees(new RegExp(`^${busy.length} customers$`));
+  await user.page.goBack();
+
+  const isInTime = ({ events }: Path) => {
+    const last = events.at(-1);
+    return events.some(({ name, at }) => name === "cart" && last?.name === "paid" && last.at - at <= 3 * day);
+  };
+  const lost = paths.filter((path) => has(path, "cart") && !isInTime(path));
+  const detail = (text: string) => card(user, "Checkout").getByText(text).getByRole("link");
+  await opens(user, detail("Still in time"), [recent], "those who still have time");
+  await opens(user, detail("Dropped off"), lost, "those who dropped off");
+  const through = paths.filter((path) => isInTime(path) && path.plan === undefined);
+  await opens(user, cell("By plan", /^Not set/, 2), through, "a step of a split funnel");
+
+  const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
+  await opens(user, cell("Cohorts", /^2023-12/, 3), stayed, "a cohort");
+  const newest = card(user, "Cohorts").locator("tbody tr").last().getByRole("cell");
+  expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100 %*", "", ""]);
+
+  const lastTouch = ({ events }: Path) => events.findLast(({ name }) => name === "ad" || name === "mail")?.name;
+  await opens(
+    user,
+    cell("Credit", /^mail/, 1),
+    paid.filter((path) => lastTouch(path) === "mail"),
+    "a channel",
+  );
+  await opens(
+    user,
+    cell("Credit", /^No channel/, 1),
+    paid.filter((path) => !lastTouch(path)),
+    "no channel",
+  );
+  await opens(
+    user,
+    cell("Versions", /^Version 1/, 1),
+    paths.filter((path) => has(path, "ad")),
+    "a version",
+  );
+  expect(user.errors).toEqual([]);
+});
+
+test("a marketer builds a dashboard, changes its period and order, and emails it", async () => {
+  await api.dashboards.put({ workspace, text: "{ dashboard: other, title: Other }", actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  const dialog = user.page.getByRole("dialog");
+  const field = (label: string) => dialog.getByLabel(label, { exact: true });
+  const confirm = async (name: string) => {
+    await dialog.getByRole("button", { name, exact: true }).click();
+    await dialog.waitFor({ state: "detached" });
+  };
+  await user.open(here);
+  await user.click(user.button("New dashboard"));
+  await user.type("Weekly sales");
+  await confirm("Create dashboard");
+  await user.sees("No cards yet");
+  await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "All time" });
+
+  await user.click(user.button("Add card"));
+  await user.type("Revenue");
+  await field("Metric").selectOption({ label: "Sum of a variable" });
+  await field("Variable").selectOption({ label: "amount (signal field)" });
+  const total = paths.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
+  await dialog.getByText(total).waitFor();
+  await confirm("Add card");
+
+  await user.click(user.button("Add card"));
+  await user.type("Checkout");
+  await dialog.getByRole("button", { name: "Funnel" }).click();
+  await field("Data source").selectOption({ label: "shop" });
+  await field("Add a step").selectOption("cart");
+  await field("Add a step").selectOption("paid");
+  await field("Split by").selectOption({ label: "plan" });
+  await dialog.getByText("Not set").waitFor();
+  await dialog.getByText("Filters and more options").click();
+  await field("Only paths without").selectOption("mail");
+  await picture(user, "analytics-editor");
+  expect(await user.barriers()).toEqual([]);
+  await confirm("Add card");
+  await card(user, "Checkout")
+    .getByRole("row", { name: /^All 13 6 / })
+    .waitFor();
+
+  await user.click(user.button("Edit cards"));
+  await user.click(user.button("Move Checkout earlier"));
+  const titles = () => user.page.getByRole("main").getByRole("heading", { level: 2 }).allTextContents();
+  await expect.poll(titles).toEqual(["Checkout", "Revenue"]);
+  await picture(user, "analytics-editing");
+  await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "Last year" });
+  await card(user, "Checkout")
+    .getByText(/paths started \d{4}-01-01 to \d{4}-12-31/)
+    .waitFor();
+
+  await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));
+  await field("Position").selectOption({ label: "First" });
+  await field("Default period").selectOption({ label: "All time" });
+  await picture(user, "analytics-settings");
+  await confirm("Save settings");
+  const tabs = user.page.getByRole("navigation", { name: "Dashboards" }).getByRole("link");
+  await expect.poll(() => tabs.first().textContent()).toBe("Weekly sales");
+
+  await user.click(user.button("Email"));
+  await user.type("board@example.com");
+  await confirm("Send now");
+  const { messages } = await api.templates.listInbox({ workspace });
+  expect(messages.map(({ email }) => email?.subject)).toEqual(["Weekly sales: all time"]);
+  await user.click(user.button("Email"));
+  await user.type("board@example.com");
+  await dialog.getByRole("button", { name: "Weekly" }).click();
+  await field("Day").selectOption({ label: "Friday" });
+  await confirm("Save schedule");
+  await user.click(user.button("Email (scheduled)"));
+  await user.sees("The next report is due");
+  await picture(user, "analytics-email");
+  expect(await user.barriers()).toEqual([]);
+  const { dashboards } = await api.dashboards.list({ workspace });
+  expect(dashboards[0]?.schedule).toMatchObject({ to: ["board@example.com"], every: "week", day: 5, at: "08:00" });
+  expect(user.errors).toEqual([]);
+});
+
+test("saved reports and funnels appear in Analytics, and a report can become a card", async () => {
+  const views = {
+    "Old funnel": "view=funnel&of=shop&step=cart&step=paid&mode=loose",
+    "Suggested funnel": "view=funnel&of=shop",
+    "Old report": "view=figures&of=shop&rows=last&columns=none&figure=ends",
+  };
+  for (const [name, asked] of Object.entries(views))
+    await api.views.put({ workspace, name, address: `/paths#${asked}` });
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${workspace}/dashboard`);
+  const through = paths.filter((path) => has(path, "cart") && has(path, "paid"));
+  await card(user, "Suggested funnel").getByRole("listitem").first().waitFor();
+  await picture(user, "analytics-saved");
+  await opens(user, card(user, "Old funnel").getByRole("listitem").last().locator("b a"), through, "a saved funnel");
+  await card(user, "Old report").getByRole("link", { name: "Old report" }).click();
+  await user.click(user.button("Add to dashboard"));
+  await user.page.getByLabel("Card title").fill("Endings");
+  await user.page.getByLabel("Dashboard", { exact: true }).selectOption({ label: "New dashboard…" });
+  await user.page.getByLabel("Dashboard name").fill("From Explore");
+  await picture(user, "analytics-explore");
+  await user.click(user.button("Add card"));
+  await card(user, "Endings").getByRole("row", { name: "paid 24" }).waitFor();
+  expect(user.errors).toEqual([]);
+});
