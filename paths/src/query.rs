@@ -80,6 +80,10 @@ pub struct Query {
     pub variants_top: Option<usize>,
     /// How many cases are listed.
     pub cases_top: Option<usize>,
+    /// `[k, n]` lists only the cases in part `k` of `n`, counting from 0. A customer is always in the same part.
+    pub cases_part: Option<(u32, std::num::NonZeroU32)>,
+    /// How many steps outside the model `conformance` lists.
+    pub deviations_top: Option<usize>,
     /// No alignment when the lengths of all variants add up to more.
     pub align_limit: Option<u64>,
     /// Of other tools; ignored.

@@ -223,12 +223,8 @@ fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
         "sessionize" => query.session_gap_s.map(|gap| sessions::report(log, gap)),
         "journeys" => Some(sessions::journeys(log)),
         "interval" => log.has_starts().then(|| intervals::report(log)),
-        "cases" => Some(cases::report(log, query.cases_top)),
-        "conformance" => Some(conformance::report(
-            log,
-            query.align_limit,
-            query.model.as_ref(),
-        )),
+        "cases" => Some(cases::report(log, query.cases_top, query.cases_part)),
+        "conformance" => Some(conformance::report(log, query)),
         "drift" => query
             .drift
             .as_ref()

@@ -1,6 +1,6 @@
 //! The values, filters, positions and permissions of `sojourn export`.
 
-use crate::guarded::Guarded;
+use crate::guarded::{self, Guarded};
 use crate::merges::{link_identifiers, signal};
 use crate::senders::{python, run_script};
 use crate::support::{customer, publish, says, send};
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::wire::{self, ExportRow, ExportSelection, ExportTable};
-use sojourn_client::{Client, Signal};
+use sojourn_client::{Client, Paths, Signal};
 
 pub const SHOP: &str = r#"
 journey: shop
@@ -206,6 +206,90 @@ async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> 
     send(&client, signal("shop.login", "2", "visitor=v1 crm=c1")).await?;
     let found = lines(&cli, "export merges", "change customer into_customer").await?;
     ensure!(found == ["linked v1 c1"], "{found:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_visit_continues_across_a_migration_and_a_split_is_a_visit() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, SHOP).await?;
+    tell(&client, "ann", "shop.opened", "2026-03-01T00:00:00Z").await?;
+    tell(&client, "ann", "shop.added", "2026-03-01T00:01:00Z").await?;
+    let nightly = format!("export visits --state {}/state", server.scratch().display());
+    let fields = "visit version stage state duration_s left_by";
+    ensure!(lines(&cli, &nightly, fields).await?.len() == 2);
+
+    let split = "  - stage: choose
+    split:
+      name: offer
+      groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }]
+";
+    let second = SHOP
+        .replace("cart", "basket")
+        .replace("to: paid", "to: choose")
+        + split;
+    publish(&client, &second).await?;
+    let request = json!({
+        "command": {
+            "execution": { "journey": "shop", "customer": { "name": "id", "value": "ann" } },
+            "id": "1", "actor": "test", "reason": "a new name",
+        },
+        "migration": { "fromVersion": 1, "toVersion": 2, "stages": { "cart": "basket" } },
+    });
+    let (path, body) = ("POST /api/v1/executions/migrate", request.to_string());
+    let headers = [("content-type", "application/json")];
+    let (status, response) = guarded::http(&server, path, "", &headers, &body).await?;
+    ensure!(status == 200, "{response}");
+    let found = lines(&cli, &nightly, fields).await?;
+    ensure!(found == ["2 2 basket current null null"], "{found:?}");
+
+    tell(&client, "ann", "shop.paid", "2026-03-01T00:03:00Z").await?;
+    let found = lines(&cli, "export visits", fields).await?;
+    let expected = [
+        "1 1 browsing left 60.0 signal",
+        "2 2 basket left 120.0 signal",
+        "3 2 choose left 0.0 split",
+        "4 2 paid final null null",
+    ];
+    ensure!(found == expected, "{found:?}");
+    let found = lines(&cli, "export executions", "experiments").await?;
+    ensure!(
+        found == ["{offer:a}"] || found == ["{offer:b}"],
+        "{found:?}"
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_parts_of_a_list_of_paths_have_each_path_once() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, SHOP).await?;
+    let mut names: Vec<String> = (0..30).map(|n| format!("c{n}")).collect();
+    for name in &names {
+        tell(&client, name, "shop.opened", "2026-03-01T00:00:00Z").await?;
+    }
+    let mut found = Vec::new();
+    for part in 0..3 {
+        let config = json!({ "cases_part": [part, 3] }).to_string();
+        let paths = Paths::Stages {
+            journey: "shop",
+            version: 0,
+        };
+        let report = client.path_report("cases", &config, paths).await?.report;
+        let report: Value = serde_json::from_str(&report)?;
+        let cases = report["cases"].as_array().cloned().unwrap_or_default();
+        ensure!(report["total"] == 30 && !cases.is_empty(), "{report}");
+        found.extend(
+            cases
+                .iter()
+                .filter_map(|c| c["case"].as_str().map(str::to_owned)),
+        );
+    }
+    found.sort();
+    names.sort();
+    ensure!(found == names, "{found:?}");
     Ok(())
 }
 

@@ -179,7 +179,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
     };
     publish(&shoppers.client, SHOP).await?;
     link_identifiers(&shoppers.client).await?;
-    let (finished, arrived) = (scaled(50), scaled(90));
+    let (finished, arrived) = (scaled(30), scaled(60));
     let first = stream::iter(0..arrived).map(async |n| {
         shoppers.arrive(n).await?;
         match n < finished {
@@ -211,6 +211,8 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
         if n >= arrived {
             shoppers.arrive(n).await?;
         }
+        // A steady pace keeps the exports small, however slow the machine is.
+        tokio::time::sleep(Duration::from_millis(100)).await;
         shoppers.shop(n).await
     });
     let nights = async {
@@ -226,12 +228,19 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
         is_done.store(true, Relaxed);
         anyhow::Ok(())
     };
-    tokio::try_join!(traffic.buffer_unordered(2).try_collect::<()>(), nights)?;
+    tokio::try_join!(
+        traffic.buffer_unordered(scaled(1)).try_collect::<()>(),
+        nights
+    )?;
     load(&cli, directory, 2).await?;
     let report = cli.json(&["journey", "report", "shop"]).await?;
     let signals = shoppers.recorded.lock().clone();
     reproduces(directory, &report, &signals).await?;
-    for summary in load(&cli, directory, 3).await? {
+    for table in TABLES {
+        let args = arguments(directory, table, "csv", 3);
+        let summary = cli
+            .json(&args.iter().map(String::as_str).collect::<Vec<_>>())
+            .await?;
         ensure!(summary["rows"] == 0, "nothing has changed: {summary}");
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Variants that the model has at most.
 const MODEL: usize = 10;
-/// Edges outside of the model that are listed.
+/// Edges outside the model that are listed by default.
 const BAD: usize = 50;
 /// Variants whose cost is listed.
 const COSTS: usize = 50;
@@ -65,9 +65,9 @@ impl Model {
     }
 }
 
-pub(super) fn report(log: &Log, limit: Option<u64>, given: Option<&query::Model>) -> Value {
+pub(super) fn report(log: &Log, query: &query::Query) -> Value {
     let variants = Variants::new(log);
-    let (model, shown) = match given {
+    let (model, shown) = match &query.model {
         Some(given) => {
             let model = Model::given(log, given);
             let shown = model.shown(log);
@@ -84,17 +84,17 @@ pub(super) fn report(log: &Log, limit: Option<u64>, given: Option<&query::Model>
     };
     let mut report = json!({
         "model": shown,
-        "edge_check": edge_check(log, &variants, &model),
+        "edge_check": edge_check(log, &variants, &model, query.deviations_top.unwrap_or(BAD)),
     });
     let lengths: u64 = variants.all.iter().map(|v| v.path.len() as u64).sum();
-    if lengths <= limit.unwrap_or(LIMIT) {
+    if lengths <= query.align_limit.unwrap_or(LIMIT) {
         report["alignment"] = alignment(&variants, &model);
     }
     report
 }
 
 /// Each begin, pair and end of each case is one check.
-fn edge_check(log: &Log, variants: &Variants, model: &Model) -> Value {
+fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> Value {
     let (mut checks, mut violations, mut conforming) = (0, 0, 0);
     let mut bad_edges: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     let mut bad_starts: BTreeMap<Activity, u64> = BTreeMap::new();
@@ -130,7 +130,7 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model) -> Value {
     bad_edges.sort_by_key(|(_, n)| Reverse(*n));
     let bad_edges = bad_edges
         .into_iter()
-        .take(BAD)
+        .take(listed)
         .map(|((from, to), n)| json!([log.name(from), log.name(to), n]));
     let named = |all: BTreeMap<Activity, u64>| -> Map<String, Value> {
         let named = all.into_iter();
