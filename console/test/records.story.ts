@@ -26,6 +26,7 @@ paths: sessions
 stages: [{ stage: bought, on: web.bought }]
 touchpoints: ["web.*"]
 ends: { after: 1h }
+repeats: keep
 `;
 
 /** More than the first page of either list. */
@@ -129,6 +130,10 @@ test("paths are listed with their start, counted apart from customers, and saved
   await user.open("/w/default/paths#of=sessions&view=paths");
   await user.sees(/^250 distinct paths/);
   expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(250);
+  await user.open("/w/default/paths#view=conformance");
+  await user.page.getByRole("columnheader", { name: "Deviations" }).waitFor();
+  const deviations = await user.page.locator("tbody tr").count();
+  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(deviations);
   expect(user.errors).toEqual([]);
 });
 

@@ -136,7 +136,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
             <TextField
               label="First day"
               type="date"
-              hint={`When the row started, in ${zoneName()}. The file’s times are in UTC.`}
+              hint={`Selects rows by their start, in ${zoneName()} time. The file uses UTC.`}
               {...bind(first, setFirst)}
             />
             <TextField label="Last day" type="date" min={first} {...bind(last, setLast)} />

@@ -44,24 +44,23 @@ function count({ total, customers }: Reports["cases"], isJourney: boolean): stri
   return total === customers ? entries : `${entries} of ${many(customers, "customer")}`;
 }
 
+const pathNumber: Column<Case> = { key: "path", title: "Path no.", render: ({ path }) => number(path) };
+
 function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Case>[] {
   const columns: Column<Case>[] = [
     {
       key: "customer",
       title: "Customer",
       main: true,
-      render: ({ case: value, identifier, path }) => (
-        <>
-          {identifier ? <Link to={{ page: "customer", customer: { name: identifier, value } }}>{value}</Link> : value}
-          {path > 1 && <small> path {path}</small>}
-        </>
-      ),
+      render: ({ case: value, identifier }) =>
+        identifier ? <Link to={{ page: "customer", customer: { name: identifier, value } }}>{value}</Link> : value,
       saved: [
         ["Customer", (row) => row.case],
         ["Identifier", ({ identifier }) => identifier],
         ["Path", ({ path }) => path],
       ],
     },
+    ...(rows.some(({ path }) => path > 1) ? [pathNumber] : []),
     {
       key: "started",
       title: "Started",
