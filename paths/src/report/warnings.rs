@@ -50,6 +50,17 @@ pub(super) fn report(whole: &Log, scope: Scope<'_>, names: &[&str]) -> Result<Va
     let query = scope.query;
     let mut found = warnings(whole, query);
     found.extend(amounts(scope, names.contains(&"attribution"))?);
+    // A pivot table of certain activities covers only the paths that have them, as attribution does for conversions.
+    let has_pivot = query
+        .pivot
+        .as_ref()
+        .is_some_and(|pivot| pivot.activities.is_empty());
+    if names
+        .iter()
+        .any(|name| matches!(*name, "all" | "totals") || *name == "pivot" && has_pivot)
+    {
+        found.extend(inherited(scope)?);
+    }
     let timed = query.funnel.as_ref().filter(|asked| asked.has_window());
     if let Some(asked) =
         timed.filter(|asked| names.contains(&"funnel") && !funnel::shows_progress(scope, asked))
@@ -227,15 +238,11 @@ fn amounts(scope: Scope<'_>, has_attribution: bool) -> Result<Vec<Warning>, Repo
             repeats += u64::from(reached.nth(1).is_some());
         }
     });
-    let paths = |count: u64| match count {
-        1 => "1 path has".to_owned(),
-        count => format!("{count} paths have"),
-    };
     let mut found = Vec::new();
     if let Some(name) = scope.query.measure.as_ref().filter(|_| texts > 0) {
         let message = format!(
             "{} a value of {name:?} that is not a number and is left out of sums",
-            paths(texts)
+            paths_have(texts)
         );
         found.push(Warning::new("not_numeric", message).about(name, false));
     }
@@ -243,9 +250,43 @@ fn amounts(scope: Scope<'_>, has_attribution: bool) -> Result<Vec<Warning>, Repo
         let message = format!(
             "{} several conversions, but each path counts once, with its newest value; to count every conversion, use a \
              path definition that ends paths at the goal",
-            paths(repeats)
+            paths_have(repeats)
         );
         found.push(Warning::new("repeat_conversions", message));
     }
     Ok(found)
+}
+
+/// A variable keeps its value from one of a customer's paths to the next, so a sum can count one order twice.
+fn inherited(scope: Scope<'_>) -> Result<Option<Warning>, ReportError> {
+    let (Some(name), Some(measure)) = (&scope.query.measure, scope.measure()?) else {
+        return Ok(None);
+    };
+    let goals = scope.goals();
+    let (mut count, mut previous) = (0_u64, (0, None));
+    scope.log.each(|case| {
+        let amount = measure.amount(case);
+        let (path, earlier) = std::mem::replace(&mut previous, (case.path, amount));
+        // If a filter has removed the previous path, its value is unknown.
+        let is_new = case.path == 1 || path + 1 == case.path && earlier != amount;
+        let converted = || {
+            goals
+                .as_ref()
+                .is_some_and(|goals| goals.first(case.activities).is_some())
+        };
+        count += u64::from(amount.is_some() && !is_new && !converted());
+    });
+    let message = format!(
+        "sums may be too high, because {} a value of {name:?} that may be left over from the customer's previous path; \
+         to avoid this, include only converted paths, or those with the activity that sets it",
+        paths_have(count)
+    );
+    Ok((count > 0).then(|| Warning::new("inherited_values", message).about(name, false)))
+}
+
+fn paths_have(count: u64) -> String {
+    match count {
+        1 => "1 path has".to_owned(),
+        count => format!("{count} paths have"),
+    }
 }

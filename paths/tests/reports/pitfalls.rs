@@ -229,6 +229,35 @@ fn paths_of_a_definition_end_after_their_last_touchpoint() {
 }
 
 #[test]
+fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
+    let mut log = LogBuilder::default();
+    log.variables(["amount".to_owned()]);
+    for (time, activity) in (0..).zip(["seen", "paid", "seen", "paid", "seen"]) {
+        log.add(&Event {
+            case: "ann",
+            activity,
+            time,
+            start: None,
+        })
+        .expect("no reserved name");
+        if activity == "paid" {
+            log.set("ann", time, 0, "25");
+        }
+    }
+    let text = "paths: orders\ntouchpoints: [seen, paid]\nends: { at: paid }";
+    let log = Definition::read(text)
+        .expect("a definition")
+        .view(&log.build());
+    let mut config = json!({ "goals": "paid", "measure": "amount" });
+    let found = make("totals,warnings", &log, config.clone());
+    assert_eq!(found["warnings"][0]["kind"], "inherited_values", "{found}");
+    config["filter"] = json!({ "converted": true });
+    let found = make("totals,warnings", &log, config);
+    assert_eq!(found["totals"]["value"]["sum"], 50.0);
+    assert_eq!(found["warnings"], json!([]));
+}
+
+#[test]
 fn invalid_queries_say_what_to_change() {
     let log = log([(1, "a", 0)]);
     for (name, config, says) in [
