@@ -146,6 +146,12 @@ fn input(text: &str) -> Result<(String, String), String> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
+/// An email address in lower case, without its display name.
+fn address(mailbox: &str) -> String {
+    let bare = mailbox.rsplit('<').next().unwrap_or(mailbox);
+    bare.trim_end_matches('>').to_lowercase()
+}
+
 impl RuleArgs {
     /// Removes this rule from the settings, or returns a new one as the error if there is none.
     fn take(&self, settings: &mut AlertSettings) -> Result<AlertRule, AlertRule> {
@@ -232,7 +238,7 @@ pub(super) async fn run(
         }
         AlertCommand::Recipient(RecipientCommand::Remove(to)) => {
             let is_it = |one: &AlertRecipient| match &to.email {
-                Some(email) => one.endpoint.is_empty() && one.email.eq_ignore_ascii_case(email),
+                Some(email) => one.endpoint.is_empty() && address(&one.email) == address(email),
                 None => Some(&one.endpoint) == to.endpoint.as_ref(),
             };
             let edit = |settings: &mut AlertSettings| {

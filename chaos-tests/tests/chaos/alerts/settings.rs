@@ -29,6 +29,17 @@ async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()>
         says(&run(&cli, 1, &format!("alert {command}")).await?, why)?;
     }
 
+    let named = [
+        "alert",
+        "recipient",
+        "add",
+        "--email",
+        "Ops <Ops@example.org>",
+    ];
+    cli.ends(0, &named).await?;
+    run(&cli, 0, "alert recipient remove --email ops@example.org").await?;
+    ensure!(!run(&cli, 0, "alert settings").await?.contains('@'));
+
     let stale = client
         .alert_settings()
         .await?
