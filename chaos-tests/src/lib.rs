@@ -22,6 +22,7 @@ pub mod links;
 pub mod load;
 pub mod loan;
 pub mod mail;
+pub mod migration;
 pub mod oracle;
 pub mod owners;
 pub mod process;

@@ -132,6 +132,12 @@ pub struct RunArgs {
     who: ActorArgs,
 }
 
+impl RunArgs {
+    pub(crate) fn actor(&self) -> &str {
+        self.who.name()
+    }
+}
+
 /// `sojourn batch show`.
 #[derive(Debug, clap::Args)]
 pub struct ShowArgs {

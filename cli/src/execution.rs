@@ -30,6 +30,8 @@ pub enum ExecutionCommand {
     Why(RefArgs),
     /// Move an execution to a stage manually
     Override(OverrideArgs),
+    /// Move one execution to another version of its journey
+    Migrate(MigrateArgs),
     /// Pause an execution and queue its signals
     Hold(CommandArgs),
     /// Resume a held execution
@@ -201,6 +203,17 @@ pub struct OverrideArgs {
     by: ByArgs,
 }
 
+/// `sojourn execution migrate --from N --to N`.
+#[derive(Debug, clap::Args)]
+pub struct MigrateArgs {
+    #[command(flatten)]
+    execution: RefArgs,
+    #[command(flatten)]
+    versions: crate::journey::migrate::VersionArgs,
+    #[command(flatten)]
+    by: ByArgs,
+}
+
 /// `sojourn execution stop`.
 #[derive(Debug, clap::Args)]
 pub struct StopArgs {
@@ -302,6 +315,12 @@ pub(super) async fn run(
             let (execution, command) = (args.execution.reference()?, args.by.command());
             let moved = client.override_(&execution, &args.to, args.run_actions, &command);
             commanded(moved.await, &command, output)?;
+        }
+        ExecutionCommand::Migrate(args) => {
+            let (execution, command) = (args.execution.reference()?, args.by.command());
+            let migration = args.versions.migration()?;
+            let migrated = client.migrate(&execution, &migration, &command).await;
+            commanded(migrated, &command, output)?;
         }
         ExecutionCommand::Hold(args) => {
             let (execution, command) = (args.execution.reference()?, args.by.command());

@@ -17,6 +17,7 @@ use std::sync::Arc;
 mod copy;
 pub(super) mod draft;
 mod experiment;
+pub(super) mod migrate;
 mod plan;
 mod publish;
 mod replay;
@@ -35,6 +36,14 @@ pub enum JourneyCommand {
     Plan(plan::PlanArgs),
     /// Replay recorded signals through the live version and a file, and compare the results
     Replay(replay::ReplayArgs),
+    /// Plan a migration of running executions to another version and, with --yes, start it
+    ///
+    /// Exits with code 1, without changing anything, if an occupied stage has no counterpart or maps to an end.
+    Migrate(Box<migrate::MigrateArgs>),
+    /// Make an earlier version live again, and migrate the live version's executions to it
+    ///
+    /// Without --yes, it only shows the plan. Actions that have run are not undone.
+    Rollback(Box<migrate::RollbackArgs>),
     /// Manage shared drafts
     #[command(subcommand)]
     Draft(draft::DraftCommand),
@@ -168,6 +177,8 @@ pub(super) async fn run(
         JourneyCommand::Publish(args) => publish::run(&args, global, output).await,
         JourneyCommand::Plan(args) => plan::run(&args, global, output).await,
         JourneyCommand::Replay(args) => replay::run(&args, global, output).await,
+        JourneyCommand::Migrate(args) => migrate::migrate(*args, global, output).await,
+        JourneyCommand::Rollback(args) => migrate::rollback(*args, global, output).await,
         JourneyCommand::Draft(command) => draft::run(command, global, output).await,
         JourneyCommand::Copy(args) => copy::run(&args, global, output).await,
         JourneyCommand::Experiment(args) => experiment::run(&args, global, output).await,

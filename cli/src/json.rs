@@ -435,7 +435,7 @@ pub(super) fn journey(info: &v1::JourneyInfo) -> Value {
             let note = Some(&v.note).filter(|n| !n.is_empty());
             present(json!({
                 "version": v.version, "sha256": v.sha256, "published_at": time(Some(v.published_at)), "actor": v.actor,
-                "note": note,
+                "note": note, "active": v.active,
             }))
         })
         .collect();

@@ -20,6 +20,8 @@ pub(super) struct Report {
     pub outcomes: Vec<Outcome>,
     pub flows: Vec<Flow>,
     pub overrides: u64,
+    pub migrated_in: u64,
+    pub migrated_out: u64,
     /// Of a server: the executions that have one now. Of a simulation: how many there were.
     pub incidents: u64,
     pub of_server: bool,
@@ -34,6 +36,8 @@ pub(super) struct Stage {
     pub here: u64,
     pub entered: u64,
     pub completed: u64,
+    pub migrated_in: u64,
+    pub migrated_out: u64,
     /// Seconds, of completed visits; `None` when there are none.
     pub mean: Option<f64>,
     pub median: Option<f64>,
@@ -91,6 +95,8 @@ impl Report {
                 here: counted.here,
                 entered: counted.entered,
                 completed: counted.completed,
+                migrated_in: counted.migrated_in,
+                migrated_out: counted.migrated_out,
                 mean: counted.time.mean(),
                 median: counted.time.median(),
                 p90: counted.time.quantile(0.9),
@@ -181,6 +187,8 @@ impl Report {
                         here: s.here,
                         entered: s.entered,
                         completed: s.completed,
+                        migrated_in: s.migrated_in,
+                        migrated_out: s.migrated_out,
                         mean: some(s.mean_seconds),
                         median: some(s.median_seconds),
                         p90: some(s.p90_seconds),
@@ -218,6 +226,8 @@ impl Report {
                 })
                 .collect(),
             overrides: wire.overrides,
+            migrated_in: wire.migrated_in,
+            migrated_out: wire.migrated_out,
             incidents,
             of_server: true,
             messages: wire.messages,
@@ -234,6 +244,7 @@ impl Report {
                 json!({
                     "stage": s.stage, "here": s.here, "entered": s.entered, "completed": s.completed,
                     "mean_seconds": s.mean, "median_seconds": s.median, "p90_seconds": s.p90, "end": s.end,
+                    "migrated_in": s.migrated_in, "migrated_out": s.migrated_out,
                 })
             })
             .collect();
@@ -257,6 +268,7 @@ impl Report {
             "journey": self.journey, "started": self.started, "active": self.active, "moves": self.moves,
             "stages": stages, "outcomes": outcomes, "flows": flows, "overrides": self.overrides,
             "incidents": self.incidents, "messages": messages, "entry_caps": entry_caps,
+            "migrated_in": self.migrated_in, "migrated_out": self.migrated_out,
         })
     }
 
@@ -271,6 +283,11 @@ impl Report {
         );
         if self.overrides > 0 {
             text.push_str(&format!(", {} by hand", show::count(self.overrides)));
+        }
+        for (number, way) in [(self.migrated_in, "in"), (self.migrated_out, "out")] {
+            if number > 0 {
+                text.push_str(&format!(", {} migrated {way}", show::count(number)));
+            }
         }
         if self.incidents > 0 {
             let what = if self.of_server {

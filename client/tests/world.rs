@@ -466,6 +466,13 @@ impl journeys_server::Journeys for World {
         absent()
     }
 
+    async fn plan_migration(
+        &self,
+        _: Request<v1::PlanMigrationRequest>,
+    ) -> Result<Response<v1::PlanMigrationResponse>, Status> {
+        absent()
+    }
+
     async fn replay(
         &self,
         _: Request<v1::ReplayRequest>,

@@ -7,6 +7,7 @@ use crate::early::facts_of;
 use crate::event::By;
 use crate::execution::{Execution, Failed, Incident, Status, Timer, TimerKind};
 use crate::expr::{ConditionPart, Expression, Holds, Scope};
+use crate::migration::pins;
 use crate::plan::{Instance, instance_of};
 use crate::satisfied::satisfied;
 use crate::signal::Signal;
@@ -230,6 +231,10 @@ impl Asking<'_> {
             waits_for,
             transition.when.as_ref(),
         );
+        if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
+            way.text
+                .push_str("; this time was kept from an earlier version");
+        }
         let seen = self.state.patterns.get(&transition.place);
         if let (Trigger::Any(kinds), Some(early)) =
             (&transition.trigger, seen.and_then(|s| s.first()))

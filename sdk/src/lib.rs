@@ -21,6 +21,7 @@ mod hooks;
 mod integrations;
 mod journeys;
 mod linking;
+mod migrations;
 mod nodes;
 mod ordering;
 mod paths;

@@ -58,6 +58,7 @@ mod mailing;
 mod manual;
 mod merges;
 mod merges_under_load;
+mod migrations;
 mod mock_api;
 mod operations;
 mod order;

@@ -78,6 +78,20 @@ impl executions_server::Executions for Node {
         absent()
     }
 
+    async fn count_by_week(
+        &self,
+        _: Request<v1::CountByWeekRequest>,
+    ) -> Result<Response<v1::CountByWeekResponse>, Status> {
+        absent()
+    }
+
+    async fn migrate(
+        &self,
+        _: Request<v1::MigrateRequest>,
+    ) -> Result<Response<v1::CommandResponse>, Status> {
+        absent()
+    }
+
     async fn hold(
         &self,
         _: Request<v1::CommandRequest>,

@@ -39,3 +39,12 @@ export const stageOf = (journey: Journey | undefined, name: string): Stage | und
 
 export const stageTitle = (journey: Journey | undefined, name: string): string =>
   stageOf(journey, name)?.title ?? titleOf(name);
+
+/** Looks up the titles of stages in several versions of one journey. */
+export function useStageTitles(workspace: string, name: string, versions: readonly (number | undefined)[]) {
+  const find = useJourneys(
+    workspace,
+    versions.flatMap((version) => (version === undefined ? [] : [{ name, version }])),
+  );
+  return (stage: string, version: number) => stageTitle(find({ name, version }), stage);
+}

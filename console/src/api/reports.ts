@@ -1,7 +1,7 @@
 // What the counters know of journeys.
 import { useQueries } from "@tanstack/react-query";
 import { call } from "./client";
-import { Journeys, type ReportResponse } from "./generated/sojourn/v1/journeys_pb";
+import { Journeys, type ReportResponse, type StageReport } from "./generated/sojourn/v1/journeys_pb";
 import { Status } from "./generated/sojourn/v1/types_pb";
 import { rate } from "../words/numbers";
 import { statusWord } from "./list";
@@ -63,5 +63,9 @@ export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
   ),
 ];
 
+/** The entries into a journey or a stage. A migrated one counts where it continued. */
+export const entriesOf = (counts: ReportResponse | StageReport): bigint =>
+  ("started" in counts ? counts.started : counts.entered) + counts.migratedIn - counts.migratedOut;
+
 /** The conversion rate, of all who entered: "33 % (1 of 3)". */
-export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, report.started);
+export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, entriesOf(report));

@@ -89,6 +89,11 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
       return say(`saved ${what.value.name}: ${valueText(what.value.value)}`);
     case "seen":
       return say(`counted towards ${placeWords(what.value.place, title)}`);
+    case "migrated": {
+      const { fromVersion, version, fromStage, stage } = what.value;
+      const renamed = stage === fromStage ? "" : `, continuing in ${title(stage)}`;
+      return say(`version ${fromVersion} → ${version}${renamed}${by(what.value.by)}`);
+    }
     case "timerCancelled":
       return say("reminder cancelled");
     case "assigned":
@@ -192,6 +197,7 @@ function effectOf(part: ExecutionEvents, telling: Telling): Effect {
 
 const commandWords: Record<string, string> = {
   override: "Moved manually",
+  migrate: "Migrated",
   hold: "Paused",
   resume: "Resumed",
   stop: "Stopped",
@@ -208,6 +214,7 @@ function actorOf(entry: TimelineEntry): { actor: string; reason: string } | unde
   for (const { what } of entry.parts.flatMap((part) => part.events)) {
     if (what.case === "held" || what.case === "resumed") return what.value;
     if (what.case === "moved" && what.value.cause?.by) return what.value.cause.by;
+    if (what.case === "migrated") return what.value.by;
     if (what.case === "incidentCleared" && what.value.by) return what.value.by;
     if ((what.case === "ended" || what.case === "retried" || what.case === "skipped") && what.value.by)
       return what.value.by;

@@ -45,6 +45,15 @@ struct StagePath {
 }
 
 impl StagePath {
+    /// A migration continues the visit under another name, without a move.
+    fn rename_current(&mut self, stage: u32) {
+        let mut all: Vec<Step> = steps(self.trace.bytes()).collect();
+        if let Some(current) = all.last_mut() {
+            current.activity = stage;
+            self.trace = Trace::new(packed(all, false));
+        }
+    }
+
     fn with_details(&self) -> Vec<u8> {
         let mut all: Vec<Step> = steps(self.trace.bytes()).collect();
         for step in steps(self.details.bytes()) {
@@ -237,6 +246,13 @@ fn take(
         let (name, version) = match what {
             What::Started(started) => (started.stage, Some(started.version)),
             What::Moved(moved) => (moved.to, None),
+            What::Migrated(migrated) => {
+                if let Some(at) = place.filter(|_| migrated.stage != migrated.from_stage) {
+                    let number = paths.0.lock().names.number(&migrated.stage);
+                    found[at].rename_current(number);
+                }
+                continue;
+            }
             What::Ended(ended) => match end(&ended) {
                 Some(name) => (name, None),
                 None => continue,
@@ -272,6 +288,7 @@ fn detail(what: &What) -> Option<&'static str> {
         }
         What::GoalReached(goal) if goal.within => "(goal in time)",
         What::GoalReached(_) => "(goal late)",
+        What::Migrated(_) => "(migrated)",
         What::Overdue(_) => "(overdue)",
         What::Stalled(_) => "(stalled)",
         // a failed action is one already

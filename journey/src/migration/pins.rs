@@ -30,6 +30,11 @@ pub(crate) fn holds(state: &Execution, place: &str, due: Time) -> bool {
     computed.at == due && timer.is_none_or(|timer| kept.iter().any(|kept| kept.at == timer.due))
 }
 
+/// Whether the timer at `place` has a due time that the definition would not give it.
+pub(crate) fn is_kept(state: &Execution, place: &str) -> bool {
+    matches!(of(state, place), Some([computed, _]) if holds(state, place, computed.at))
+}
+
 /// The time from which the rounds of the repeat at `place` are counted.
 pub(crate) fn rhythm_start(state: &Execution, place: &str) -> Time {
     let pinned = of(state, place).and_then(<[RecentSignal]>::first);

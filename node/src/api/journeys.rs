@@ -36,7 +36,7 @@ use sojourn_engine::convert::api::problem_to;
 use sojourn_journey::compile::{Checked, Journey, Known};
 use sojourn_journey::document;
 use sojourn_journey::problem::Problem;
-use sojourn_journey::tally::JourneyTally;
+use sojourn_journey::tally::Tally;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
@@ -89,7 +89,7 @@ impl JourneysService {
         journey: &JourneyView,
     ) -> v1::JourneyInfo {
         let counters = figures::loose(&self.api, call, space, &journey.name).await;
-        info(journey, &counters.total(space, &journey.name, 0))
+        info(space, journey, &counters)
     }
 
     async fn set_state(
@@ -224,7 +224,8 @@ pub(crate) fn published(
     })
 }
 
-fn info(journey: &JourneyView, counters: &JourneyTally) -> v1::JourneyInfo {
+fn info(space: &str, journey: &JourneyView, counters: &Tally) -> v1::JourneyInfo {
+    let active = |version| counters.total(space, &journey.name, version).active();
     let live = journey.live().and_then(|v| v.compiled.as_ref().ok());
     v1::JourneyInfo {
         name: journey.name.clone(),
@@ -243,9 +244,10 @@ fn info(journey: &JourneyView, counters: &JourneyTally) -> v1::JourneyInfo {
                 published_at: v.at,
                 actor: v.actor.clone(),
                 note: v.note.clone(),
+                active: active(v.version),
             })
             .collect(),
-        active: counters.active(),
+        active: active(0),
     }
 }
 
@@ -281,7 +283,7 @@ impl JourneysService {
         let counters = figures::loose(&self.api, &call, space, "").await;
         let journeys = view.workspace(space).map(|w| {
             let journeys = w.journeys.values().filter(|j| !j.deleted);
-            let shown = journeys.map(|j| info(j, &counters.total(space, &j.name, 0)));
+            let shown = journeys.map(|j| info(space, j, &counters));
             shown.collect::<Vec<_>>()
         });
         Ok(v1::ListJourneysResponse {

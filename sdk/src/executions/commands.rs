@@ -64,6 +64,24 @@ impl Client {
             .await
     }
 
+    /// Moves one execution to another version of its journey. To migrate many, use [`crate::BatchSpec::migration`].
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if the execution has ended, is on another version, or cannot continue on the new one.
+    pub async fn migrate(
+        &self,
+        execution: &ExecutionRef,
+        migration: &v1::Migration,
+        command: &Command,
+    ) -> Result<v1::CommandResponse, Error> {
+        let request = v1::MigrateRequest {
+            command: Some(command.wire(&self.workspace, execution)),
+            migration: Some(migration.clone()),
+        };
+        self.call_at(rpc::executions::Migrate, self.place_of(execution), request)
+            .await
+    }
+
     /// Pauses an execution and queues its signals.
     ///
     /// # Errors

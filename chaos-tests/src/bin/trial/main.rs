@@ -9,6 +9,7 @@ mod disk;
 mod gaps;
 mod loan;
 mod machine;
+mod migrate;
 mod moves;
 mod senders;
 mod table;
@@ -33,6 +34,8 @@ enum Kind {
     Gaps(gaps::Args),
     /// A node joins, one is drained, a dead one is replaced, under load: time, gaps, throughput, balance
     Moves(moves::Args),
+    /// Migrate executions under load while a node is killed: duration, and signal latency against its quiet value
+    Migrate(migrate::Args),
     /// Webhooks to a real receiver while owners are killed: does each arrive?
     Actions(actions::Args),
     /// Timers that are due together, and overdue after an hour: do all fire, and are signals answered meanwhile?
@@ -72,6 +75,7 @@ async fn main() -> ExitCode {
             Kind::Loan(args) => loan::run(&args).await,
             Kind::Gaps(args) => gaps::run(&args).await,
             Kind::Moves(args) => moves::run(&args).await,
+            Kind::Migrate(args) => migrate::run(&args).await,
             Kind::Actions(args) => actions::run(&args).await,
             Kind::Timers(args) => timers::run(&args).await,
             Kind::Disk(args) => disk::run(&args).await,

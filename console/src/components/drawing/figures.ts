@@ -11,6 +11,8 @@ interface Report {
     stage: string;
     here: bigint;
     entered: bigint;
+    migratedIn?: bigint;
+    migratedOut?: bigint;
     completed: bigint;
     medianSeconds: number;
     p90Seconds: number;
@@ -57,11 +59,12 @@ export const figuresOf = (report: Report, edited = false): Figures => ({
   messages: (stage, action) => countsOf(report, edited, stage, action),
   entered: new Map(edited ? [] : report.entryCaps?.map(({ place, taken }) => [place, taken])),
   stages: new Map(
-    report.stages.map(({ stage, here, entered, completed, medianSeconds, p90Seconds, overdue, stalled }) => [
+    report.stages.map(({ stage, here, entered, completed, medianSeconds, p90Seconds, overdue, stalled, ...other }) => [
       stage,
       {
         here: Number(here),
-        entered: Number(entered),
+        // A migrated visit counts in the stage in which it continued.
+        entered: Number(entered + (other.migratedIn ?? 0n) - (other.migratedOut ?? 0n)),
         overdue: Number(overdue),
         stalled: Number(stalled),
         ...(completed > 0n && { median: medianSeconds, p90: p90Seconds }),

@@ -1,7 +1,9 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
+import { go } from "../../address";
 import { type Journey, lines, read, titleOf } from "../../document";
 import { Decision, Icon, Quiet, Spoken, Tag, TroubleBox, Waiting, useWho } from "../../components";
+import { MigrationOffer } from "../../components/migration";
 import { ShareField, shareOf } from "../../components/share-field";
 import { many, number } from "../../words/numbers";
 import { Failed } from "../../words/api-error";
@@ -16,6 +18,8 @@ import {
   refreshAll,
   useRead,
 } from "../../api";
+import { useStageTitles } from "../../api/journey";
+import { useMigration } from "../../api/migrations";
 import style from "./dialogs.module.css";
 import type { Work } from "./drafts";
 import { InlineCode } from "./inline-code";
@@ -126,7 +130,7 @@ function Differences({
   );
 }
 
-function Inside({ plan, title }: { plan: PlanPublishResponse; title: Title }) {
+function Inside({ plan, title, migrates }: { plan: PlanPublishResponse; title: Title; migrates: boolean }) {
   const stages = plan.stages.filter(({ inside }) => inside > 0n);
   const missing = plan.missingShards.length;
   return (
@@ -138,6 +142,8 @@ function Inside({ plan, title }: { plan: PlanPublishResponse; title: Title }) {
       )}
       {plan.inside === 0n ? (
         <p>No customers are in progress.</p>
+      ) : migrates ? (
+        <p>New entries use this version, and the migration starts as soon as it is published.</p>
       ) : (
         <p>
           {plan.inside === 1n
@@ -182,7 +188,9 @@ export default function Publish({
 }: PublishProps) {
   const who = useWho({ why: "Version note", optional: true });
   const { text, tests } = work;
-  const planned = useRead(Journeys.method.planPublish, { workspace, text }, { every: false });
+  // Set once the version is published, so that only the migration is repeated if starting it fails.
+  const [response, setResponse] = useState<PublishResponse>();
+  const planned = useRead(Journeys.method.planPublish, { workspace, text }, { every: false, when: !response });
   const plan = planned.data;
   const first = plan?.liveVersion === 0;
   // Publishing would replace a journey other than the one that was opened.
@@ -200,7 +208,13 @@ export default function Publish({
   const [typedShare, setTypedShare] = useState<string>();
   const shareText = typedShare ?? String(rollout?.share ?? 100);
   const share = shareOf(shareText);
-  const act = async () => {
+  const to = plan?.version ?? 0;
+  // A version that is rolled out to nobody takes no migrated customers either.
+  const sources =
+    update && share ? plan.versions.map(({ version }) => version).filter((version) => version !== to) : [];
+  const migration = useMigration({ workspace, journey: journey.name, sources, to, text, share });
+  const oldTitle = useStageTitles(workspace, journey.name, [migration.form.from]);
+  const publish = async () => {
     const request = {
       workspace,
       text,
@@ -211,8 +225,7 @@ export default function Publish({
       expectedLive: plan?.liveVersion,
     };
     try {
-      await published(await change(Journeys.method.publish, request));
-      void refreshAll();
+      return await change(Journeys.method.publish, request);
     } catch (error) {
       if (!(error instanceof Failed) || error.trouble.cause !== "other_live") throw error;
       planned.again();
@@ -224,13 +237,30 @@ export default function Publish({
       });
     }
   };
+  const act = async () => {
+    const result = response ?? (await publish());
+    setResponse(result);
+    const done = `Version ${result.version} is published, but its migration may not have started.`;
+    const reason = who.reason || `Version ${result.version} was published`;
+    const batch = migration.isOn ? await migration.start(who.actor(), reason, done) : undefined;
+    await published(result);
+    void refreshAll();
+    if (batch !== undefined) go({ page: "batches", workspace, number: batch });
+  };
   return (
     <Decision
       wide
       title={`Publish ${journey.title}`}
-      verb={update ? `Publish version ${plan.version}` : "Publish"}
-      ready={plan?.valid === true && !plan.unchanged && !taken && share !== undefined && (first || live !== undefined)}
-      needs={who.needs}
+      verb={update ? `Publish version ${plan.version}${migration.isOn ? " and migrate" : ""}` : "Publish"}
+      ready={
+        plan?.valid === true &&
+        !plan.unchanged &&
+        !taken &&
+        share !== undefined &&
+        (first || live !== undefined) &&
+        migration.isReady
+      }
+      needs={[...migration.needs, ...who.needs]}
       close={close}
       act={act}
       done={`${journey.title} is published`}
@@ -292,7 +322,14 @@ export default function Publish({
           </section>
           <section>
             <h3>In progress</h3>
-            <Inside plan={plan} title={title} />
+            <Inside plan={plan} title={title} migrates={migration.isOn} />
+            {migration.isOffered && (
+              <MigrationOffer
+                {...migration.form}
+                title={(stage, version) => (version === to ? title(stage) : oldTitle(stage, version))}
+                label={`Migrate ${share === 100 ? "" : "the same share of "}customers in progress to this version`}
+              />
+            )}
           </section>
           <section>
             <h3>Checks</h3>

@@ -1,12 +1,15 @@
 // Reusing a version: restoring it, or duplicating it as a new journey.
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { go } from "../../address";
 import { slug } from "../../document/ids";
 import { Decision, TextField, useWho } from "../../components";
+import { MigrationOffer } from "../../components/migration";
 import { myName } from "../../words/me";
 import { Failed } from "../../words/api-error";
 import { type GetJourneyResponse, Journeys, JourneyState, change, refreshAll, toApiError } from "../../api";
+import { useStageTitles } from "../../api/journey";
 import { createUnderFreeId } from "../../api/journey-ids";
+import { useMigration } from "../../api/migrations";
 
 interface Props {
   workspace: string;
@@ -16,33 +19,48 @@ interface Props {
   close: () => void;
 }
 
-export function RestoreVersion({ workspace, title, source, close }: Props) {
+/** A rollback is a restore that also migrates the customers in progress, unless the user declines. */
+export function RestoreVersion({ workspace, title, source, close, rollback }: Props & { rollback?: boolean }) {
   const who = useWho({ why: false });
   const { text, version, journey } = source;
+  const name = journey?.name ?? "";
   // The version that was live when the dialog opened: one published since then must not be replaced unseen.
   const [live] = useState(journey?.liveVersion);
+  const isOccupied = journey?.versions.some((one) => one.version === live && one.active > 0n);
+  const sources = live !== undefined && isOccupied ? [live] : [];
+  const migration = useMigration({ workspace, journey: name, sources, to: version, initiallyOn: rollback });
+  const stageTitle = useStageTitles(workspace, name, [live, version]);
+  const isPublished = useRef(false);
   const act = async () => {
-    const published = await change(Journeys.method.publish, {
-      workspace,
-      text,
-      actor: who.actor(),
-      expectedLive: live,
-    });
+    const actor = who.actor();
+    if (!isPublished.current) await change(Journeys.method.publish, { workspace, text, actor, expectedLive: live });
+    isPublished.current = true;
+    const done = `Version ${version} is live again, but its migration may not have started.`;
+    const batch = migration.isOn ? await migration.start(actor, `Return to version ${version}`, done) : undefined;
     await refreshAll();
-    go({ page: "journey", workspace, name: published.journey }, true);
+    if (batch === undefined) go({ page: "journey", workspace, name }, true);
+    else go({ page: "batches", workspace, number: batch });
   };
   return (
     <Decision
-      title={`Restore version ${version} of ${title}`}
-      verb={`Restore version ${version}`}
-      needs={who.needs}
+      wide={migration.isOffered}
+      title={rollback ? `Roll ${title} back to version ${version}` : `Restore version ${version} of ${title}`}
+      verb={rollback ? "Roll back" : `Restore version ${version}`}
+      ready={migration.isReady}
+      needs={[...migration.needs, ...who.needs]}
       close={close}
       act={act}
       done={`Version ${version} is live again`}
     >
-      <p>
-        Version {version} replaces version {live} for new entries. Customers in progress stay on their current version.
-      </p>
+      <div>
+        <p>
+          Version {version} replaces version {live} for new entries.
+          {!migration.isOn && " Customers in progress stay on their current version."}
+        </p>
+        {migration.isOffered && (
+          <MigrationOffer {...migration.form} title={stageTitle} label={`Migrate the customers on version ${live}`} />
+        )}
+      </div>
       {journey?.state !== JourneyState.ACTIVE && (
         <p>The journey is not active, and restoring a version does not activate it.</p>
       )}

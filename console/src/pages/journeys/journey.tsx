@@ -7,7 +7,7 @@ import { type Chosen, Drawing, figuresOf } from "../../components/drawing";
 import { many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
-import { convertedOf, Journeys, JourneyState, statusWord, useRead } from "../../api";
+import { convertedOf, entriesOf, Journeys, JourneyState, statusWord, useRead } from "../../api";
 import { stageTitle } from "../../api/journey";
 import { useCan } from "../../api/can";
 import { useSession } from "../../api/session";
@@ -19,6 +19,7 @@ const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
 const ExperimentPanels = lazy(() => import("./experiments"));
 const RolloutNotice = lazy(() => import("./rollout"));
+const Versions = lazy(() => import("./versions"));
 const ChangeState = lazy(async () => ({ default: (await import("./state")).ChangeState }));
 const DeleteJourney = lazy(async () => ({ default: (await import("./state")).DeleteJourney }));
 const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
@@ -184,7 +185,11 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
         {report.data && (
           <span>
             {number(report.data.started)} entered · {number(report.data.active)} in progress
-            {report.data.started > 0n && ` · converted ${convertedOf(report.data)}`}
+            {version !== undefined && report.data.migratedIn > 0n && ` · ${number(report.data.migratedIn)} migrated in`}
+            {version !== undefined &&
+              report.data.migratedOut > 0n &&
+              ` · ${number(report.data.migratedOut)} migrated out`}
+            {entriesOf(report.data) > 0n && ` · converted ${convertedOf(report.data)}`}
             {report.data.missingShards.length > 0 &&
               ` · excludes ${many(report.data.missingShards.length, "unavailable shard")}`}
           </span>
@@ -269,7 +274,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           </ul>
         </Panel>
       )}
-      {report.data && report.data.started === 0n && journey && (
+      {report.data && report.data.started + report.data.migratedIn === 0n && journey && (
         <Panel>
           <Empty
             title="No customers have entered yet"
@@ -280,6 +285,11 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
             }
           />
         </Panel>
+      )}
+      {info && info.versions.length > 1 && (
+        <Suspense>
+          <Versions workspace={workspace} title={title} journey={info} />
+        </Suspense>
       )}
       {text !== undefined && journey && (
         <details>

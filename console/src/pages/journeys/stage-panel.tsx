@@ -6,7 +6,7 @@ import { Button, buttonClass, Panel } from "../../components";
 import { number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { span } from "../../words/times";
-import type { ReportResponse } from "../../api";
+import { entriesOf, type ReportResponse } from "../../api";
 import style from "./journeys.module.css";
 import { Messages } from "./messages";
 
@@ -100,7 +100,7 @@ export default function StagePanel({
         {!ended && (
           <dl>
             <dt>Entered</dt>
-            <dd>{number(figures?.entered ?? 0n)}</dd>
+            <dd>{number(figures ? entriesOf(figures) : 0n)}</dd>
             {figures && figures.completed > 0n && (
               <>
                 <dt>Median duration</dt>

@@ -128,7 +128,14 @@ impl Transfer {
             mover.wait(new, mover.progress(old), before.visit.began.at);
         }
         mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
-        mover.result
+        // Timers that are due together fire in the order in which they were armed.
+        let mut result = mover.result;
+        result.timers.sort_by_key(|new| {
+            let mut old = before.timers.iter();
+            let found = old.position(|old| result.places.get(&old.place) == Some(&new.place));
+            found.unwrap_or(usize::MAX)
+        });
+        result
     }
 }
 

@@ -1,0 +1,217 @@
+//! `journey migrate` and `journey rollback`: move running executions to another version.
+
+mod plan;
+
+use crate::batch::{self, RunArgs};
+use crate::execution::filter::FilterArgs;
+use crate::exit::{CliError, Exit};
+use crate::{GlobalOpts, Output, show};
+use sojourn_proto::v1::{self, batch_operation::Operation};
+use sojourn_sdk::{Client, DEADLINE_MAX};
+use std::collections::BTreeMap;
+
+/// `sojourn journey migrate NAME`.
+#[derive(Debug, clap::Args)]
+pub struct MigrateArgs {
+    /// Journey name
+    name: String,
+    #[command(flatten)]
+    versions: VersionArgs,
+    /// Migrate only this percentage of customers: those who get the version with `journey publish --share`
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(1..=100))]
+    share: Option<u32>,
+    #[command(flatten)]
+    run: RunArgs,
+    #[command(flatten)]
+    filter: FilterArgs,
+}
+
+/// `sojourn journey rollback NAME`.
+#[derive(Debug, clap::Args)]
+pub struct RollbackArgs {
+    /// Journey name
+    name: String,
+    /// Version to return to
+    #[arg(long, value_name = "N")]
+    to: u32,
+    #[command(flatten)]
+    mapping: MappingArgs,
+    #[command(flatten)]
+    run: RunArgs,
+}
+
+/// The versions of a migration, and how they correspond.
+#[derive(Debug, clap::Args)]
+pub struct VersionArgs {
+    /// Version to migrate from
+    #[arg(long, value_name = "N")]
+    from: u32,
+    /// Version to migrate to
+    #[arg(long, value_name = "N")]
+    to: u32,
+    #[command(flatten)]
+    mapping: MappingArgs,
+}
+
+#[derive(Debug, clap::Args)]
+struct MappingArgs {
+    /// Continue stage OLD as stage NEW; may be repeated [default: the stage of the same name]
+    #[arg(long, value_name = "OLD=NEW", value_parser = stage_pair)]
+    map: Vec<(String, String)>,
+    /// What happens to timers
+    #[arg(long, default_value = "keep")]
+    timers: Timers,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Timers {
+    /// Pending timers keep their due times, and new ones count from the migration
+    Keep,
+    /// All timers count from their usual start with the new durations, and overdue ones fire at once
+    Recompute,
+}
+
+fn stage_pair(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=').map(|(a, b)| (a.trim(), b.trim())) {
+        Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok((old.into(), new.into())),
+        _ => Err("expected two stages, such as waiting=reminded".to_owned()),
+    }
+}
+
+impl VersionArgs {
+    pub(crate) fn migration(&self) -> Result<v1::Migration, CliError> {
+        self.mapping.migration(self.from, self.to)
+    }
+}
+
+impl MappingArgs {
+    fn migration(&self, from_version: u32, to_version: u32) -> Result<v1::Migration, CliError> {
+        let mut stages = BTreeMap::new();
+        for (old, new) in &self.map {
+            if let Some(other) = stages.insert(old.clone(), new.clone())
+                && other != *new
+            {
+                return Err(CliError::usage(format!(
+                    "--map sends stage {old} to both {other} and {new}: choose one"
+                )));
+            }
+        }
+        Ok(v1::Migration {
+            from_version,
+            to_version,
+            stages,
+            recompute_timers: self.timers == Timers::Recompute,
+            share: 0,
+        })
+    }
+}
+
+pub(super) async fn migrate(
+    args: MigrateArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let migration = v1::Migration {
+        share: args.share.unwrap_or_default(),
+        ..args.versions.migration()?
+    };
+    let mut filter = args.filter.wire();
+    let (name, from) = (&args.name, migration.from_version);
+    if filter.journeys.iter().any(|j| j != name) || filter.versions.iter().any(|v| *v != from) {
+        return Err(CliError::usage(format!(
+            "--journey and --version would exclude every execution of {name} version {from}: leave them out"
+        )));
+    }
+    filter.journeys = vec![name.clone()];
+    let client = global.client().await?;
+    show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
+    if !args.run.yes {
+        output.talk("nothing was changed; add --yes and --reason to migrate");
+        return Ok(Exit::Done);
+    }
+    let operation = Operation::Migrate(migration);
+    batch::start(&client, operation, filter, &args.run, output).await
+}
+
+pub(super) async fn rollback(
+    args: RollbackArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let (name, to) = (&args.name, args.to);
+    let client = global.client().await?;
+    let wanted = client.journey(name, Some(to)).await;
+    let wanted = wanted.map_err(CliError::reading)?;
+    let live = wanted.journey.map_or(0, |journey| journey.live_version);
+    if live == wanted.version {
+        return Err(CliError::no(format!(
+            "version {live} of {name} is already live; to bring executions back to it, run \
+             `sojourn journey migrate {name} --from N --to {live}`"
+        )));
+    }
+    let migration = args.mapping.migration(live, to)?;
+    let filter = v1::ExecutionFilter {
+        journeys: vec![name.clone()],
+        ..Default::default()
+    };
+    show_plan(&client, name, (&migration, &filter), &args.run, output).await?;
+    if !args.run.yes {
+        output.talk(format_args!(
+            "nothing was changed; add --yes and --reason to make version {to} live again and migrate"
+        ));
+        return Ok(Exit::Done);
+    }
+    // Publishing comes first, so that nobody enters the abandoned version after the batch has made its list.
+    let request = v1::PublishRequest {
+        text: wanted.text,
+        actor: args.run.actor().to_owned(),
+        expected_live: Some(live),
+        ..Default::default()
+    };
+    let published = client.publish_version(request).await?;
+    let remedy = format!("`sojourn journey migrate {name} --from {live} --to {to}`");
+    output.talk(format_args!("{name} version {to} is live again"));
+    if !published.live {
+        output.talk(format_args!(
+            "some shards still admit customers to version {live}; run {remedy} once they have caught up"
+        ));
+    }
+    let operation = Operation::Migrate(migration);
+    let started = batch::start(&client, operation, filter, &args.run, output).await;
+    if started.is_err() {
+        output.talk(format_args!("to finish the rollback, run {remedy}"));
+    }
+    started
+}
+
+/// Prints the plan, and fails if an occupied stage cannot be migrated.
+async fn show_plan(
+    client: &Client,
+    journey: &str,
+    (migration, filter): (&v1::Migration, &v1::ExecutionFilter),
+    run: &RunArgs,
+    output: &mut Output,
+) -> Result<(), CliError> {
+    let client = client.with_deadline(DEADLINE_MAX);
+    let plan = client.plan_migration(journey, migration, filter.clone());
+    let plan = plan.await.map_err(CliError::reading)?;
+    output.missing(&plan.missing_shards);
+    let blocked = plan.stages.iter().filter(|stage| !stage.problem.is_empty());
+    let problems: Vec<String> = blocked
+        .map(|stage| {
+            let (count, name) = (show::count(stage.executions), &stage.stage);
+            format!("{}, with --map {name}=STAGE ({count} in it)", stage.problem)
+        })
+        .collect();
+    if !output.json() {
+        output.data(plan::text(journey, migration, &plan));
+    } else if !run.yes || !problems.is_empty() {
+        // Otherwise the batch is the command's one JSON value.
+        output.value(&plan::json(journey, migration, &plan));
+    }
+    if problems.is_empty() {
+        return Ok(());
+    }
+    let problems = problems.join("; ");
+    Err(CliError::no(format!("nothing was changed: {problems}")))
+}

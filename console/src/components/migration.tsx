@@ -1,0 +1,180 @@
+// The choices and the plan of a migration, for the dialogs that publish, restore and migrate a version.
+import type { ApiError } from "../words/api-error";
+import { list, many, number } from "../words/numbers";
+import { placeOf } from "../words/states";
+import { Check, SelectField } from "./field";
+import style from "./migration.module.css";
+import { Notice } from "./notice";
+import { TroubleBox } from "./panel";
+import { Quiet, Waiting } from "./text";
+
+type Count = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held";
+const fates = [
+  ["kept", "kept"],
+  ["rescheduled", "rescheduled"],
+  ["added", "added"],
+  ["unscheduled", "waiting for a value"],
+  ["dropped", "dropped"],
+] as const;
+
+/** The part of `Journeys.PlanMigration`'s response that is shown. */
+interface Plan extends Record<Count, bigint> {
+  stages: readonly { stage: string; to: string; executions: bigint; problem: string }[];
+  targets: readonly { stage: string; canWait: boolean }[];
+  timers: readonly (Record<(typeof fates)[number][0], bigint> & { place: string; description: string })[];
+  refusals: readonly { reason: string; executions: bigint }[];
+  atLeast: boolean;
+  missingShards: readonly number[];
+}
+
+interface Choices {
+  isOn: boolean;
+  from?: number;
+  stages: Record<string, string>;
+  recompute: boolean;
+}
+
+interface Props {
+  choices: Choices;
+  choose: (choices: Choices) => void;
+  sources: readonly number[];
+  from: number | undefined;
+  to: number;
+  plan: Plan | undefined;
+  /** Whether the plan is for the current choices. */
+  isCurrent: boolean;
+  trouble: ApiError | undefined;
+  again: () => void;
+  /** A stage's title in a version. */
+  title: (stage: string, version: number) => string;
+}
+
+const plain = (message: string) => message.replaceAll("`", "");
+
+function StageMap({ plan, choices, choose, from = 0, to, title }: Props & { plan: Plan }) {
+  const exists = (name: string) => plan.targets.some(({ stage }) => stage === name);
+  // An empty stage that was renamed matters too, because timers are paired by the stage that they lead to.
+  const shown = plan.stages.filter(({ stage, executions }) => executions > 0n || !exists(stage));
+  const set = (stage: string, target: string) => {
+    const { [stage]: _, ...others } = choices.stages;
+    choose({ ...choices, stages: target === "" ? others : { ...others, [stage]: target } });
+  };
+  return (
+    <div className={style.stages}>
+      {shown.map(({ stage, executions, problem }) => {
+        const targets = plan.targets.filter(({ canWait }) => canWait || executions === 0n);
+        const target = Object.hasOwn(choices.stages, stage) ? choices.stages[stage] : stage;
+        const isValid = targets.some((one) => one.stage === target);
+        return (
+          <SelectField
+            key={stage}
+            label={`${title(stage, from)} continues as`}
+            hint={
+              executions > 0n ? many(executions, "customer") : "No customers. Map it to keep timers that lead there."
+            }
+            error={problem && !isValid ? `Choose a stage for ${many(executions, "customer")}.` : undefined}
+            value={isValid ? target : ""}
+            onChange={(event) => set(stage, event.target.value)}
+          >
+            {(!isValid || executions === 0n) && <option value="">{executions > 0n ? "Choose…" : "None"}</option>}
+            {targets.map((one) => (
+              <option key={one.stage} value={one.stage}>
+                {title(one.stage, to)}
+              </option>
+            ))}
+          </SelectField>
+        );
+      })}
+    </div>
+  );
+}
+
+function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
+  const isQuiet = plan.moveAtOnce + plan.actAtOnce === 0n;
+  const isPartial = plan.examined < plan.executions || plan.atLeast || plan.missingShards.length > 0;
+  return (
+    <>
+      {plan.timers.length > 0 && (
+        <dl className={style.timers} aria-label="Timers">
+          {plan.timers.map((timer) => {
+            const { stage } = placeOf(timer.place);
+            const counts = fates.filter(([fate]) => timer[fate] > 0n);
+            return (
+              <div key={`${timer.place} ${timer.dropped > 0n}`}>
+                <dt>
+                  {stage !== undefined && `${title(stage, timer.dropped > 0n ? from : to)}: `}
+                  {plain(timer.description)}
+                </dt>
+                <dd>{list(counts.map(([fate, words]) => `${number(timer[fate])} ${words}`))}</dd>
+              </div>
+            );
+          })}
+        </dl>
+      )}
+      <Notice tone={isQuiet && !isPartial ? "good" : "warn"}>
+        {isQuiet
+          ? "Nobody would move or be contacted at once."
+          : `At once, ${number(plan.moveAtOnce)} would move, ${number(plan.actAtOnce)} would run actions and ` +
+            `${number(plan.contactedAtOnce)} would be contacted.`}
+        {plan.held > 0n && ` ${many(plan.held, "paused customer")} may move or be contacted when resumed.`}
+        {isPartial && ` These counts cover only ${many(plan.examined, "customer")}, and there are more.`}
+      </Notice>
+      {plan.refusals.map(({ reason, executions }) => (
+        <Notice key={reason} tone="warn">
+          {many(executions, "customer")} would stay on version {from}: {plain(reason)}.
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+export function MigrationForm(props: Props) {
+  const { choices, choose, sources, from, plan, isCurrent, trouble, again } = props;
+  return (
+    <div className={style.form}>
+      {sources.length > 1 && (
+        <SelectField
+          label="Migrate from"
+          value={from}
+          onChange={({ target }) => choose({ ...choices, from: Number(target.value), stages: {} })}
+        >
+          {sources.map((version) => (
+            <option key={version} value={version}>
+              Version {version}
+            </option>
+          ))}
+        </SelectField>
+      )}
+      {plan && <StageMap {...props} plan={plan} />}
+      <Check
+        label="Recompute timers"
+        hint="Count them from their usual start with the new durations. Otherwise, running timers keep their due times."
+        checked={choices.recompute}
+        onChange={({ target }) => choose({ ...choices, recompute: target.checked })}
+      />
+      {trouble ? (
+        <TroubleBox trouble={trouble} again={again} />
+      ) : !plan || !isCurrent ? (
+        <Waiting lines={2} what="Planning the migration" />
+      ) : (
+        plan.stages.every(({ problem }) => problem === "") && <Effects {...props} plan={plan} />
+      )}
+      <Quiet>Entry actions do not run again, and actions that have run are not undone.</Quiet>
+    </div>
+  );
+}
+
+/** A checkbox that reveals the form. */
+export function MigrationOffer({ label, ...props }: Props & { label: string }) {
+  const { choices, choose } = props;
+  return (
+    <div className={style.offer}>
+      <Check
+        label={label}
+        checked={choices.isOn}
+        onChange={({ target }) => choose({ ...choices, isOn: target.checked })}
+      />
+      {choices.isOn && <MigrationForm {...props} />}
+    </div>
+  );
+}

@@ -1,0 +1,113 @@
+// A journey's versions, with the customers in progress on each: migrate them, or roll back.
+import { useState } from "react";
+import { go, Link } from "../../address";
+import { Button, type Column, Decision, Panel, Quiet, Table, Tag, useWho } from "../../components";
+import { MigrationForm } from "../../components/migration";
+import { number } from "../../words/numbers";
+import { date } from "../../words/times";
+import { type JourneyInfo, Journeys, type VersionInfo, refreshAll, useRead } from "../../api";
+import { useStageTitles } from "../../api/journey";
+import { useCanMigrate, useMigration } from "../../api/migrations";
+import { RestoreVersion } from "./copies";
+
+interface Props {
+  workspace: string;
+  title: string;
+  journey: JourneyInfo;
+}
+
+type DialogProps = Props & { version: number; close: () => void };
+
+function MigrateVersion({ workspace, title, journey, version, close }: DialogProps) {
+  const who = useWho();
+  const [to] = useState(journey.liveVersion);
+  const migration = useMigration({ workspace, journey: journey.name, sources: [version], to, initiallyOn: true });
+  const stageTitle = useStageTitles(workspace, journey.name, [version, to]);
+  const act = async () => {
+    const batch = await migration.start(who.actor(), who.reason);
+    void refreshAll();
+    go({ page: "batches", workspace, number: batch });
+  };
+  return (
+    <Decision
+      wide
+      title={`Migrate ${title} from version ${version} to version ${to}`}
+      verb="Start migration"
+      ready={migration.isOn && migration.isReady}
+      needs={[...migration.needs, ...who.needs]}
+      close={close}
+      act={act}
+      done="The migration has started"
+    >
+      <MigrationForm {...migration.form} title={stageTitle} />
+      {who.fields}
+    </Decision>
+  );
+}
+
+function RollBack({ workspace, title, journey, version, close }: DialogProps) {
+  const source = useRead(Journeys.method.get, { workspace, journey: journey.name, version }).data;
+  const isCurrent = source?.journey?.liveVersion === journey.liveVersion;
+  const [hasOpened, setHasOpened] = useState(false);
+  if (isCurrent && !hasOpened) setHasOpened(true);
+  return (
+    source && hasOpened && <RestoreVersion rollback workspace={workspace} title={title} source={source} close={close} />
+  );
+}
+
+export default function Versions(props: Props) {
+  const { name, liveVersion, versions, deleted } = props.journey;
+  const [dialog, setDialog] = useState<{ kind: "migrate" | "rollback"; version: number }>();
+  const close = () => setDialog(undefined);
+  const canMigrate = useCanMigrate();
+  const columns: Column<VersionInfo>[] = [
+    {
+      key: "version",
+      title: "Version",
+      main: true,
+      render: ({ version }) => (
+        <>
+          <Link to={{ page: "journey", name, version }}>Version {version}</Link>{" "}
+          {version === liveVersion && !deleted && <Tag tone="good">live</Tag>}
+        </>
+      ),
+    },
+    {
+      key: "published",
+      title: "Published",
+      render: ({ publishedAt, actor, note }) => (
+        <>
+          {date(publishedAt)}
+          {actor && `, ${actor}`} {note && <Quiet>{note}</Quiet>}
+        </>
+      ),
+    },
+    { key: "active", title: "In progress", number: true, render: ({ active }) => number(active) },
+    {
+      key: "actions",
+      title: "Actions",
+      silent: true,
+      render: ({ version, active }) => (
+        <>
+          {version !== liveVersion && active > 0n && canMigrate && (
+            <Button small onClick={() => setDialog({ kind: "migrate", version })}>
+              Migrate to live version…
+            </Button>
+          )}{" "}
+          {version < liveVersion && (
+            <Button small needs="journeys.publish" onClick={() => setDialog({ kind: "rollback", version })}>
+              Roll back to version {version}…
+            </Button>
+          )}
+        </>
+      ),
+    },
+  ];
+  return (
+    <Panel title="Versions" flush>
+      <Table caption="Versions" columns={columns} rows={versions.toReversed()} keyOf={({ version }) => `${version}`} />
+      {dialog?.kind === "migrate" && <MigrateVersion {...props} version={dialog.version} close={close} />}
+      {dialog?.kind === "rollback" && <RollBack {...props} version={dialog.version} close={close} />}
+    </Panel>
+  );
+}

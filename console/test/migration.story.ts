@@ -1,0 +1,82 @@
+// Migrating customers in progress: while publishing, from the list of versions, and back.
+import { afterEach, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { apiOf } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, run, send } from "./world";
+
+const browser = await sharedBrowser();
+const api = apiOf(inject("server"));
+
+afterEach(everybodyLeaves);
+
+const first = `journey: trial
+entry: [{ on: trial.started }]
+stages:
+  - { stage: waiting, transitions: [{ to: lost, after: 14d }] }
+  - { stage: lost, end: lost }
+`;
+
+const second = `journey: trial
+entry: [{ on: trial.started }]
+stages:
+  - stage: trying
+    transitions: [{ to: called, when: 'customer.email == "a@example.com"' }, { to: lost, after: 30d }]
+  - { stage: called, end: called }
+  - { stage: lost, end: lost }
+`;
+
+async function withCustomers(name: string) {
+  const workspace = `${name}-${run}`;
+  await publish(api, first, "Ada", workspace);
+  const steps = ["a", "b", "c"].map((who) => ({ who: `${who}@example.com`, type: "trial.started" }));
+  await send(api, steps, workspace);
+  const active = async () => {
+    const { journey } = await api.journeys.get({ workspace, journey: "trial" });
+    return [journey?.liveVersion, ...(journey?.versions ?? []).map((version) => Number(version.active))];
+  };
+  return { workspace, active, user: await User.with(browser, inject("console"), { width: 1400, height: 1100 }) };
+}
+
+test("publishing offers the migration, with its stage map and plan", async () => {
+  const { workspace, active, user } = await withCustomers("publishing");
+  await api.journeys.putDraft({ workspace, journey: "trial", text: second, baseVersion: 1, actor: "Ada" });
+  await user.open(`/w/${workspace}/journeys/trial/edit`);
+  await user.click(user.button("Publish…"));
+  await user.page.getByLabel("Migrate customers in progress to this version").check();
+  await user.sees("Choose a stage for 3 customers.");
+  const confirm = user.button("Publish version 2 and migrate");
+  expect(await confirm.isDisabled()).toBe(true);
+  await user.page.getByLabel("Waiting continues as").selectOption("trying");
+  await user.sees("3 kept");
+  await user.sees(/At once, 1 would move/);
+  expect(await user.barriers()).toEqual([]);
+  await user.click(confirm);
+  await user.page.waitForURL(/\/batches\/\d+/);
+  await expect.poll(active, { timeout: 30_000 }).toEqual([2, 0, 2]);
+  expect(user.errors).toEqual([]);
+});
+
+test("the list of versions migrates customers and rolls back", async () => {
+  const { workspace, active, user } = await withCustomers("versions");
+  await publish(api, second, "Bo", workspace);
+  const address = `/w/${workspace}/journeys/trial`;
+  await user.open(address);
+  await user.click(user.button("Migrate to live version…"));
+  await user.page.getByLabel("Waiting continues as").selectOption("trying");
+  await user.page.getByLabel("Reason").fill("Longer trial");
+  await user.click(user.button("Start migration"));
+  await expect.poll(active, { timeout: 30_000 }).toEqual([2, 0, 2]);
+
+  await user.open(address);
+  await user.click(user.button("Roll back to version 1…"));
+  await user.page.getByLabel("Trying continues as").selectOption("waiting");
+  await user.sees("Nobody would move or be contacted at once.");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Roll back", exact: true }));
+  await expect.poll(active, { timeout: 30_000 }).toEqual([1, 2, 0]);
+
+  await user.open(`/w/${workspace}/customers#email=b@example.com`);
+  await user.sees(/version 1 → 2, continuing in Trying by .*: Longer trial/);
+  expect(user.errors).toEqual([]);
+});

@@ -1,0 +1,186 @@
+//! One execution that can be migrated, for the tests of migration.
+
+use crate::helper::{START, at, compile, key, short, signal};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::{ByHand, Command, Input, Moment, decide, migrate};
+use sojourn_journey::enter::enter;
+use sojourn_journey::event::{Event, EventKind};
+use sojourn_journey::evolve::evolve;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::migration::{Backfill, Filled, Migration, Preview, Versions, preview};
+use sojourn_journey::owed::{next_timer, owes_release};
+use sojourn_journey::signal::Signal;
+use sojourn_journey::tally::Tally;
+use sojourn_journey::time::Time;
+use std::sync::Arc;
+
+/// A journey whose stage `one` has these keys. `head` is added to the journey's own keys.
+pub fn journey(head: &str, stage: &str) -> String {
+    format!(
+        "journey: j\nentry: [{{ on: a.b.start }}]\n{head}\nstages:\n  - {{ stage: one, {stage} }}\n  \
+         - {{ stage: two, transitions: [{{ to: one, on: a.b.back }}] }}\n  - {{ stage: won, end: won }}\n  \
+         - {{ stage: lost, end: lost }}\n"
+    )
+}
+
+fn command(what: ByHand) -> Command {
+    Command {
+        id: "c".into(),
+        actor: "ann".into(),
+        reason: "fix".into(),
+        expected_visit: None,
+        what,
+    }
+}
+
+#[derive(Clone)]
+pub struct Run {
+    pub compiled: Arc<Compiled>,
+    pub customer: Arc<Customer>,
+    pub state: Execution,
+    pub now: Time,
+    pub tally: Tally,
+    pub decisions: Vec<(Option<Signal>, Vec<Event>)>,
+    reported: usize,
+}
+
+impl Run {
+    pub fn start(text: &str, data: &str) -> Run {
+        let (compiled, customer) = (compile(text), Arc::new(Customer::new(key())));
+        let first = signal(&format!("a.b.start {data}"), "0", Time(START));
+        let moment = Moment::of(&first, Time(START));
+        let events = enter(&compiled, 1, &customer, &first, None, 1, moment);
+        let mut tally = Tally::default();
+        tally.count("w", None, &events);
+        Run {
+            compiled,
+            customer,
+            state: Execution::replay(&events).expect("it starts"),
+            now: Time(START),
+            tally,
+            decisions: vec![(Some(first), events)],
+            reported: 1,
+        }
+    }
+
+    fn apply(&mut self, cause: Option<Signal>, events: Vec<Event>) {
+        self.tally.count("w", Some(&self.state), &events);
+        for event in &events {
+            evolve(&mut self.state, event);
+        }
+        self.decisions.push((cause, events));
+    }
+
+    fn decide(&mut self, input: Input<'_>) {
+        let (cause, moment) = match &input {
+            Input::Signal(signal) => (Some((*signal).clone()), Moment::of(signal, self.now)),
+            _ => (None, Moment::now(self.now)),
+        };
+        let events = decide(&self.compiled, &self.state, &self.customer, input, moment);
+        self.apply(cause, events.unwrap_or_default());
+    }
+
+    /// Fires the timers that are due by a time since the start.
+    pub fn until(&mut self, when: &str) -> &mut Run {
+        let until = at(when);
+        while let Some(timer) = next_timer(&self.state).filter(|t| t.due <= until).cloned() {
+            self.now = self.now.max(timer.due);
+            self.decide(Input::Timer {
+                visit: timer.visit,
+                place: &timer.place,
+                round: timer.round,
+            });
+        }
+        self.now = until;
+        self
+    }
+
+    /// Sends a signal, or `hold` or `resume`.
+    pub fn send(&mut self, what: &str) -> &mut Run {
+        match what {
+            "hold" => self.decide(Input::Command(&command(ByHand::Hold))),
+            "resume" => self.decide(Input::Command(&command(ByHand::Resume))),
+            _ => {
+                let id = self.decisions.len().to_string();
+                self.decide(Input::Signal(&signal(what, &id, self.now)));
+            }
+        }
+        while owes_release(&self.state) {
+            self.decide(Input::Release);
+        }
+        self
+    }
+
+    /// Migrates to the next version, and returns what the plan predicted. `options` has `OLD=NEW` and `recompute`.
+    pub fn try_migrate(&mut self, text: &str, options: &str) -> Result<Preview, String> {
+        let pairs = options.split(' ').filter_map(|word| word.split_once('='));
+        let migration = Migration {
+            from: self.state.version,
+            to: self.state.version + 1,
+            stages: pairs.map(|(old, new)| (old.into(), new.into())).collect(),
+            recompute: options.contains("recompute"),
+            share: 0,
+        };
+        let (old, new) = (self.compiled.clone(), compile(text));
+        let (state, customer) = (&self.state, &self.customer);
+        let mut filled = Filled::default();
+        if let Some(mut backfill) = Backfill::new(&old, &new, state, customer) {
+            for (cause, events) in &self.decisions {
+                backfill.record(cause.as_ref(), events);
+            }
+            filled = backfill.finish().map_err(|refusal| refusal.text)?;
+        }
+        let versions = Versions {
+            migration: &migration,
+            old: &old,
+            new: &new,
+        };
+        let (order, moment) = (
+            command(ByHand::Migrate(Box::new(migration.clone()))),
+            Moment::now(self.now),
+        );
+        let events = migrate(versions, state, customer, &order, &filled, moment);
+        let events = events.map_err(|refusal| refusal.text)?;
+        let predicted = preview(versions, state, customer, &filled, moment);
+        self.reported = self.decisions.len();
+        self.apply(None, events);
+        self.compiled = new;
+        predicted.map_err(|refusal| refusal.text)
+    }
+
+    pub fn migrate(&mut self, text: &str, options: &str) -> &mut Run {
+        self.try_migrate(text, options).expect("it is migrated");
+        self
+    }
+
+    /// The timers, such as `one/1 14d, one/repeat/0 3d #3`, sorted by place.
+    pub fn timers(&self) -> String {
+        let describe = |timer| {
+            let event = Event {
+                number: 0,
+                at: self.now,
+                occurred: self.now,
+                what: EventKind::TimerArmed(timer),
+            };
+            short(&event).unwrap_or_default().replace("arm ", "")
+        };
+        let mut all: Vec<String> = self.state.timers.iter().cloned().map(describe).collect();
+        all.sort();
+        all.join(", ")
+    }
+
+    /// The events from the last migration on.
+    pub fn events(&self) -> impl Iterator<Item = &Event> {
+        let decisions = self.decisions[self.reported..].iter();
+        decisions.flat_map(|(_, events)| events)
+    }
+
+    /// The hours since the start at which actions were created, from the last migration on.
+    pub fn action_hours(&self) -> Vec<i64> {
+        let actions = self
+            .events()
+            .filter(|e| matches!(e.what, EventKind::Action(_)));
+        actions.map(|e| (e.at.0 - START) / 3_600_000_000).collect()
+    }
+}

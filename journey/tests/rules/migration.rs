@@ -1,0 +1,371 @@
+//! What a migration keeps, adds and drops.
+
+use crate::helper::at;
+use crate::migrating::{Run, journey};
+use sojourn_journey::execution::Status;
+use sojourn_journey::migration::TimerFate;
+use sojourn_journey::reminder::outdated;
+use sojourn_journey::value::Value;
+
+const STAY: &str = "transitions: [{ to: won, on: a.b.won }]";
+const DATE: &str = r#"{"date":"2026-01-15T08:00:00Z"}"#;
+
+fn plain(stage: &str) -> String {
+    journey("", stage)
+}
+
+fn ways(transitions: &str) -> String {
+    plain(&format!("transitions: [{transitions}]"))
+}
+
+fn with(keys: &str) -> String {
+    plain(&format!("{keys}, {STAY}"))
+}
+
+#[test]
+fn timers_follow_their_counterparts() {
+    let log = |text: &str| format!("do: [{{ log: {text} }}]");
+    let (a, b) = (log("a"), log("b"));
+    // The old and new stage, and the timers after a migration on day 5: as usual, and recomputed.
+    let table = [
+        (
+            ways("{ to: lost, after: 14d }"),
+            ways("{ to: won, after: 3d }, { to: lost, after: 30d }"),
+            "one/0 8d, one/1 14d",
+            "one/0 3d, one/1 30d",
+        ),
+        (
+            ways("{ to: lost, after: 14d }, { to: won, after: 9d }"),
+            ways("{ to: won, after: 9d }"),
+            "one/0 9d",
+            "one/0 9d",
+        ),
+        (
+            ways("{ to: lost, after: 14d }"),
+            ways("{ to: lost, after: 7d, when: a.b.x > 1 }, { to: lost, after: 20d }"),
+            "one/0 12d, one/1 14d",
+            "one/0 7d, one/1 20d",
+        ),
+        (
+            ways("{ to: lost, after: 14d }"),
+            ways("{ to: lost, absent: a.b.x, within: 14d }"),
+            "one/0 19d",
+            "one/0 14d",
+        ),
+        (
+            ways("{ to: lost, absent: a.b.x, within: 14d }"),
+            ways(
+                "{ to: lost, absent: a.b.y, within: 14d }, { to: lost, absent: a.b.x, within: 9d }",
+            ),
+            "one/0 19d, one/1 14d",
+            "one/0 14d, one/1 9d",
+        ),
+        (
+            plain(STAY),
+            ways("{ to: won, at: a.b.date }"),
+            "one/0 10d",
+            "one/0 10d",
+        ),
+        (
+            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with(&format!(
+                "repeat: [{{ every: 7d, {b} }}, {{ every: 2d, {a} }}]"
+            )),
+            "one/repeat/0 12d, one/repeat/1 6d #3",
+            "one/repeat/0 7d, one/repeat/1 6d #3",
+        ),
+        (
+            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with(&format!("repeat: [{{ every: 7d, {b} }}]")),
+            "one/repeat/0 6d #3",
+            "one/repeat/0 7d #3",
+        ),
+        (
+            with(&format!("repeat: [{{ every: 1d, at_most: 2, {a} }}]")),
+            with(&format!("repeat: [{{ every: 1d, at_most: 9, {a} }}]")),
+            "",
+            "",
+        ),
+        (
+            with(&format!("repeat: [{{ every: 2d, {a} }}]")),
+            with(&format!("repeat: [{{ every: 2d, at_most: 2, {a} }}]")),
+            "",
+            "",
+        ),
+        (
+            with(
+                "stalled_after: 2d, deadline: [{ after: 3d, escalate: [{ log: a }] }, { after: 9d, move: lost }]",
+            ),
+            with(
+                "stalled_after: 8d, deadline: [{ after: 20d, move: lost }, { after: 7d, escalate: [{ log: b }] }]",
+            ),
+            "one/deadline/0 9d",
+            "one/deadline/0 20d",
+        ),
+        (
+            journey("deadline: { after: 40d }", STAY),
+            journey(
+                "deadline: [{ after: 10d, move: two }, { after: 60d }]",
+                STAY,
+            ),
+            "deadline/0 15d, deadline/1 40d",
+            "deadline/0 10d, deadline/1 60d",
+        ),
+    ];
+    for (old, new, kept, recomputed) in table {
+        for (options, expected) in [("", kept), ("recompute", recomputed)] {
+            let mut run = Run::start(&old, DATE);
+            run.until("5d").migrate(&new, options);
+            assert_eq!(run.timers(), expected, "{options}\n{old}\n{new}");
+        }
+    }
+}
+
+#[test]
+fn the_visit_continues_without_entering_or_leaving() {
+    let old = with("enter: [{ log: in }], leave: [{ log: out }]");
+    let new = old.replace("one", "first");
+    let mut run = Run::start(&old, "");
+    let before = run.until("1d").send("hold").send("a.b.won").state.clone();
+    let after = &run.migrate(&new, "one=first").state;
+    assert_eq!((after.version, &*after.visit.stage), (2, "first"));
+    assert_eq!(after.id("w"), before.id("w"));
+    assert_eq!(
+        (after.visit.number, after.visit.began),
+        (1, before.visit.began)
+    );
+    assert_eq!(
+        (&after.hold, &after.waiting),
+        (&before.hold, &before.waiting)
+    );
+    assert_eq!(after.owed.len(), 1);
+    let action = &after.owed[0].action;
+    assert_eq!(*action, before.owed[0].action);
+    let seen = after.as_seen_by(action);
+    assert_eq!((seen.version, &*seen.visit.stage), (1, "one"));
+
+    run.send("resume");
+    let [old, new] = [1, 2].map(|version| run.tally.total("w", "j", version));
+    assert_eq!(
+        (old.active(), old.migrated_out(), old.stages["one"].here),
+        (0, 1, 0)
+    );
+    assert_eq!((new.migrated_in(), new.stages["first"].completed), (1, 1));
+}
+
+#[test]
+fn an_execution_that_cannot_continue_is_refused() {
+    let old = journey(
+        "variables: { n: { type: text, from: signal.data.n } }",
+        STAY,
+    );
+    for (new, options, problem) in [
+        (old.replace("one", "first"), "", "`one` has no counterpart"),
+        (old.clone(), "one=lost", "which is an end"),
+        (old.clone(), "one=tow", "not a stage of version 2"),
+        (
+            old.replace("text", "number"),
+            "",
+            "`n` does not fit its type",
+        ),
+        (old.replace("text", "time"), "", "expected a time"),
+        (
+            format!("{old}instance_key: signal.data.n"),
+            "",
+            "`instance_key`",
+        ),
+    ] {
+        let mut run = Run::start(&old, r#"{"n":"secret"}"#);
+        let refusal = run.try_migrate(&new, options).expect_err(problem);
+        assert!(
+            refusal.contains(problem) && !refusal.contains("secret"),
+            "{refusal}"
+        );
+    }
+}
+
+#[test]
+fn a_wait_that_is_over_stays_over() {
+    for trigger in ["after: TIME", "absent: a.b.x, within: TIME"] {
+        let version = |time| {
+            let trigger = trigger.replace("TIME", time);
+            ways(&format!("{{ to: won, {trigger}, when: a.b.n > 1 }}"))
+        };
+        // The timer fires before the migration, or after it.
+        for day in ["5d", "1d"] {
+            let mut run = Run::start(&version("3d"), "");
+            run.until(day).migrate(&version("30d"), "").until("6d");
+            assert_eq!((&*run.timers(), &*run.state.visit.stage), ("", "one"));
+            run.send(r#"a.b.changed {"n":2}"#);
+            assert_eq!(run.state.visit.stage, "won", "{trigger} {day}");
+        }
+    }
+}
+
+#[test]
+fn an_action_that_stays_is_not_repeated() {
+    let nudge = "{ after: 1d, do: [{ log: nudge }] }, { to: won, on: a.b.won }";
+    let mut run = Run::start(&ways(nudge), "");
+    let new = ways(&format!("{{ after: 2d, do: [{{ log: new }}] }}, {nudge}"));
+    run.until("5d").migrate(&new, "").until("30d");
+    assert_eq!(run.action_hours(), [7 * 24]);
+}
+
+#[test]
+fn a_kept_timer_follows_its_date_only_when_that_moves() {
+    let version = |time| {
+        ways(&format!(
+            "{{ to: won, at: '{time}' }}, {{ to: lost, when: a.b.n > 9 }}"
+        ))
+    };
+    let mut run = Run::start(&version("a.b.date"), DATE);
+    run.until("1d");
+    run.migrate(&version(r#"timestamp(a.b.date) + duration("48h")"#), "");
+    assert_eq!(run.send(r#"a.b.changed {"n":1}"#).timers(), "one/0 10d");
+    run.send(r#"a.b.changed {"date":"2026-01-25T08:00:00Z"}"#);
+    assert_eq!(run.timers(), "one/0 22d #2");
+}
+
+#[test]
+fn repeats_keep_their_distance() {
+    let every = |time| {
+        with(&format!(
+            "repeat: [{{ every: {time}, do: [{{ log: a }}] }}]"
+        ))
+    };
+    let mut added = Run::start(&plain(STAY), "");
+    added.until("23h").migrate(&every("1d"), "").until("3d");
+    assert_eq!(added.action_hours(), [47, 71]);
+    let mut slower = Run::start(&every("1d"), "");
+    slower.until("5d").migrate(&every("7d"), "").until("14d");
+    assert_eq!(slower.action_hours(), [6 * 24, 13 * 24]);
+    let mut overdue = Run::start(&plain(STAY), "");
+    overdue
+        .until("100h")
+        .migrate(&every("1d"), "recompute")
+        .until("5d");
+    assert_eq!(overdue.action_hours(), [100, 120]);
+}
+
+#[test]
+fn reminders_remember_the_rounds_that_were_sent() {
+    let remind = |by| {
+        with(&format!(
+            "remind: [{{ before: a.b.date, by: [{by}], do: [{{ log: soon }}] }}]"
+        ))
+    };
+    let mut run = Run::start(&remind("7d, 1d"), DATE);
+    let old = run.compiled.clone();
+    run.until("3d")
+        .migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
+    let action = &run.state.owed[0].action;
+    let seen = run.state.as_seen_by(action);
+    assert_eq!(outdated(&old, &seen, &run.customer, action, at("3d")), None);
+    assert_eq!(run.until("20d").action_hours(), [5 * 24, 9 * 24]);
+
+    let mut later = Run::start(&remind("7d, 1d"), DATE);
+    later
+        .until("3d")
+        .migrate(&remind("6d, 1d"), "")
+        .until("20d");
+    assert_eq!(later.action_hours(), [9 * 24]);
+}
+
+#[test]
+fn progress_is_kept_only_for_the_same_types() {
+    for (pattern, stage) in [
+        ("sequence: [a.b.p, a.b.q]", "won"),
+        ("sequence: [a.b.r, a.b.q]", "one"),
+        ("all: [a.b.p, a.b.q]", "one"),
+    ] {
+        let mut run = Run::start(&ways("{ to: won, sequence: [a.b.p, a.b.q] }"), "");
+        let new = format!("{{ to: lost, sequence: [a.b.x, a.b.q] }}, {{ to: won, {pattern} }}");
+        run.send("a.b.p").migrate(&ways(&new), "").send("a.b.q");
+        assert_eq!(run.state.visit.stage, stage, "{pattern}");
+    }
+    let absent = |time| ways(&format!("{{ to: lost, absent: a.b.p, within: {time} }}"));
+    let mut run = Run::start(&absent("3d"), "");
+    run.send("a.b.p")
+        .migrate(&absent("4d"), "recompute")
+        .until("9d");
+    assert_eq!(run.state.visit.stage, "one");
+}
+
+#[test]
+fn new_values_are_filled_from_the_signals_that_were_processed() {
+    let head = r#"variables: { n: { type: number, from: 'signal.type == "a.b.start" ? 1 : vars.n + 1' } }"#;
+    let new = journey(head, "transitions: [{ to: won, when: a.b.x > 8 }]");
+    let mut run = Run::start(&plain(STAY), r#"{"x":1}"#);
+    run.until("1d").send(r#"a.b.changed {"x":3}"#);
+    run.send(r#"a.b.changed {"x":2} at=-1h"#);
+    run.send("hold").send(r#"a.b.changed {"x":9}"#);
+    run.migrate(&new, "");
+    assert_eq!(run.state.facts["a.b.x"].value, Value::Int(3));
+    assert_eq!(run.state.vars["n"], Value::Int(3));
+    run.send("resume");
+    assert_eq!(
+        (&run.state.vars["n"], run.state.status),
+        (&Value::Int(4), Status::Completed)
+    );
+
+    let mut incomplete = Run::start(&plain(STAY), "");
+    incomplete.send("a.b.changed").decisions.remove(0);
+    let refusal = incomplete.try_migrate(&new, "").expect_err("no start");
+    assert!(refusal.contains("cannot be found"), "{refusal}");
+}
+
+#[test]
+fn conditions_are_tried_unless_the_execution_is_held() {
+    let exit = journey("exit: [{ when: a.b.x > 0 }]", STAY);
+    for (new, status) in [
+        (exit, Status::Exited),
+        (ways("{ to: won, when: a.b.x > 0 }"), Status::Completed),
+    ] {
+        let mut run = Run::start(&plain(STAY), r#"{"x":1}"#);
+        let mut held = run.clone();
+        assert!(run.try_migrate(&new, "").expect("a plan").moves);
+        assert_eq!(run.state.status, status);
+        assert!(
+            !held
+                .send("hold")
+                .try_migrate(&new, "")
+                .expect("a plan")
+                .moves
+        );
+        assert_eq!(held.state.status, Status::Held);
+        assert_eq!(held.send("resume").state.status, status);
+    }
+}
+
+#[test]
+fn the_plan_includes_timers_that_would_be_overdue() {
+    let old = ways("{ to: lost, after: 14d }, { to: two, after: 20d }");
+    let new = ways("{ to: lost, after: 3d, do: [{ log: bye }] }, { to: won, at: a.b.date }");
+    let mut run = Run::start(&old, "");
+    let plan = run
+        .until("5d")
+        .try_migrate(&new, "recompute")
+        .expect("a plan");
+    let fates: Vec<TimerFate> = plan.timers.iter().map(|timer| timer.fate).collect();
+    assert_eq!(
+        fates,
+        [
+            TimerFate::Rescheduled,
+            TimerFate::Dropped,
+            TimerFate::Unscheduled
+        ]
+    );
+    assert!(plan.moves && plan.actions.len() == 1, "{plan:?}");
+}
+
+#[test]
+fn flags_and_incidents_end_with_their_causes() {
+    let old = plain(
+        "stalled_after: 1d, deadline: { after: 2d }, transitions: [{ to: won, when: 'a.b.x / 0 > 1' }]",
+    );
+    let mut run = Run::start(&old, r#"{"x":1}"#);
+    let state = &run.until("3d").migrate(&old, "").state;
+    assert!(state.stalled && state.overdue && state.incident.is_some());
+    let state = &run.migrate(&plain(STAY), "").state;
+    assert!(!state.stalled && !state.overdue && state.incident.is_none());
+}
