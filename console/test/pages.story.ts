@@ -14,6 +14,7 @@ afterEach(everybodyLeaves);
 const here = `/w/${workspace}`;
 const pages = {
   Home: `${here}/`,
+  Alerts: `${here}/alerts/settings`,
   "Path Finder": `${here}/paths#at=web.signup`,
   Journeys: `${here}/journeys`,
   "Quick loan": `${here}/journeys/loan#at=applied`,

@@ -82,6 +82,8 @@ async function picture({ page }: User, name: string) {
 
 const routes = (): Route[] => [
   { page: "home" },
+  { page: "alerts" },
+  { page: "alerts", settings: true },
   ...pathViews.map((view): Route => ({ page: "paths", view })),
   { page: "paths", stages: "welcome", view: "funnel" },
   { page: "definitions" },

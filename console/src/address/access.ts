@@ -10,6 +10,7 @@ export const usePermissions = () => useContext(CanContext);
 export const useCan = (permission: string | undefined) => usePermissions()(permission);
 
 const pageNeeds: Partial<Record<Route["page"], string>> = {
+  alerts: "reports.read",
   paths: "paths.read",
   definitions: "paths.read",
   definition: "paths.read",

@@ -111,6 +111,7 @@ export type RecordsPlace = Omit<PathsPlace, "page"> & { page: "records" };
 
 export type Route =
   | { page: "home" }
+  | { page: "alerts"; settings?: boolean }
   | PathsPlace
   | RecordsPlace
   | { page: "definitions" }
@@ -173,6 +174,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
   switch (place.page) {
     case "home":
       return ["/", []];
+    case "alerts":
+      return [place.settings ? "/alerts/settings" : "/alerts", []];
     case "export":
       return ["/records/export", pairsOf({ journey: place.journey })];
     case "definitions":
@@ -358,6 +361,8 @@ function known(path: string[], taker: Taker): Route | undefined {
       template: taker.text("template"),
     };
   if (first === undefined) return { page: "home" };
+  if (first === "alerts" && second === undefined) return { page: "alerts" };
+  if (first === "alerts" && second === "settings") return { page: "alerts", settings: true };
   if (first === "paths" && second === undefined) return readPaths(taker);
   if (first === "records" && second === undefined) return { ...readPaths(taker), page: "records" };
   if (first === "records" && second === "export") return { page: "export", journey: taker.text("journey") };

@@ -10,9 +10,9 @@ export const reads: Record<string, string> = {
   "signals.define": "Hooks.Get",
   "executions.read":
     "Customers.Find Customers.Get Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
-    "Suppressions.List Tasks.List Templates.ListInbox",
+    "Executions.CountByWeek Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read": "Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Templates.List",
-  "reports.read": "Dashboards.List Experiments.Get Journeys.Report Views.List",
+  "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",
   "cluster.read": "Cluster.GetStatus",

@@ -24,6 +24,7 @@ export interface Known {
 
 const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
   ["Home", { page: "home" }, "home"],
+  ["Alerts", { page: "alerts" }, "bell"],
   ["Path Finder", { page: "paths" }, "paths"],
   ["Path definitions", { page: "definitions" }, "paths"],
   ["Analytics", { page: "analytics" }, "figures"],

@@ -30,6 +30,7 @@ const isAnalytics = (place: Route) => place.page === "paths" && place.view === "
 
 const entries: Entry[] = [
   { to: { page: "home" }, words: "Home", icon: "home", pages: ["home"] },
+  { to: { page: "alerts" }, words: "Alerts", icon: "bell", pages: ["alerts"] },
   {
     to: { page: "paths" },
     words: "Path Finder",

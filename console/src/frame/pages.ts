@@ -7,6 +7,7 @@ export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 
 const load = {
   home: () => import("../pages/home/home"),
+  alerts: () => import("../pages/alerts/alerts"),
   paths: () => import("../pages/paths/paths"),
   definitions: () => import("../pages/paths/definitions/list"),
   definition: () => import("../pages/paths/definitions/editor"),
@@ -60,6 +61,7 @@ function page<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P>
 
 export const pages: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage } = {
   home: page<"home">(load.home),
+  alerts: page<"alerts">(load.alerts),
   paths: page<"paths">(load.paths),
   definitions: page<"definitions">(load.definitions),
   definition: page<"definition">(load.definition),

@@ -2,12 +2,15 @@
 import type { Route } from "../address";
 import { many } from "../words/numbers";
 import { Cluster, problemsOf, useCount, useRead } from "../api";
+import { useFiringAlerts } from "../api/alerts";
 
 export function useProblems(workspace: string): Partial<Record<Route["page"], string>> {
   const cluster = useRead(Cluster.method.getStatus, {}).data;
   const incidents = useCount(workspace, { incident: ["yes"] }).data;
+  const alerts = useFiringAlerts(workspace).data?.alerts ?? [];
   const grave = cluster ? problemsOf(cluster).filter((problem) => problem.grave) : [];
   return {
+    ...(alerts.length > 0 && { alerts: `${alerts.length} firing` }),
     ...(grave.length > 0 && { cluster: many(grave.length, "problem") }),
     ...(incidents && incidents.count > 0n && { executions: many(incidents.count, "incident") }),
   };

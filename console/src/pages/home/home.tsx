@@ -1,8 +1,21 @@
-// The overview: totals, anything that needs attention, and where customers are.
+// The overview: this week's numbers, anything that needs attention, and where customers are.
 import type { ReactNode } from "react";
-import { type Filter, Link, type Route, type WorkspaceRoute } from "../../address";
-import { buttonClass, type Column, Empty, Icon, Page, Panel, Quiet, Shown, Table, Tag } from "../../components";
-import { list, many, number, percent } from "../../words/numbers";
+import { Link, type Route, type WorkspaceRoute } from "../../address";
+import {
+  buttonClass,
+  type Column,
+  Empty,
+  Icon,
+  Page,
+  Panel,
+  Quiet,
+  Shown,
+  Table,
+  Tag,
+  Time,
+  TroubleBox,
+} from "../../components";
+import { list, many, number } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
 import { now } from "../../words/times";
 import {
@@ -10,7 +23,6 @@ import {
   Cluster,
   type CountExecutionsResponse,
   convertedOf,
-  endsOf,
   type Execution,
   Executions,
   isAttributeEdit,
@@ -18,7 +30,6 @@ import {
   JourneyState,
   Journeys,
   listExecutions,
-  mostReports,
   problemsOf,
   Signals,
   type StageCount,
@@ -30,31 +41,22 @@ import {
   useReports,
   wellOf,
 } from "../../api";
+import { placeOf, useFiringAlerts } from "../../api/alerts";
+import { usePathDefinitions } from "../../api/paths";
 import { useIsSample } from "../../api/sample";
 import { Tasks } from "../../api/tasks";
 import { useCan } from "../../api/can";
 import { type Delivery, EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
+import { PathsThisWeek } from "./paths";
 import { Trend } from "./trend";
+import { comparison, CountLink, inside, pairOf, useWeeks, WeekCell, WeekFigures, weekLabel } from "./week";
 
-const inside: Filter = { status: ["active", "held"] };
 /** Incidents are looked at one by one, for the endpoints that their actions went to. */
 const most = 1_000;
 
 const countText = (count: CountExecutionsResponse | undefined) =>
   count === undefined ? "…" : `${number(count.count)}${count.atLeast ? "+" : ""}`;
-
-const lately = (count: CountExecutionsResponse | undefined) => `${countText(count)} in the last 7 days`;
-
-function Figure({ to, words, value, below }: { to: Route; words: string; value: string; below?: string }) {
-  return (
-    <Link to={to}>
-      <small>{words}</small>
-      <strong>{value}</strong>
-      {below && <small>{below}</small>}
-    </Link>
-  );
-}
 
 interface Matter {
   key: string;
@@ -92,6 +94,7 @@ function useMatters(workspace: string, delivery: Delivery | undefined): Matter[]
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data;
   const unmatched = useRead(Signals.method.listUnmatched, { workspace, pageSize: 100 }, { every: 15_000 }).data;
   const tasks = useRead(Tasks.method.list, { workspace }, { every: 15_000 }).data;
+  const alerts = useFiringAlerts(workspace);
   if (useCan("cluster.read") && !cluster) return undefined;
   const matters: Matter[] = (cluster ? problemsOf(cluster) : []).map(({ text, advice, grave, node, shard }) => ({
     key: text,
@@ -100,6 +103,19 @@ function useMatters(workspace: string, delivery: Delivery | undefined): Matter[]
     words: text,
     more: advice,
   }));
+  for (const alert of alerts.data?.alerts ?? []) {
+    matters.push({
+      key: `alert ${alert.id}`,
+      tone: alert.recovering ? "warn" : "bad",
+      to: placeOf(alert),
+      words: alert.title,
+      more: (
+        <>
+          {alert.description} {alert.recovering ? "Recovering; fired" : "Fired"} <Time at={alert.firedAt} />.
+        </>
+      ),
+    });
+  }
   if (delivery?.via === "none" && delivery.senders.length > 0) {
     matters.push({
       key: "no relay",
@@ -178,7 +194,7 @@ function useMatters(workspace: string, delivery: Delivery | undefined): Matter[]
     });
   }
   // "No issues" has to wait for the counts.
-  if (matters.length === 0 && !(incidents && stalled)) return undefined;
+  if (matters.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.trouble))) return undefined;
   return matters.length > 0
     ? matters
     : [{ key: "well", tone: "good", to: { page: "cluster" }, words: "No issues", more: cluster && wellOf(cluster) }];
@@ -190,7 +206,7 @@ const mostStages = 4;
 /** Where the customers of a journey are now, the fullest stage first. */
 function Stages({ name, counts, title }: { name: string; counts: StageCount[]; title: (stage: string) => string }) {
   const own = counts.filter(({ journey }) => journey === name).toSorted((a, b) => Number(b.count - a.count));
-  const others = own.slice(mostStages).reduce((sum, { count }) => sum + count, 0n);
+  const others = own.slice(mostStages);
   return (
     <span className={style.stages}>
       {own.slice(0, mostStages).map(({ stage, count }) => (
@@ -198,9 +214,11 @@ function Stages({ name, counts, title }: { name: string; counts: StageCount[]; t
           {title(stage)} <b>{number(count)}</b>
         </Link>
       ))}
-      {others > 0n && (
-        <Link to={{ page: "journey", name }}>
-          Other stages <b>{number(others)}</b>
+      {others.length > 0 && (
+        <Link
+          to={{ page: "executions", filter: { journey: [name], stage: others.map(({ stage }) => stage), ...inside } }}
+        >
+          Other stages <b>{number(others.reduce((sum, { count }) => sum + count, 0n))}</b>
         </Link>
       )}
     </span>
@@ -226,9 +244,8 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
     { workspace, filter: { statuses: [Status.ACTIVE, Status.HELD] }, byStage: true },
     { every: 10_000 },
   ).data?.stages;
-  const overdue = useCount(workspace, { ...inside, overdue: ["yes"] }).data;
-  const enteredLately = useCount(workspace, { started: ["7d"] }, { every: 60_000 }).data;
-  const exitedLately = useCount(workspace, { ended: ["7d"] }, { every: 60_000 }).data;
+  const weeks = useWeeks(workspace);
+  const definitions = usePathDefinitions(workspace).data?.definitions.filter(({ active }) => active) ?? [];
   const isSample = useIsSample(workspace);
   const [seesJourneys, seesReports, seesRecords] = [
     useCan("journeys.read"),
@@ -237,14 +254,6 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
   ];
   const delivery = useDelivery(workspace, journeys);
   const matters = useMatters(workspace, delivery);
-  const sum = (each: (name: string) => bigint) => journeys.reduce((total, { name }) => total + each(name), 0n);
-  const ends = (name: string) => {
-    const report = reports.get(name);
-    return report ? endsOf(report) : { ended: 0n, converted: 0n };
-  };
-  const entered = sum((name) => reports.get(name)?.started ?? 0n);
-  const converted = sum((name) => ends(name).converted);
-  const figure = (value: bigint) => (reports.complete ? number(value) : "…");
 
   const columns: Column<JourneyInfo>[] = [
     {
@@ -286,72 +295,56 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
     },
     {
       key: "entered",
-      title: "Entered",
+      title: "Entered this week",
       number: true,
-      render: ({ name }) => reports.text(name, ({ started }) => number(started)),
+      render: ({ name }) => <WeekCell pair={pairOf(weeks.data, "entered", name)} what={`entered ${name}`} />,
     },
     {
-      key: "ended",
-      title: "Exited",
+      key: "exited",
+      title: "Exited this week",
       number: true,
-      render: ({ name }) => reports.text(name, (report) => number(endsOf(report).ended)),
+      render: ({ name }) => <WeekCell pair={pairOf(weeks.data, "exited", name)} what={`exited ${name}`} />,
+    },
+    {
+      key: "due",
+      title: "Deadlines this week",
+      number: true,
+      render: ({ name }) => (
+        <CountLink count={pairOf(weeks.data, "due", name)?.now} what={`deadlines in ${name} this week`} />
+      ),
     },
     {
       key: "converted",
       title: "Conversion rate",
       number: true,
-      render: ({ name }) => reports.text(name, convertedOf),
+      render: ({ name }) => (
+        <Link
+          to={{ page: "executions", filter: { journey: [name], outcome: ["converted"] }, order: "ended", newest: true }}
+        >
+          {reports.text(name, convertedOf)}
+        </Link>
+      ),
     },
   ];
-  const hidden = [...(seesRecords ? [] : ["where"]), ...(seesReports ? [] : ["entered", "ended", "converted"])];
+  const hidden = [...(seesRecords ? [] : ["where", "entered", "exited", "due"]), ...(seesReports ? [] : ["converted"])];
 
   return (
-    <Page title="Home" named="Home">
+    <Page title="Home" named="Home" beside={journeys.length + definitions.length > 0 && weekLabel(weeks.data)}>
       {isSample && (
         <Quiet>
           Acme Homes and its customers are fictional. Their past was imported, which sends nothing, so emails and tasks
           cover only the last few days.
         </Quiet>
       )}
-      {journeys.length > 0 && seesReports && seesRecords && (
-        <div className={style.figures}>
-          <Figure
-            to={{ page: "executions", filter: inside }}
-            words="In progress"
-            value={number(sum((name) => journeys.find((one) => one.name === name)?.active ?? 0n))}
-            below={many(journeys.length, "journey")}
-          />
-          <Figure
-            to={{ page: "executions", filter: {}, order: "started", newest: true }}
-            words="Entered"
-            value={figure(entered)}
-            below={journeys.length > mostReports ? `in the first ${mostReports} journeys` : lately(enteredLately)}
-          />
-          <Figure
-            to={{
-              page: "executions",
-              filter: { status: ["completed", "exited", "expired", "stopped"] },
-              order: "ended",
-              newest: true,
-            }}
-            words="Exited"
-            value={figure(sum((name) => ends(name).ended))}
-            below={lately(exitedLately)}
-          />
-          <Figure
-            to={{ page: "executions", filter: { outcome: ["converted"] }, order: "ended", newest: true }}
-            words="Conversion rate"
-            value={reports.complete ? percent(converted, entered) : "…"}
-            below={reports.complete ? `${number(converted)} of ${number(entered)} who entered` : undefined}
-          />
-          <Figure
-            to={{ page: "executions", filter: { ...inside, overdue: ["yes"] }, order: "due" }}
-            words="Overdue"
-            value={countText(overdue)}
-            below="past a deadline"
-          />
-        </div>
+      {journeys.length > 0 && seesRecords && (
+        <WeekFigures
+          workspace={workspace}
+          all={weeks.data}
+          inProgress={journeys.reduce((sum, { active }) => sum + active, 0n)}
+          journeys={journeys.length}
+        />
       )}
+      {seesRecords && !weeks.data && weeks.trouble && <TroubleBox trouble={weeks.trouble} again={weeks.again} />}
       {matters && (
         <Panel title={matters[0]?.tone === "good" ? "Status" : "Needs attention"}>
           <ul className={style.attention}>
@@ -371,7 +364,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
         </Panel>
       )}
       {seesJourneys && (
-        <Panel title="Journeys" flush>
+        <Panel title="Journeys" flush beside={seesRecords && journeys.length > 0 && <Quiet>{comparison}</Quiet>}>
           <Shown read={read}>
             {() =>
               journeys.length === 0 ? (
@@ -397,7 +390,10 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
           </Shown>
         </Panel>
       )}
-      {reports.complete && <Trend workspace={workspace} entries={entered} />}
+      {weeks.data && definitions.length > 0 && (
+        <PathsThisWeek workspace={workspace} definitions={definitions} all={weeks.data} />
+      )}
+      {weeks.data && <Trend all={weeks.data} />}
       {delivery && <EmailPanel delivery={delivery} />}
     </Page>
   );

@@ -1,51 +1,32 @@
-// Entries and conversions in each of the last weeks, across all journeys.
+// Entries, exits and conversions in each of the last weeks, across all journeys.
 import { Panel } from "../../components";
 import { Lines } from "../../components/chart/lines";
 import { number } from "../../words/numbers";
-import { date, now } from "../../words/times";
-import { call, Executions, useAnswer } from "../../api";
+import { date } from "../../words/times";
+import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
+import { countOf } from "./week";
 
-const weeks = 12;
-const week = 7n * 86_400_000_000n;
+const measures = [
+  ["entered", "Entered"],
+  ["exited", "Exited"],
+  ["converted", "Converted"],
+] as const;
 
-/** Oldest first. The last period ends now, so that it is as long as the others. */
-async function countWeeks(workspace: string, signal: AbortSignal) {
-  const end = now();
-  const counted = [];
-  for (let back = BigInt(weeks); back > 0n; back -= 1n) {
-    const range = { from: end - back * week, to: end - (back - 1n) * week };
-    const counts = await Promise.all(
-      [{ started: [range] }, { ended: [range], outcomes: ["converted"] }].map((filter) =>
-        call(Executions.method.count, { workspace, filter }, signal),
-      ),
-    );
-    // A partial count would be drawn as a dip.
-    if (counts.some(({ atLeast, missingShards }) => atLeast || missingShards.length > 0)) return [];
-    const [entered = 0, converted = 0] = counts.map(({ count }) => Number(count));
-    counted.push({ to: range.to, entered, converted });
-  }
-  return counted;
-}
-
-/** Every count scans the records, so larger workspaces are left to Analytics. */
-const mostEntries = 50_000n;
-
-export function Trend({ workspace, entries }: { workspace: string; entries: bigint }) {
-  const { data = [] } = useAnswer(["weekly trend", workspace], (signal) => countWeeks(workspace, signal), {
-    when: entries > 0n && entries <= mostEntries,
-    every: 300_000,
-  });
-  if (data.filter(({ entered }) => entered > 0).length < 2) return null;
+export function Trend({ all }: { all: CountByWeekResponse }) {
+  const { weeks } = all;
+  // A partial count would be drawn as a dip.
+  if (all.atLeast || all.missingShards.length > 0) return null;
+  if (weeks.filter(({ total }) => total?.entered).length < 2) return null;
+  const counts = measures.map(([measure]) => weeks.map((week) => countOf(all, week, measure)));
   return (
-    <Panel title="Entries and conversions per week" flush>
+    <Panel title="Entries, exits and conversions per week" flush>
       <Lines
-        label={`Entries and conversions in each of the last ${weeks} weeks, by the day on which the week ends`}
-        places={data.map(({ to }) => date(to))}
-        series={[
-          { name: "Entered", values: data.map(({ entered }) => entered) },
-          { name: "Converted", values: data.map(({ converted }) => converted) },
-        ]}
+        label={`Entries, exits and conversions in each of the last ${weeks.length} weeks, by the Monday that starts it`}
+        places={weeks.map(({ from }) => date(from))}
+        series={measures.map(([, name], at) => ({ name, values: counts[at]?.map(({ value }) => Number(value)) ?? [] }))}
         words={number}
+        href={(series, at) => counts[series]?.[at]?.to}
+        partial={weeks.length - 1}
       />
     </Panel>
   );

@@ -1,0 +1,142 @@
+// Adds or changes the rule for one kind of alert.
+import { create } from "@bufbuild/protobuf";
+import { useId, useState } from "react";
+import { Check, SelectField, TextField } from "../../components";
+import { Journeys, useRead } from "../../api";
+import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/alerts";
+import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
+
+export type RuleKey = Pick<AlertRule, "kind" | "subject">;
+
+export const isSameRule = (a: RuleKey, b: RuleKey) => a.kind === b.kind && a.subject === b.subject;
+
+interface KindWords {
+  name: string;
+  /** What a rule without a subject applies to. */
+  all: string;
+  subject: string;
+  /** The labels of the rule's fields, if it has them. */
+  threshold?: string;
+  period?: string;
+}
+
+export const kinds = new Map<AlertKind, KindWords>([
+  [
+    AlertKind.STALLED,
+    {
+      name: "Stalled customers",
+      all: "All stages",
+      subject: "A journey, or journey/stage",
+      threshold: "Stalled customers in one stage",
+    },
+  ],
+  [
+    AlertKind.SILENCE,
+    { name: "Missing signals", all: "All signal types", subject: "A signal type", period: "Longest silence" },
+  ],
+  [
+    AlertKind.FAILURES,
+    {
+      name: "Failing actions",
+      all: "All destinations",
+      subject: "endpoint/name, endpoint, email, call, task or signal",
+      threshold: "Failing actions for one destination",
+    },
+  ],
+  [
+    AlertKind.OVERRIDES,
+    {
+      name: "Manual moves",
+      all: "All journeys",
+      subject: "A journey",
+      threshold: "Manual moves in one journey",
+      period: "Counted over",
+    },
+  ],
+]);
+
+function useSubjects({ workspace, current }: SettingsProps, kind: AlertKind): string[] {
+  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
+  const endpoints = useRead(Journeys.method.listEndpoints, { workspace }, { every: false }).data?.endpoints ?? [];
+  if (kind === AlertKind.SILENCE) return current.signals.map(({ type }) => type);
+  if (kind === AlertKind.FAILURES) return [...endpoints.map(({ name }) => `endpoint/${name}`), "email", "call"];
+  return journeys.map(({ name }) => name);
+}
+
+export function RuleDialog({ given, close, ...props }: SettingsProps & { given?: RuleKey; close: () => void }) {
+  const saved = given && props.current.settings?.rules.find((rule) => isSameRule(rule, given));
+  const [kind, setKind] = useState(given?.kind ?? AlertKind.STALLED);
+  const [subject, setSubject] = useState(given?.subject ?? "");
+  const [enabled, setEnabled] = useState(!saved?.disabled);
+  const [threshold, setThreshold] = useState(saved?.threshold ? String(saved.threshold) : "");
+  const [period, setPeriod] = useState(typed(Number(saved?.periodSeconds) || undefined));
+  const subjects = useSubjects(props, kind);
+  const list = useId();
+  const words = kinds.get(kind);
+  const inherited = subject === "" ? "Leave empty for the default" : "Leave empty to follow the general rule";
+  const rule = () =>
+    create(AlertRuleSchema, {
+      kind,
+      subject: subject.trim(),
+      disabled: !enabled,
+      threshold: BigInt(words?.threshold ? Number(threshold) : 0),
+      periodSeconds: BigInt(words?.period ? (secondsOf(period) ?? 0) : 0),
+    });
+  return (
+    <SaveDialog
+      {...props}
+      title={given ? `${words?.name}: ${given.subject || words?.all.toLowerCase()}` : "Add a rule"}
+      verb="Save rule"
+      close={close}
+      edit={(settings) => {
+        const added = rule();
+        settings.rules = [...settings.rules.filter((other) => !isSameRule(other, added)), added];
+      }}
+    >
+      {!given && (
+        <>
+          <SelectField label="Alert" data-first value={kind} onChange={({ target }) => setKind(Number(target.value))}>
+            {[...kinds].map(([value, { name }]) => (
+              <option key={value} value={value}>
+                {name}
+              </option>
+            ))}
+          </SelectField>
+          <TextField
+            label="Applies to"
+            hint={words?.subject}
+            required
+            list={list}
+            value={subject}
+            onChange={({ target }) => setSubject(target.value)}
+          />
+          <datalist id={list}>
+            {subjects.map((one) => (
+              <option key={one}>{one}</option>
+            ))}
+          </datalist>
+        </>
+      )}
+      <Check label="Alert is on" checked={enabled} onChange={({ target }) => setEnabled(target.checked)} />
+      {enabled && words?.threshold && (
+        <TextField
+          label={words.threshold}
+          hint={`The alert fires at this number, and resolves at half of it. ${inherited}.`}
+          type="number"
+          min={1}
+          max={1_000_000_000}
+          placeholder={
+            subject === ""
+              ? String(props.current.defaults?.rules.find((one) => one.kind === kind)?.threshold)
+              : undefined
+          }
+          value={threshold}
+          onChange={({ target }) => setThreshold(target.value)}
+        />
+      )}
+      {enabled && words?.period && (
+        <DurationField label={words.period} hint={`${inherited}.`} min={1} value={period} set={setPeriod} />
+      )}
+    </SaveDialog>
+  );
+}

@@ -1,0 +1,177 @@
+// When alerts fire: the rules, the delays, and the signal types that are watched.
+import { useState } from "react";
+import { Button, type Column, Panel, Quiet, Table, Tag, Time } from "../../components";
+import { many } from "../../words/numbers";
+import { span } from "../../words/times";
+import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/alerts";
+import style from "./alerts.module.css";
+import { isSameRule, kinds, type RuleKey } from "./rule-dialog";
+import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
+
+/** Describes a rule with what it inherits. `rules` has the defaults last. */
+function condition(rule: AlertRule, rules: readonly AlertRule[]): string {
+  const scopes = [rule.subject, rule.kind === AlertKind.SILENCE ? "" : rule.subject.split("/")[0], ""];
+  const chain = scopes.flatMap((scope) => rules.filter(({ kind, subject }) => kind === rule.kind && subject === scope));
+  const count = chain.find(({ threshold }) => threshold > 0n)?.threshold ?? 0n;
+  const seconds = Number(chain.find(({ periodSeconds }) => periodSeconds > 0n)?.periodSeconds ?? 0n);
+  if (rule.kind === AlertKind.STALLED) return `${many(count, "customer")} in a stage for longer than expected`;
+  if (rule.kind === AlertKind.FAILURES) return `${many(count, "action")} failing`;
+  if (rule.kind === AlertKind.OVERRIDES) return `${many(count, "manual move")} within ${span(seconds)}`;
+  return seconds > 0 ? `No signal for ${span(seconds)}` : "No signal for twice as long as the longest recent gap";
+}
+
+function delaysOf({ settings, defaults }: SettingsProps["current"]) {
+  return {
+    fire: settings?.fireAfterSeconds ?? defaults?.fireAfterSeconds ?? 0,
+    resolve: settings?.resolveAfterSeconds ?? defaults?.resolveAfterSeconds ?? 0,
+  };
+}
+
+function DelayDialog(props: SettingsProps & { close: () => void }) {
+  const saved = delaysOf(props.current);
+  const [fire, setFire] = useState(typed(saved.fire));
+  const [resolve, setResolve] = useState(typed(saved.resolve));
+  return (
+    <SaveDialog
+      {...props}
+      title="Delays"
+      verb="Save delays"
+      edit={(settings) => {
+        settings.fireAfterSeconds = secondsOf(fire);
+        settings.resolveAfterSeconds = secondsOf(resolve);
+      }}
+    >
+      <DurationField label="Fire after" hint="How long a problem must last" min={0} value={fire} set={setFire} />
+      <DurationField label="Resolve after" hint="How long it must be gone" min={0} value={resolve} set={setResolve} />
+    </SaveDialog>
+  );
+}
+
+export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey | "new") => void }) {
+  const [own, defaults] = [props.current.settings?.rules ?? [], props.current.defaults?.rules ?? []];
+  const [resetting, setResetting] = useState<AlertRule>();
+  const [isDelayOpen, setDelayOpen] = useState(false);
+  const rows = [...defaults.filter((rule) => !own.some((other) => isSameRule(rule, other))), ...own];
+  const delays = delaysOf(props.current);
+  const columns: Column<AlertRule>[] = [
+    { key: "kind", title: "Alert", main: true, render: ({ kind }) => kinds.get(kind)?.name },
+    { key: "subject", title: "Applies to", render: ({ kind, subject }) => subject || kinds.get(kind)?.all },
+    {
+      key: "condition",
+      title: "Fires at",
+      render: (rule) =>
+        rule.disabled ? (
+          <Tag tone="quiet" icon="blocked">
+            Off
+          </Tag>
+        ) : (
+          condition(rule, [...own, ...defaults])
+        ),
+    },
+    {
+      key: "actions",
+      title: "Actions",
+      silent: true,
+      render: (rule) => (
+        <span className={style.buttons}>
+          {own.includes(rule) && (
+            <Button small needs="journeys.publish" onClick={() => setResetting(rule)}>
+              {rule.subject ? "Delete…" : "Reset…"}
+            </Button>
+          )}
+          <Button small needs="journeys.publish" onClick={() => edit(rule)}>
+            Edit…
+          </Button>
+        </span>
+      ),
+    },
+  ];
+  return (
+    <>
+      <Panel
+        title="Rules"
+        flush
+        beside={
+          <Button small needs="journeys.publish" onClick={() => edit("new")}>
+            Add rule…
+          </Button>
+        }
+      >
+        <Table
+          caption="Rules"
+          columns={columns}
+          rows={rows.toSorted((a, b) => a.kind - b.kind)}
+          keyOf={({ kind, subject }) => `${kind} ${subject}`}
+        />
+      </Panel>
+      <Panel
+        title="Delays"
+        beside={
+          <Button small needs="journeys.publish" onClick={() => setDelayOpen(true)}>
+            Change delays…
+          </Button>
+        }
+      >
+        <p>
+          An alert fires once its problem has lasted {span(delays.fire)}, and resolves once the problem has been gone
+          for {span(delays.resolve)}.
+        </p>
+      </Panel>
+      {isDelayOpen && <DelayDialog {...props} close={() => setDelayOpen(false)} />}
+      {resetting && (
+        <SaveDialog
+          {...props}
+          title={resetting.subject ? `Delete the rule for ${resetting.subject}?` : "Reset this rule?"}
+          verb={resetting.subject ? "Delete rule" : "Reset rule"}
+          close={() => setResetting(undefined)}
+          edit={(settings) => {
+            settings.rules = settings.rules.filter((rule) => !isSameRule(rule, resetting));
+          }}
+        >
+          <p>The {resetting.subject ? "general rule" : "default"} will apply instead.</p>
+        </SaveDialog>
+      )}
+    </>
+  );
+}
+
+export function WatchedSignals({ signals, edit }: { signals: WatchedSignal[]; edit: (key: RuleKey) => void }) {
+  if (signals.length === 0) return null;
+  const columns: Column<WatchedSignal>[] = [
+    { key: "type", title: "Signal type", main: true, render: ({ type }) => type },
+    {
+      key: "seen",
+      title: "Last arrived",
+      render: ({ lastSeen }) => (lastSeen === undefined ? <Quiet>Never</Quiet> : <Time at={lastSeen} />),
+    },
+    {
+      key: "period",
+      title: "Alert after a silence of",
+      render: ({ periodSeconds, learned }) =>
+        periodSeconds === 0n ? (
+          <Quiet>No alert until it arrives regularly</Quiet>
+        ) : (
+          <span>
+            {span(Number(periodSeconds))} {learned && <Quiet>learned</Quiet>}
+          </span>
+        ),
+    },
+    {
+      key: "actions",
+      title: "Actions",
+      silent: true,
+      render: ({ type }) => (
+        <span className={style.buttons}>
+          <Button small needs="journeys.publish" onClick={() => edit({ kind: AlertKind.SILENCE, subject: type })}>
+            Adjust…
+          </Button>
+        </span>
+      ),
+    },
+  ];
+  return (
+    <Panel title="Watched signals" flush>
+      <Table caption="Watched signals" columns={columns} rows={signals} keyOf={({ type }) => type} />
+    </Panel>
+  );
+}

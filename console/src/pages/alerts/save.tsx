@@ -1,0 +1,83 @@
+// What the dialogs that change alert settings share.
+import { clone, create } from "@bufbuild/protobuf";
+import type { ComponentProps } from "react";
+import { Decision, SelectField, TextField, useWho } from "../../components";
+import { type Unit, units } from "../../document/duration";
+import { change, refreshAll } from "../../api";
+import { Alerts, type AlertSettings, type AlertSettingsResponse, AlertSettingsSchema } from "../../api/alerts";
+import style from "./alerts.module.css";
+
+export interface SettingsProps {
+  workspace: string;
+  current: AlertSettingsResponse;
+}
+
+type SaveDialogProps = SettingsProps &
+  Omit<ComponentProps<typeof Decision>, "act" | "done"> & { edit: (settings: AlertSettings) => void };
+
+/** Applies `edit` to the latest settings, so that other people's changes are kept. */
+export function SaveDialog({ workspace, current, edit, needs = [], children, ...dialog }: SaveDialogProps) {
+  const who = useWho({ why: false });
+  const save = () => {
+    const settings = clone(AlertSettingsSchema, current.settings ?? create(AlertSettingsSchema));
+    edit(settings);
+    return change(Alerts.method.putSettings, { workspace, settings, actor: who.actor() }).finally(refreshAll);
+  };
+  return (
+    <Decision {...dialog} needs={[...who.needs, ...needs]} act={save} done="Alert settings saved">
+      {who.fields}
+      {children}
+    </Decision>
+  );
+}
+
+/** A duration as it is typed. An empty count means that it is not set. */
+export interface Typed {
+  count: string;
+  unit: Unit;
+}
+
+const offered = ["s", "m", "h", "d"] as const;
+
+export function typed(seconds: number | undefined): Typed {
+  if (seconds === undefined) return { count: "", unit: "h" };
+  const unit = seconds === 0 ? "s" : (offered.findLast((one) => seconds % units[one].seconds === 0) ?? "s");
+  return { count: String(seconds / units[unit].seconds), unit };
+}
+
+export const secondsOf = ({ count, unit }: Typed) => (count === "" ? undefined : Number(count) * units[unit].seconds);
+
+interface DurationProps {
+  label: string;
+  hint: string;
+  min: number;
+  value: Typed;
+  set: (value: Typed) => void;
+}
+
+export function DurationField({ label, hint, min, value, set }: DurationProps) {
+  return (
+    <div className={style.duration} role="group" aria-label={label}>
+      <TextField
+        label={label}
+        hint={hint}
+        type="number"
+        min={min}
+        max={9_999}
+        value={value.count}
+        onChange={({ target }) => set({ ...value, count: target.value })}
+      />
+      <SelectField
+        label="Unit"
+        value={value.unit}
+        onChange={({ target }) => set({ ...value, unit: target.value as Unit })}
+      >
+        {offered.map((unit) => (
+          <option key={unit} value={unit}>
+            {units[unit].name}s
+          </option>
+        ))}
+      </SelectField>
+    </div>
+  );
+}

@@ -1,0 +1,129 @@
+// The paths that started and ended this week, for each active path definition.
+import { Link, recordsOf } from "../../address";
+import { type Column, Panel, Quiet, Shown, Table } from "../../components";
+import { micros, moment, toDate } from "../../words/times";
+import { call, useAnswer } from "../../api";
+import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
+import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
+import { comparison, type Count, CountLink, type Pair, WeekCell } from "./week";
+
+/** The most reports in one request. */
+const most = 50;
+
+interface Volume {
+  open: number;
+  periods: { entered: number; exited: number }[];
+}
+
+interface Row {
+  name: string;
+  title: string;
+  error?: string;
+  open?: Count;
+  entered?: Pair;
+  exited?: Pair;
+}
+
+type Range = Record<"from" | "to", string>;
+
+const describe = (range: Range | undefined) =>
+  range && `from ${moment(micros(Date.parse(range.from)))} to ${moment(micros(Date.parse(range.to)))}`;
+
+async function load(
+  workspace: string,
+  definitions: PathDefinition[],
+  ranges: Range[],
+  signal: AbortSignal,
+): Promise<Row[]> {
+  // A path can end through inactivity, so its list must use the same "now". Rounding lets the server reuse results.
+  const now = { as_of: new Date(Date.now() - (Date.now() % 60_000)).toISOString() };
+  const config = JSON.stringify({ ...now, volume: { ranges } });
+  const reports = definitions.map(({ name }) => ({ report: "volume", definition: name, config }));
+  const { results } = await call(Paths.method.reports, { workspace, reports }, signal, 30_000);
+  return definitions.map(({ name, title }, at): Row => {
+    const { response, error } = results[at] ?? {};
+    if (!response) return { name, title, error };
+    const { open, periods } = JSON.parse(response.report) as Volume;
+    const count = (value: number | undefined, filter: object, label: string): Count => ({
+      value: BigInt(value ?? 0),
+      to: recordsOf({ of: name, config: JSON.stringify({ ...now, filter: [filter] }), label }),
+      atLeast: response.missingShards.length > 0,
+    });
+    const pair = (measure: "entered" | "exited", condition: string, verb: string) => {
+      const during = (period: number) =>
+        count(periods[period]?.[measure], { [condition]: ranges[period] }, `${verb} ${describe(ranges[period])}`);
+      return { now: during(0), before: during(1) };
+    };
+    return {
+      name,
+      title,
+      open: count(open, { open: true }, "In progress"),
+      entered: pair("entered", "begun", "Entered"),
+      exited: pair("exited", "exited", "Exited"),
+    };
+  });
+}
+
+const columns: Column<Row>[] = [
+  {
+    key: "definition",
+    title: "Path definition",
+    main: true,
+    render: ({ name, title, error }) => (
+      <span>
+        <Link to={{ page: "paths", of: name }}>{title || name}</Link> {error && <Quiet>{error}</Quiet>}
+      </span>
+    ),
+  },
+  {
+    key: "open",
+    title: "In progress",
+    number: true,
+    render: ({ name, open }) => open && <CountLink count={open} what={`in progress in ${name}`} />,
+  },
+  {
+    key: "entered",
+    title: "Entered this week",
+    number: true,
+    render: ({ name, entered }) => entered && <WeekCell pair={entered} what={`entered ${name}`} />,
+  },
+  {
+    key: "exited",
+    title: "Exited this week",
+    number: true,
+    render: ({ name, exited }) => exited && <WeekCell pair={exited} what={`exited ${name}`} />,
+  },
+];
+
+interface PathsProps {
+  workspace: string;
+  definitions: PathDefinition[];
+  all: CountByWeekResponse;
+}
+
+export function PathsThisWeek({ workspace, definitions, all }: PathsProps) {
+  const shown = definitions.slice(0, most);
+  const periods = [all.weeks.at(-1), all.previousToDate].filter((period) => period !== undefined);
+  const ranges = periods.map(({ from, to }) => ({ from: toDate(from).toISOString(), to: toDate(to).toISOString() }));
+  const read = useAnswer(
+    ["paths this week", workspace, shown.map(({ name, version }) => `${name} ${version}`), ranges],
+    (signal) => load(workspace, shown, ranges, signal),
+    { every: 60_000, keep: 2 },
+  );
+  return (
+    <Panel
+      title="Paths"
+      flush
+      beside={
+        <Quiet>
+          {definitions.length > most && `The first ${most} definitions. `}
+          {comparison}
+        </Quiet>
+      }
+    >
+      <Shown read={read}>
+        {(rows) => <Table caption="Paths" columns={columns} rows={rows} keyOf={({ name }) => name} />}
+      </Shown>
+    </Panel>
+  );
+}

@@ -1,0 +1,169 @@
+// Home by week, and alerts.
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { type Sojourn, startSojourn } from "./server";
+import { everybodyLeaves, User } from "./user";
+
+const browser = await sharedBrowser();
+let server: Sojourn;
+
+const hour = 3_600_000;
+const week = 168 * hour;
+/** How far a week has gone at an offset from UTC. 5 January 1970 was a Monday. */
+const elapsed = (offset: number) => (Date.now() + (offset - 96) * hour) % week;
+/** A zone far from the server's, without daylight saving time, in which no week starts during the test. */
+const [timeZone, offset] =
+  (elapsed(14) + hour) % week > 2 * hour ? ["Pacific/Kiritimati", 14] : ["Pacific/Pago_Pago", -11];
+const monday = Math.round((Date.now() - elapsed(offset)) / hour) * hour;
+
+const journeys = [
+  `
+journey: sale
+entry: [{ on: sale.opened }]
+deadline: { after: 7d, move: lost }
+stages:
+  - { stage: open, transitions: [{ to: won, on: sale.won }, { to: lost, on: sale.lost }] }
+  - { stage: won, end: converted }
+  - { stage: lost, end: lost }
+`,
+  `
+journey: trial
+entry: [{ on: trial.started }]
+stages:
+  - { stage: waiting, stalled_after: 1s, transitions: [{ to: paid, on: trial.paid }] }
+  - { stage: paid, end: converted }
+`,
+];
+const definition = `
+paths: visits
+stages: [{ stage: bought, on: web.bought }]
+touchpoints: ["web.*"]
+ends: { at: [bought], after: 7d }
+`;
+
+function send(type: string, names: readonly string[], time?: number) {
+  const signals = names.map((value) => ({
+    id: type,
+    source: "shop",
+    type,
+    time: time === undefined ? undefined : BigInt(time) * 1000n,
+    identifiers: [{ name: "id", value }],
+  }));
+  return server.api.signals.sendBatch({ signals });
+}
+
+const named = (prefix: string, count: number) => Array.from({ length: count }, (_, n) => `${prefix}${n}`);
+
+beforeAll(async () => {
+  server = await startSojourn("--shards", "2");
+  for (const text of journeys) await server.api.journeys.publish({ text, actor: "Kim" });
+  await server.api.paths.publishDefinition({ text: definition, actor: "Kim" });
+  for (const type of ["sale.opened", "web.seen"]) {
+    await send(type, named("early", 4), monday - week);
+    await send(type, named("late", 3), monday - 1);
+    await send(type, named("new", 5), monday);
+  }
+  await send("sale.won", ["early0", "new0"]);
+  await send("sale.lost", ["late0"]);
+  await send("web.bought", ["new0", "new1"]);
+  await send("trial.started", named("trial", 3));
+}, 120_000);
+afterEach(everybodyLeaves);
+afterAll(() => server.stop());
+
+async function picture({ page }: User, name: string) {
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
+}
+
+test("every number of the week opens exactly the records that it counts", async () => {
+  const user = await User.with(browser, server.page);
+  const { page } = user;
+  await user.open("/w/default/");
+  await page.evaluate((zone) => localStorage.setItem("timeZone", zone), timeZone);
+  await page.reload();
+  await user.sees(`(${timeZone})`);
+  await user.link(/exited visits this week/).waitFor();
+  await user.link(/ overdue$/).waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await picture(user, "home");
+
+  const links = page.locator('main a[href*="/executions#"], main a[href*="/records#"]');
+  const names = await links.evaluateAll((all) => all.map((link) => link.getAttribute("aria-label") ?? ""));
+  const numbers = names.filter((name) => /^\d+ /.test(name));
+  // The chart's points for the last two weeks.
+  const points = names.filter((name) => /^(Entered|Exited|Converted),/.test(name)).filter((_, at) => at % 12 >= 10);
+  expect([numbers.length, points.length]).toEqual([25, 6]);
+  const listed = new Map<string, string[]>();
+  const rows = page.locator("main tbody tr");
+  for (const name of [...numbers, ...points]) {
+    // Points with equal values cover each other.
+    await page.getByLabel(name, { exact: true }).dispatchEvent("click");
+    await page.getByRole("heading", { level: 1, name: "Records" }).waitFor();
+    await rows
+      .or(page.getByText(/^(0 of |No matching )/))
+      .first()
+      .waitFor();
+    expect(await rows.count(), name).toBe(Number(/^\d+|(?<=: )\d+/.exec(name)?.[0]));
+    const customers = rows.locator('a[href*="/executions/"], a[href*="/customers#"]');
+    listed.set(name, (await customers.allInnerTexts()).toSorted());
+    await page.goBack();
+  }
+  expect(listed.get("8 entered this week")).toEqual([...named("new", 5), ...named("trial", 3)]);
+  expect(listed.get("4 entered sale by this time last week")).toEqual(named("early", 4));
+  expect(listed.get("3 exited this week")).toEqual(["early0", "late0", "new0"]);
+  expect(listed.get("2 converted this week")).toEqual(["early0", "new0"]);
+  expect(listed.get("9 deadlines next week")).toHaveLength(9);
+  expect(listed.get("5 entered visits this week")).toEqual(named("new", 5));
+  // Four paths ran out of time on Monday, and two ended in a purchase.
+  expect(listed.get("6 exited visits this week")).toEqual([...named("early", 4), "new0", "new1"]);
+  expect(user.errors).toEqual([]);
+});
+
+test("an alert is set up, appears on Home, opens its customers and resolves", async () => {
+  const user = await User.with(browser, server.page);
+  const { page } = user;
+  const dialog = page.getByRole("dialog");
+  const save = async (verb: string, name: string) => {
+    expect(await user.barriers()).toEqual([]);
+    await picture(user, name);
+    await user.click(dialog.getByRole("button", { name: verb }));
+    await dialog.waitFor({ state: "detached" });
+  };
+  await user.open("/w/default/alerts");
+  await user.sees("No alerts are firing");
+  await user.click(user.link("Set up notifications"));
+  await user.click(user.button("Add recipient…"));
+  await dialog.getByLabel("Email address", { exact: true }).fill("ops@example.org");
+  await save("Add recipient", "alert-recipient");
+  await user.click(user.button("Send a test"));
+  await user.sees(/^Sent$/);
+
+  await user.click(user.button("Change delays…"));
+  for (const name of ["Fire after", "Resolve after"]) await dialog.getByRole("spinbutton", { name }).fill("0");
+  await save("Save delays", "alert-delays");
+  await user.click(user.button("Add rule…"));
+  await dialog.getByLabel("Applies to").fill("trial/waiting");
+  await dialog.getByLabel("Stalled customers in one stage").fill("3");
+  await save("Save rule", "alert-rule");
+  await user.sees("3 customers in a stage for longer than expected");
+  await picture(user, "alert-settings");
+
+  const title = "Customers are stalled in stage waiting of trial";
+  await user.click(user.link("Home"));
+  await user.link(title).waitFor();
+  await picture(user, "home-alert");
+  await user.click(user.link(title));
+  await user.sees(/^3 records$/);
+  await user.click(user.link(/^Alerts ?, 1 firing$/));
+  await user.sees("ops@example.org Sent");
+  expect(await user.barriers()).toEqual([]);
+  await picture(user, "alerts");
+
+  await send("trial.paid", named("trial", 3));
+  await user.sees("At the peak, 3 customers were past");
+  await user.sees("No alerts are firing");
+  await user.open("/w/default/inbox");
+  await user.sees(`Resolved: ${title}`);
+  expect(user.errors).toEqual([]);
+});
