@@ -59,7 +59,13 @@ pub(super) fn run(
     let mut bad = Vec::new();
     for path in &args.journeys {
         match journey::compile(path, output)? {
-            Some(journey) => compiled.push(journey),
+            Some(mut journey) => {
+                // Splits draw the same groups as they would on a server.
+                if let Some(journey) = std::sync::Arc::get_mut(&mut journey) {
+                    journey.workspace.clone_from(&global.workspace);
+                }
+                compiled.push(journey);
+            }
             None => bad.push(path.display().to_string()),
         }
     }

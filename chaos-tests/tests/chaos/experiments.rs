@@ -4,6 +4,7 @@ use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use serde_json::json;
+use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::wire::ExperimentPeriod;
@@ -199,6 +200,31 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
         .ends(0, &["customer", "export", &format!("id={id}")])
         .await?;
     says(&exported, r#""group":"control""#)
+}
+
+#[tokio::test]
+async fn a_simulation_draws_the_groups_of_its_workspace() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let (journey, input) = (dir.path().join("trial.yaml"), dir.path().join("in.csv"));
+    let everyone = names(0..500);
+    std::fs::write(&journey, trial(50))?;
+    std::fs::write(&input, format!("who\n{}\n", everyone.join("\n")))?;
+    let (journey, input) = (journey.to_string_lossy(), input.to_string_lossy());
+    let mapping = "--id who --customer id=who --type-const trial.started --source web";
+    for workspace in ["default", "shop"] {
+        let mut command = vec!["simulate", &*journey, "--input", &*input];
+        command.extend(["--workspace", workspace]);
+        command.extend(mapping.split(' '));
+        // `simulate` calls no server.
+        let printed = Cli::of("http://127.0.0.1:0").json(&command).await?;
+        let held_out = everyone.iter().filter(|n| is_held_out(workspace, "id", n));
+        let waiting = &printed["reports"][0]["stages"][2];
+        ensure!(
+            waiting["here"] == held_out.count(),
+            "{workspace}: {waiting}"
+        );
+    }
+    Ok(())
 }
 
 fn welcome(entry: &str) -> String {
