@@ -1,5 +1,5 @@
 // The overview: this week's numbers, anything that needs attention, and where customers are.
-import type { ReactNode } from "react";
+import { lazy, type ReactNode, Suspense } from "react";
 import { Link, type Route, type WorkspaceRoute } from "../../address";
 import {
   buttonClass,
@@ -42,15 +42,16 @@ import {
   wellOf,
 } from "../../api";
 import { placeOf, useFiringAlerts } from "../../api/alerts";
-import { usePathDefinitions } from "../../api/paths";
 import { useIsSample } from "../../api/sample";
 import { Tasks } from "../../api/tasks";
 import { useCan } from "../../api/can";
 import { type Delivery, EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
-import { PathsThisWeek } from "./paths";
-import { Trend } from "./trend";
 import { comparison, CountLink, inside, pairOf, useWeeks, WeekCell, WeekFigures, weekLabel } from "./week";
+
+// These are below the fold, so the first load does not wait for them.
+const PathsThisWeek = lazy(() => import("./week-paths"));
+const Trend = lazy(() => import("./trend"));
 
 /** Incidents are looked at one by one, for the endpoints that their actions went to. */
 const most = 1_000;
@@ -245,7 +246,6 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
     { every: 10_000 },
   ).data?.stages;
   const weeks = useWeeks(workspace);
-  const definitions = usePathDefinitions(workspace).data?.definitions.filter(({ active }) => active) ?? [];
   const isSample = useIsSample(workspace);
   const [seesJourneys, seesReports, seesRecords] = [
     useCan("journeys.read"),
@@ -329,7 +329,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
   const hidden = [...(seesRecords ? [] : ["where", "entered", "exited", "due"]), ...(seesReports ? [] : ["converted"])];
 
   return (
-    <Page title="Home" named="Home" beside={journeys.length + definitions.length > 0 && weekLabel(weeks.data)}>
+    <Page title="Home" named="Home" beside={weekLabel(weeks.data)}>
       {isSample && (
         <Quiet>
           Acme Homes and its customers are fictional. Their past was imported, which sends nothing, so emails and tasks
@@ -390,10 +390,12 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
           </Shown>
         </Panel>
       )}
-      {weeks.data && definitions.length > 0 && (
-        <PathsThisWeek workspace={workspace} definitions={definitions} all={weeks.data} />
+      {weeks.data && (
+        <Suspense>
+          <PathsThisWeek workspace={workspace} all={weeks.data} />
+          <Trend all={weeks.data} />
+        </Suspense>
       )}
-      {weeks.data && <Trend all={weeks.data} />}
       {delivery && <EmailPanel delivery={delivery} />}
     </Page>
   );

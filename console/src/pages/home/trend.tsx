@@ -12,7 +12,7 @@ const measures = [
   ["converted", "Converted"],
 ] as const;
 
-export function Trend({ all }: { all: CountByWeekResponse }) {
+export default function Trend({ all }: { all: CountByWeekResponse }) {
   const { weeks } = all;
   // A partial count would be drawn as a dip.
   if (all.atLeast || all.missingShards.length > 0) return null;

@@ -86,7 +86,7 @@ function Change({ pair: { now, before }, what }: { pair: Pair; what: string }) {
   );
 }
 
-export const comparison = "Changes are from this time last week";
+export const comparison = "Compared with this time last week";
 
 /** A table cell with this week's count and its change. */
 export function WeekCell({ pair, what }: { pair: Pair | undefined; what: string }) {

@@ -5,6 +5,7 @@ import { micros, moment, toDate } from "../../words/times";
 import { call, useAnswer } from "../../api";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
+import { usePathDefinitions } from "../../api/paths";
 import { comparison, type Count, CountLink, type Pair, WeekCell } from "./week";
 
 /** The most reports in one request. */
@@ -95,21 +96,17 @@ const columns: Column<Row>[] = [
   },
 ];
 
-interface PathsProps {
-  workspace: string;
-  definitions: PathDefinition[];
-  all: CountByWeekResponse;
-}
-
-export function PathsThisWeek({ workspace, definitions, all }: PathsProps) {
+export default function PathsThisWeek({ workspace, all }: { workspace: string; all: CountByWeekResponse }) {
+  const definitions = usePathDefinitions(workspace).data?.definitions.filter(({ active }) => active) ?? [];
   const shown = definitions.slice(0, most);
   const periods = [all.weeks.at(-1), all.previousToDate].filter((period) => period !== undefined);
   const ranges = periods.map(({ from, to }) => ({ from: toDate(from).toISOString(), to: toDate(to).toISOString() }));
   const read = useAnswer(
     ["paths this week", workspace, shown.map(({ name, version }) => `${name} ${version}`), ranges],
     (signal) => load(workspace, shown, ranges, signal),
-    { every: 60_000, keep: 2 },
+    { when: shown.length > 0, every: 60_000, keep: 2 },
   );
+  if (shown.length === 0) return null;
   return (
     <Panel
       title="Paths"
