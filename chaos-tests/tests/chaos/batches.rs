@@ -137,7 +137,7 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
         ("hold --stage wating", "\"wating\""),
         ("override --to lots", "\"lots\""),
         ("stop --outcome Lost!", "not a valid name"),
-        ("signal app..nudge", "operation.signal.type"),
+        ("signal app.\u{7}", "operation.signal.type"),
         ("hold --where amount>1", "vars.amount"),
     ] {
         let line = format!("batch start {line} --reason test --yes");
@@ -217,8 +217,13 @@ async fn all_failed_actions_are_retried_or_skipped() -> Result<()> {
     shop.answer_always(400);
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
-    let put = ["endpoint", "put", "shop", "--url", shop.url()];
-    cli.ends(0, &put).await?;
+    let endpoint = wire::Endpoint {
+        name: "shop".into(),
+        url: shop.url().into(),
+        attempts: 1,
+        ..Default::default()
+    };
+    client.put_endpoint(endpoint, "test").await?;
     publish(&client, ORDER).await?;
     let ids = enter(&client, 0..3).await?;
     let until_failed = async |failed: usize| {
@@ -362,7 +367,6 @@ async fn a_restored_batch_is_paused_and_then_continues() -> Result<()> {
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     let place = server.scratch().join("backups").display().to_string();
     let backup = cli.json(&["backup", "now", "--to", &place]).await?;
-    drop(server);
 
     let (server, _) = restored(&place, Setup::default()).await?;
     has_hashes_of(&server, &backup).await?;
