@@ -124,9 +124,9 @@ impl World {
         let is_calm = self.now >= self.plan.rough * 1_000;
         let dice = &mut self.batching.dice;
         for batch in &unfinished {
-            let (is_paused, drawn) = (batch.state() == BatchState::Paused, dice.below(1_200));
+            let (is_paused, drawn) = (batch.state() == BatchState::Paused, dice.below(3_000));
             let (change, name) = match drawn {
-                _ if is_paused && (is_calm || drawn < 12) => (Control::Resume(0), "batch resumed"),
+                _ if is_paused && (is_calm || drawn < 45) => (Control::Resume(0), "batch resumed"),
                 0 if !is_calm => (Control::Cancel, "batch cancelled"),
                 1..=3 if !is_calm => (Control::Pause, "batch paused"),
                 _ => continue,
