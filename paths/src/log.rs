@@ -83,6 +83,8 @@ pub struct Case<'a> {
     pub starts: &'a [i64],
     /// The time of the last event, including repeats that were merged and events that were filtered out.
     pub last_seen: i64,
+    /// How the variables came to their values, in time order. Empty if the log doesn't say.
+    pub changes: &'a [ValueChange],
 }
 
 impl Case<'_> {
@@ -91,6 +93,34 @@ impl Case<'_> {
         match self.path {
             1 => self.whose.name.into(),
             path => format!("{} ({path})", self.whose.name).into(),
+        }
+    }
+
+    /// The number of the value that a variable had at an event, including any change that the event made.
+    pub fn value_at(&self, event: usize, variable: usize) -> u32 {
+        if self.changes.is_empty() {
+            return self.whose.values.get(variable).copied().unwrap_or_default();
+        }
+        let moment = self.moment(event);
+        let seen = self.changes.partition_point(|c| (c.time, c.rank) <= moment);
+        let mut newest_first = self.changes[..seen].iter().rev();
+        let change = newest_first.find(|change| change.variable as usize == variable);
+        change.map_or(0, |change| change.value)
+    }
+
+    /// An event's time and rank, as in a [`ValueChange`].
+    pub(crate) fn moment(&self, event: usize) -> (i64, u32) {
+        let time = self.times[event];
+        let earlier = self.times.partition_point(|other| *other < time);
+        (time, (event + 1 - earlier) as u32)
+    }
+
+    /// Adjusts the rank of a change for a copy of the case that has only the `kept` events.
+    pub(crate) fn among(&self, kept: &[usize], change: &ValueChange) -> ValueChange {
+        let before = |rank| kept.partition_point(|event| self.moment(*event) < (change.time, rank));
+        ValueChange {
+            rank: (before(change.rank) - before(0) + 1) as u32,
+            ..*change
         }
     }
 
@@ -244,11 +274,6 @@ impl Log {
         self.each_row(|case, _| look(case));
     }
 
-    /// Visits each case together with the changes of its variables, if the log has them.
-    pub(crate) fn each_with_changes(&self, mut look: impl FnMut(&Case<'_>, &[ValueChange])) {
-        self.each_row(|case, row| look(case, row.changes));
-    }
-
     #[inline]
     fn each_row(&self, mut look: impl FnMut(&Case<'_>, &Row<'_>)) {
         let mut activities = Vec::new();
@@ -263,6 +288,7 @@ impl Log {
                 times: row.times,
                 starts: row.starts,
                 last_seen: row.last_seen,
+                changes: row.changes,
             };
             look(&case, &row);
         }

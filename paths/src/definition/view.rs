@@ -1,7 +1,7 @@
 //! Applies a definition to a log, producing one case per path, with stages instead of signals.
 
 use super::{Definition, MARK, Repeats, Stage, fits};
-use crate::log::{Activity, Case, CaseId, Log, LogBuilder};
+use crate::log::{Activity, Case, CaseId, Log, LogBuilder, ValueChange};
 use crate::trace::Step;
 use std::collections::HashMap;
 
@@ -44,19 +44,31 @@ impl Definition {
         let mut path: Vec<Step> = Vec::new();
         let mut values: Vec<u32> = Vec::new();
         let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
-        log.each_with_changes(|case, mut changes| {
-            let mut number = 0;
+        // The indexes of the path's events in the case, and the changes of its variables.
+        let (mut kept, mut own) = (Vec::new(), Vec::new());
+        log.each(|case| {
+            let (mut number, mut changes) = (0, case.changes);
             values.clear();
             values.extend_from_slice(case.whose.values);
             if !changes.is_empty() {
                 values.fill(0);
             }
             // A path has the newest values up to its end. `at` is the index of its last event.
-            let mut give = |path: &mut Vec<Step>, last: Step, at: usize| {
+            let mut give = |path: &mut Vec<Step>, kept: &mut Vec<usize>, last: Step, at: usize| {
                 let end = self.end(case, at, ends.contains(&last.activity));
                 let (due, later) =
                     changes.split_at(changes.partition_point(|c| (c.time, c.rank) <= end));
                 changes = later;
+                own.clear();
+                let inherited = (0..).zip(&values).filter(|(_, value)| **value != 0);
+                own.extend(inherited.map(|(variable, &value)| ValueChange {
+                    time: i64::MIN,
+                    rank: 0,
+                    variable,
+                    value,
+                }));
+                own.extend(due.iter().map(|change| case.among(kept, change)));
+                kept.clear();
                 for change in due {
                     values[change.variable as usize] = change.value;
                 }
@@ -65,7 +77,7 @@ impl Definition {
                     values: &values,
                     ..case.whose
                 };
-                paths.add_path(whose, number, path.drain(..), last.time);
+                paths.add_path(whose, number, path.drain(..), &own, last.time);
             };
             patterns.iter_mut().for_each(|p| p.times.fill(None));
             let mut last: Option<(Step, usize)> = None;
@@ -98,20 +110,21 @@ impl Definition {
                 let again = last.is_some_and(|(last, _)| last.activity == activity);
                 last = Some((step, at));
                 if let Some((last, at)) = ended {
-                    give(&mut path, last, at);
+                    give(&mut path, &mut kept, last, at);
                 } else if again && self.repeats == Repeats::Merge {
                     continue;
                 }
                 path.push(step);
+                kept.push(at);
             }
             if let Some((last, at)) = last {
-                give(&mut path, last, at);
+                give(&mut path, &mut kept, last, at);
             }
         });
         paths.build()
     }
 
-    /// Returns when the path whose last event has the index `at` ends, as the time and rank of a [`crate::ValueChange`].
+    /// Returns when the path whose last event has the index `at` ends, as the time and rank of a [`ValueChange`].
     fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> (i64, u32) {
         let time = case.times[at];
         if !is_final {
@@ -124,8 +137,7 @@ impl Definition {
         if case.times.get(at + 1) != Some(&time) {
             return (time, u32::MAX);
         }
-        let earlier = case.times.partition_point(|other| *other < time);
-        (time, (at + 1 - earlier) as u32)
+        case.moment(at)
     }
 
     fn meaning(&self, name: &str, mut number: impl FnMut(&str) -> Option<Activity>) -> Meaning {

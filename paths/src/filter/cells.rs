@@ -211,24 +211,32 @@ impl Cell {
         let zone = self.time_zone.clone().unwrap_or_else(|| scope.query.zone());
         let (is_here, metric) = (located(scope, &self.at, &zone)?, self.metric);
         let counted = matching_or_all(scope.log, &self.activities);
+        let needs_measure = ReportError::Filter("the metric `value` needs `measure`");
+        let measure = match metric {
+            Metric::Value => Some(scope.measure()?.ok_or(needs_measure)?),
+            _ => None,
+        };
+        let is_per_event = !self.activities.is_empty();
         all.push(Box::new(move |case| {
+            let has_amount = |event| match (&measure, is_per_event) {
+                (None, _) => true,
+                (Some(measure), true) => measure.amount_at(case, event).is_some(),
+                (Some(measure), false) => measure.amount(case).is_some(),
+            };
             let last = case.times.len() - 1;
             let mut events = match metric {
                 Metric::Ended => last..last + 1,
                 Metric::Wait => 0..last,
                 _ => 0..last + 1,
             };
-            events.any(|event| counted[case.activities[event] as usize] && is_here(case, event))
+            events.any(|event| {
+                counted[case.activities[event] as usize]
+                    && is_here(case, event)
+                    && has_amount(event)
+            })
         }));
-        match metric {
-            Metric::Converted | Metric::Conversion => all.push(converted(scope, true)?),
-            Metric::Value => {
-                let measure = scope.measure()?;
-                let measure =
-                    measure.ok_or(ReportError::Filter("the metric `value` needs `measure`"))?;
-                all.push(Box::new(move |case| measure.amount(case).is_some()));
-            }
-            _ => {}
+        if matches!(metric, Metric::Converted | Metric::Conversion) {
+            all.push(converted(scope, true)?);
         }
         Ok(())
     }

@@ -136,8 +136,8 @@ impl LogBuilder {
         self.add_changing_case(whose, path, trace, activity, &[]);
     }
 
-    /// Like [`Self::add_case`], with the changes that led to the case's values, in time order. Path definitions use them
-    /// to give each path the values that applied at its end.
+    /// Like [`Self::add_case`], with the changes that led to the case's values, in time order. They give each path the
+    /// values that applied at its end, and each event those of its time.
     pub fn add_changing_case(
         &mut self,
         whose: CaseId<'_>,
@@ -159,9 +159,11 @@ impl LogBuilder {
         whose: CaseId<'_>,
         path: u32,
         steps: impl Iterator<Item = Step>,
+        changes: &[ValueChange],
         last_seen: i64,
     ) {
-        self.cases.push(whose, path, steps, &[], Some(last_seen));
+        self.cases
+            .push(whose, path, steps, changes, Some(last_seen));
     }
 
     /// Returns the log, with its cases sorted by name.
@@ -239,13 +241,22 @@ impl Log {
         let mut cases = Cases::like(&self.cases);
         // Pages that are never written cost nothing, whereas growing would copy the columns repeatedly.
         cases.reserve(&[&self.cases]);
+        let (mut kept, mut changes) = (Vec::new(), Vec::new());
         self.each_row(|one, row| {
-            if case(one) {
-                let steps = row.steps();
-                let steps =
-                    steps.filter(|step| event(self.numbers[step.activity as usize], step.time));
-                cases.push(row.whose, row.path, steps, row.changes, Some(row.last_seen));
+            if !case(one) {
+                return;
             }
+            kept.clear();
+            kept.extend(
+                (0..one.times.len()).filter(|at| event(one.activities[*at], one.times[*at])),
+            );
+            changes.clear();
+            match kept.len() == one.times.len() {
+                true => changes.extend_from_slice(one.changes),
+                false => changes.extend(one.changes.iter().map(|change| one.among(&kept, change))),
+            }
+            let steps = kept.iter().map(|at| row.step(*at));
+            cases.push(row.whose, row.path, steps, &changes, Some(row.last_seen));
         });
         let (variables, values) = (self.variables.clone(), self.values.clone());
         Log::new(self.activities.clone(), variables, values, Arc::new(cases))

@@ -62,13 +62,12 @@ pub(super) struct Row<'a> {
 }
 
 impl Row<'_> {
-    pub fn steps(&self) -> impl Iterator<Item = Step> {
-        let events = self.activities.iter().zip(self.times).zip(self.starts);
-        events.map(|((&activity, &time), &start)| Step {
-            activity,
-            time,
-            start,
-        })
+    pub fn step(&self, at: usize) -> Step {
+        Step {
+            activity: self.activities[at],
+            time: self.times[at],
+            start: self.starts[at],
+        }
     }
 }
 
@@ -191,7 +190,7 @@ impl Cases {
         self.push(
             row.whose,
             row.path,
-            row.steps(),
+            (0..row.times.len()).map(|at| row.step(at)),
             row.changes,
             Some(row.last_seen),
         );

@@ -21,6 +21,8 @@ struct Cell {
     ended: u32,
     times: u64,
     value: Sum,
+    /// The last case that added an amount to `value`.
+    valued_case: u32,
     /// Empty in totals, which read the waits of the cells that they cover.
     waits: Vec<i64>,
     durations: Vec<i64>,
@@ -30,7 +32,10 @@ struct Cell {
 struct Facts {
     number: u32,
     converted: bool,
+    /// Added once for the case.
     amount: Option<i128>,
+    /// Added for the current event instead, in a table of certain activities.
+    event_amount: Option<i128>,
     duration: Option<i64>,
 }
 
@@ -38,6 +43,10 @@ impl Cell {
     fn add(&mut self, facts: &Facts, events: usize, has_last: bool) {
         self.times += events as u64;
         self.ended += u32::from(has_last);
+        if let Some(amount) = facts.event_amount {
+            let is_first = std::mem::replace(&mut self.valued_case, facts.number) != facts.number;
+            self.value.add_one_of_several(amount, is_first);
+        }
         if std::mem::replace(&mut self.case, facts.number) != facts.number {
             self.cases += 1;
             self.converted += u32::from(facts.converted);
@@ -148,15 +157,20 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<Value, ReportErr
     let per_event = !asked.activities.is_empty()
         || row_axis.is_per_event()
         || column_axis.as_ref().is_some_and(Axis::is_per_event);
+    let (of_cases, of_events) = match asked.activities.is_empty() {
+        true => (measure.as_ref(), None),
+        false => (None, measure.as_ref()),
+    };
     let mut number = 0;
     log.each(|case| {
         number += 1;
-        let facts = Facts {
+        let mut facts = Facts {
             number,
             converted: goals
                 .as_ref()
                 .is_some_and(|goals| goals.first(case.activities).is_some()),
-            amount: measure.as_ref().and_then(|measure| measure.amount(case)),
+            amount: of_cases.and_then(|measure| measure.amount(case)),
+            event_amount: None,
             duration: grid.timings.then(|| case.duration()),
         };
         let place = |at: usize| {
@@ -166,7 +180,10 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<Value, ReportErr
             (rows.place(row_axis.code(case, at)), column.unwrap_or(width))
         };
         if per_event {
-            events(case, &counted).for_each(|at| grid.add(place(at), case, (at, at + 1), &facts));
+            for at in events(case, &counted) {
+                facts.event_amount = of_events.and_then(|measure| measure.amount_at(case, at));
+                grid.add(place(at), case, (at, at + 1), &facts);
+            }
         } else {
             grid.add(place(0), case, (0, case.times.len()), &facts);
         }

@@ -131,6 +131,11 @@ impl Measure {
         self.amounts[self.value(case)]
     }
 
+    /// The amount at one of a case's events.
+    pub fn amount_at(&self, case: &Case<'_>, event: usize) -> Option<i128> {
+        self.amounts[case.value_at(event, self.variable) as usize]
+    }
+
     /// Whether the case has a value that is not a number.
     pub fn is_text(&self, case: &Case<'_>) -> bool {
         self.value(case) != 0 && self.amount(case).is_none()
@@ -140,19 +145,27 @@ impl Measure {
 /// A running total of amounts.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sum {
+    /// The number of cases, and of the amounts that they added.
     n: u64,
+    amounts: u64,
     sum: i128,
 }
 
 impl Sum {
     pub fn add(&mut self, amount: Option<i128>) {
         if let Some(amount) = amount {
-            self.n += 1;
-            self.sum += amount;
+            self.add_one_of_several(amount, true);
         }
     }
 
+    /// Adds an amount of a case that may have others.
+    pub fn add_one_of_several(&mut self, amount: i128, is_first: bool) {
+        self.n += u64::from(is_first);
+        self.amounts += 1;
+        self.sum += amount;
+    }
+
     pub fn to_json(self) -> Value {
-        json!({ "n": self.n, "sum": decimal(self.sum), "mean": mean(self.sum, self.n) })
+        json!({ "n": self.n, "sum": decimal(self.sum), "mean": mean(self.sum, self.amounts) })
     }
 }

@@ -59,7 +59,8 @@ pub(super) fn report(scope: Scope<'_>, channels: &Channels) -> Result<Value, Rep
         sequence.extend(touches);
         let add = |outcomes: &mut Outcomes| {
             if converted {
-                let amount = measure.as_ref().and_then(|measure| measure.amount(case));
+                let valued = measure.as_ref().zip(channels.goals.first(case.activities));
+                let amount = valued.and_then(|(measure, goal)| measure.amount_at(case, goal));
                 outcomes.conversions += 1;
                 outcomes.value += amount.unwrap_or_default();
             } else {

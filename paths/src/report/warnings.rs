@@ -49,7 +49,14 @@ impl Warning {
 pub(super) fn report(whole: &Log, scope: Scope<'_>, names: &[&str]) -> Result<Value, ReportError> {
     let query = scope.query;
     let mut found = warnings(whole, query);
-    found.extend(amounts(scope, names.contains(&"attribution"))?);
+    let sums_events = query
+        .pivot
+        .as_ref()
+        .is_some_and(|pivot| !pivot.activities.is_empty())
+        && !names
+            .iter()
+            .any(|name| matches!(*name, "all" | "totals" | "attribution"));
+    found.extend(amounts(scope, names.contains(&"attribution"), sums_events)?);
     // A pivot table of certain activities covers only the paths that have them, as attribution does for conversions.
     let has_pivot = query
         .pivot
@@ -221,7 +228,11 @@ fn variables(log: &Log, query: &Query) -> Vec<Warning> {
 }
 
 /// Warns about what sums and attribution leave out.
-fn amounts(scope: Scope<'_>, has_attribution: bool) -> Result<Vec<Warning>, ReportError> {
+fn amounts(
+    scope: Scope<'_>,
+    has_attribution: bool,
+    sums_events: bool,
+) -> Result<Vec<Warning>, ReportError> {
     let (goals, measure) = (scope.goals(), scope.measure()?);
     if measure.is_none() && !has_attribution {
         return Ok(Vec::new());
@@ -246,10 +257,10 @@ fn amounts(scope: Scope<'_>, has_attribution: bool) -> Result<Vec<Warning>, Repo
         );
         found.push(Warning::new("not_numeric", message).about(name, false));
     }
-    if repeats > 0 {
+    if repeats > 0 && !sums_events {
         let message = format!(
-            "{} several conversions, but each path counts once, with its newest value; to count every conversion, use a \
-             path definition that ends paths at the goal",
+            "{} several conversions, but each path counts once; to count every conversion, limit a sum to the goal's \
+             `activities`, or use a path definition that ends paths at the goal",
             paths_have(repeats)
         );
         found.push(Warning::new("repeat_conversions", message));

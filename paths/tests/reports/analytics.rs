@@ -62,10 +62,9 @@ impl Sample {
             cell["times"],
             counted().map(|path| events(path).len()).sum::<usize>()
         );
-        assert_near(
-            &cell["value"]["sum"],
-            counted().filter_map(Path::amount).sum(),
-        );
+        let times = |path: &Path| only.map_or(1, |_| events(path).len()) as f64;
+        let amounts = counted().filter_map(|path| Some(path.amount()? * times(path)));
+        assert_near(&cell["value"]["sum"], amounts.sum());
         let waits = |path: &Path| -> Vec<i64> {
             let wait = |at: usize| Some(path.events.get(at + 1)?.1 - path.events[at].1);
             events(path).into_iter().filter_map(wait).collect()

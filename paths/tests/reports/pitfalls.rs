@@ -258,6 +258,58 @@ fn a_sum_warns_of_amounts_that_are_left_over_from_an_earlier_path() {
 }
 
 #[test]
+fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
+    const DAY: i64 = 86_400_000_000;
+    let mut log = LogBuilder::default();
+    log.variables(["amount".to_owned()]);
+    // The export has only dates, so several events share a time.
+    for (day, activity, amount) in [
+        (0, "seen", "999"),
+        (0, "paid", "10"),
+        (0, "seen", "999"),
+        (0, "paid", "20"),
+        (40, "paid", "20"),
+        (40, "seen", "999"),
+    ] {
+        let event = Event {
+            case: "ann",
+            activity,
+            time: day * DAY,
+            start: None,
+        };
+        log.add(&event).expect("no reserved name");
+        log.set("ann", event.time, 0, amount);
+    }
+    let log = log.build();
+    let view = |text: &str| Definition::read(text).expect("a definition").view(&log);
+    let orders = view("paths: orders\ntouchpoints: paid\nrepeats: keep");
+    let visits = view("paths: visits\ntouchpoints: [seen, paid]\nends: { at: paid }");
+    let pivot = json!({ "rows": "month", "activities": "paid" });
+    for (log, hide) in [
+        (&log, json!([])),
+        (&log, json!("seen")),
+        (&orders, json!([])),
+        (&visits, json!([])),
+    ] {
+        let config = json!({ "goals": "paid", "measure": "amount", "pivot": pivot, "hide": hide });
+        let found = make("pivot,warnings", log, config);
+        let month = |at: usize| &found["pivot"]["table"][at]["all"]["value"];
+        assert_eq!(
+            [&month(0)["sum"], &month(0)["mean"], &month(1)["sum"]],
+            [30.0, 15.0, 20.0],
+            "{found}"
+        );
+        assert_eq!(found["warnings"], json!([]));
+    }
+    let found = make(
+        "attribution",
+        &log,
+        json!({ "goals": "paid", "measure": "amount", "attribution": {} }),
+    );
+    assert_eq!(found["value"]["total"], 10.0, "{found}");
+}
+
+#[test]
 fn invalid_queries_say_what_to_change() {
     let log = log([(1, "a", 0)]);
     for (name, config, says) in [

@@ -95,6 +95,8 @@ impl Sample {
         log.variables(["amount".to_owned(), "plan".to_owned()]);
         for (number, path) in paths.iter().enumerate() {
             let case = &number.to_string();
+            log.set(case, path.events[0].1 * 1_000_000, 0, path.amount);
+            log.set(case, path.events[0].1 * 1_000_000, 1, path.plan);
             for (activity, time) in &path.events {
                 let (activity, time) = (NAMES[*activity], time * 1_000_000);
                 log.add(&Event {
@@ -105,8 +107,6 @@ impl Sample {
                 })
                 .expect("no reserved name");
             }
-            log.set(case, path.events[0].1 * 1_000_000, 0, path.amount);
-            log.set(case, path.events[0].1 * 1_000_000, 1, path.plan);
         }
         config["time_zone"] = zone.into();
         config["goals"] = NAMES[GOAL].into();

@@ -18,7 +18,12 @@ pub(super) fn attach_to_executions(shards: &mut [v1::ShardTraces]) {
         let end = trace.ended_at.take().unwrap_or(i64::MAX);
         if let Some(changes) = by_customer.get(&trace.hash) {
             let until_end = changes.iter().take_while(|change| change.time <= end);
-            trace.changes = until_end.cloned().collect();
+            // A rank counts signals, so it says nothing about stages.
+            let unranked = until_end.map(|change| v1::VariableChange {
+                rank: 0,
+                ..change.clone()
+            });
+            trace.changes = unranked.collect();
         }
     }
 }

@@ -113,7 +113,7 @@ fn measure(plan: &Plan, found: &Value, groups: [Option<&Group>; 2]) -> CardCell 
     }
 }
 
-/// Warns about sums and means that are easy to misread.
+/// Warns about the paths that a sum or mean leaves out.
 fn warnings(plan: &Plan, overall: &Value) -> Vec<String> {
     let card = &plan.card;
     let Some(variable) = &card.variable else {
@@ -126,13 +126,6 @@ fn warnings(plan: &Plan, overall: &Value) -> Vec<String> {
         warnings.push(format!(
             "{variable} is missing or not a number for {} of {paths} {noun}, which are left out",
             paths - valued
-        ));
-    }
-    let events = whole(&overall["times"]);
-    if card.metric() == Metric::Sum && !card.activities.is_empty() && events > paths {
-        warnings.push(format!(
-            "{events} events belong to {paths} {noun}, and each of those adds only its latest {variable}; \
-             to add up every event, use a path definition whose paths end at this activity"
         ));
     }
     warnings
