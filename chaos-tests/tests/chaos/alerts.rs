@@ -3,7 +3,7 @@
 mod cluster;
 mod settings;
 
-use crate::mailing::{eventually, with_relay};
+use crate::mailing::{OFFER, Shop, eventually, with_relay};
 use crate::mock_api::MockApi;
 use crate::support::{customer, publish, says, send, signal, skipped};
 use anyhow::{Context, Result, ensure};
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::faults::Library;
-use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
 use sojourn_chaos_tests::wait::until;
@@ -226,6 +226,25 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
     let expected = ["fired 1", "resolved 1", "fired 2", "resolved 2"];
     ensure!(paged(&api, 4).await? == expected.map(|event| format!("alert.{event}")));
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, OFFER).await?;
+    let _api = pager(&shop.server.commands()).await?;
+    shop.relay.refuse("gone", "550 5.1.1 no such user");
+    ensure!(!shop.offer("ann", "gone@example.org").await?);
+    next_check(&shop.server, "complete").await?;
+    ensure!(shop.client.alerts(true).await?.is_empty());
+
+    shop.relay
+        .refuse_at(Step::Sender, "", "451 try again later");
+    let address = json!({ "email": "bob@example.org" });
+    shop.tell("shop.offer", "bob", address).await?;
+    ensure!(alert(&shop.client, 1, |a| a.count == 1).await?.subject == "email");
+    shop.relay.accept_all();
+    alert(&shop.client, 1, is_resolved).await.map(drop)
 }
 
 /// A server whose clock can be set, or `None` if the test has to be skipped.
