@@ -13,6 +13,9 @@ import {
 } from "../../api/batches";
 import {
   AsCommand,
+  buttonClass,
+  SaveTable,
+  savedCells,
   Choice,
   type Column,
   Empty,
@@ -115,9 +118,9 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
     (signal) => listResults(workspace, batch.number, outcomes[outcome], shown, signal),
     { every: batch.endedAt === undefined && 3_000, keep: 4 },
   );
-  const all = () =>
+  const cells = () =>
     listResults(workspace, batch.number, outcomes[outcome]).then(
-      ({ results }) => results,
+      ({ results }) => savedCells(columns, results),
       (error: unknown) => Promise.reject(new Failed(toApiError(error))),
     );
   const options = outcomeNames
@@ -135,15 +138,11 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
             <Empty title="No records" />
           ) : (
             <>
-              {more && <p className={style.note}>Showing the first {shown}. Export the results to see all of them.</p>}
-              <Table
-                caption="Results"
-                columns={columns}
-                rows={results}
-                keyOf={(row) => row.execution}
-                file={`batch-${batch.number}`}
-                all={all}
-              />
+              <div className={style.above}>
+                <Quiet>{more && `Showing the first ${shown}. The export has all of them.`}</Quiet>
+                <SaveTable file={`batch-${batch.number}`} cells={cells} />
+              </div>
+              <Table caption="Results" columns={columns} rows={results} keyOf={(row) => row.execution} />
             </>
           )
         }
@@ -161,7 +160,7 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
       {batch.missingShards.length > 0 && (
         <Notice tone="warn">The counts are incomplete: {many(batch.missingShards.length, "shard")} unavailable.</Notice>
       )}
-      <Panel>
+      <Panel title="Details">
         <dl className={style.details}>
           <dt>Progress</dt>
           <dd>
@@ -210,12 +209,15 @@ export function BatchPage({ workspace, id }: { workspace: string; id: number }) 
     <Page
       title={title}
       named={title}
-      beside={
+      beside={batch && <StateTag batch={batch} />}
+      actions={
         <>
-          {batch && <StateTag batch={batch} />} <Link to={{ page: "batches" }}>All batches</Link>
+          {batch && <Controls workspace={workspace} batch={batch} />}
+          <Link to={{ page: "batches" }} className={buttonClass()}>
+            All batches
+          </Link>
         </>
       }
-      actions={batch && <Controls workspace={workspace} batch={batch} />}
     >
       <Shown read={read}>{(found) => <Details workspace={workspace} batch={found} />}</Shown>
     </Page>

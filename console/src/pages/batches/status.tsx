@@ -3,25 +3,29 @@ import { useState } from "react";
 import { usePermissions } from "../../address";
 import { change, refreshAll } from "../../api";
 import { type Batch, Batches, BatchState, describeOperation, operationNeeds, processed } from "../../api/batches";
-import { Button, Decision, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
+import { Button, Decision, type IconName, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { number } from "../../words/numbers";
 import style from "./batches.module.css";
 
-const states: Record<BatchState, readonly [label: string, tone: Tone]> = {
-  [BatchState.UNSPECIFIED]: ["Unknown", "quiet"],
-  [BatchState.LISTING]: ["Listing records", "accent"],
-  [BatchState.RUNNING]: ["Running", "accent"],
-  [BatchState.PAUSED]: ["Paused", "held"],
-  [BatchState.CANCELLING]: ["Cancelling", "warn"],
-  [BatchState.COMPLETED]: ["Completed", "good"],
-  [BatchState.CANCELLED]: ["Cancelled", "quiet"],
-  [BatchState.FAILED]: ["Failed", "bad"],
+const states: Record<BatchState, readonly [label: string, tone: Tone, icon: IconName]> = {
+  [BatchState.UNSPECIFIED]: ["Unknown", "quiet", "question"],
+  [BatchState.LISTING]: ["Listing records", "accent", "search"],
+  [BatchState.RUNNING]: ["Running", "accent", "play"],
+  [BatchState.PAUSED]: ["Paused", "held", "pause"],
+  [BatchState.CANCELLING]: ["Cancelling", "warn", "clock"],
+  [BatchState.COMPLETED]: ["Completed", "good", "check"],
+  [BatchState.CANCELLED]: ["Cancelled", "quiet", "stop"],
+  [BatchState.FAILED]: ["Failed", "bad", "warning"],
 };
 
 export function StateTag({ batch }: { batch: Batch }) {
-  const [label, tone] = states[batch.state] ?? states[BatchState.UNSPECIFIED];
-  return <Tag tone={tone}>{label}</Tag>;
+  const [label, tone, icon] = states[batch.state] ?? states[BatchState.UNSPECIFIED];
+  return (
+    <Tag tone={tone} icon={icon}>
+      {label}
+    </Tag>
+  );
 }
 
 export function Progress({ batch }: { batch: Batch }) {
