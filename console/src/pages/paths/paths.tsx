@@ -1,16 +1,12 @@
 // Path Finder: the paths that customers really take.
-import { type ComponentType, useMemo } from "react";
+import { type ComponentType, lazy, Suspense, useMemo } from "react";
 import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../address";
-import { Button, buttonClass, Choice, Empty, Notice, Page, Panel, Shown } from "../../components";
+import { Button, buttonClass, Choice, Empty, Notice, Page, Panel, Shown, Waiting } from "../../components";
 import { many } from "../../words/numbers";
 import { date, micros, span } from "../../words/times";
 import { type Answered, usePathReports } from "../../api/paths";
-import { ExploreView } from "./analytics/explore";
-import { Tabs } from "./analytics/tabs";
 import { type Log, rank } from "./choose";
-import { CompareView } from "./compareview";
 import { Conditions } from "./conditions";
-import { ConformanceView } from "./conformanceview";
 import { CustomersView } from "./customers";
 import { FlowView } from "./flowview";
 import { FunnelView } from "./funnelview";
@@ -22,6 +18,12 @@ import { useNames } from "./use-names";
 import { VariantsView } from "./variants";
 import type { ViewProps } from "./view";
 import { WaitsView } from "./waits";
+
+// The less common views load when they are opened, which keeps the page small.
+const CompareView = lazy(async () => ({ default: (await import("./compareview")).CompareView }));
+const ConformanceView = lazy(async () => ({ default: (await import("./conformanceview")).ConformanceView }));
+const ExploreView = lazy(async () => ({ default: (await import("./analytics/explore")).ExploreView }));
+const Tabs = lazy(async () => ({ default: (await import("./analytics/tabs")).Tabs }));
 
 const base = [
   "summary",
@@ -159,7 +161,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
       }
       beside={read.data && !empty && <Summary place={place} {...read.data.reports} />}
     >
-      {view === "figures" && <Tabs place={place} />}
+      <Suspense>{view === "figures" && <Tabs place={place} />}</Suspense>
       <div className={style.bar}>
         {log && !empty && (
           <Choice
@@ -219,7 +221,9 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
           ) : (
             <>
               <Missing {...data} />
-              <View place={place} ranked={ranked} names={names} change={change} />
+              <Suspense fallback={<Waiting />}>
+                <View place={place} ranked={ranked} names={names} change={change} />
+              </Suspense>
             </>
           )
         }
