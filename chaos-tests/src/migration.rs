@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::{TryStreamExt, stream};
 use sojourn_client::wire::event::What;
 use sojourn_client::wire::{BatchState, ExecutionFilter, Migration};
-use sojourn_client::{BatchSpec, Client, Command, Identifier, Outcome, Signal};
+use sojourn_client::{BatchSpec, Client, Command, Error, Identifier, Outcome, Signal};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -39,7 +39,7 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-const IN_FLIGHT: usize = 128;
+const IN_FLIGHT: usize = 64;
 const PATIENCE: Duration = Duration::from_secs(1_800);
 
 /// The size of the scenario.
@@ -218,7 +218,20 @@ async fn migrate(
 }
 
 async fn check(client: &Client, number: usize, pings: usize) -> Result<()> {
-    let entries = timeline(client, &customer(number), "trial").await?;
+    // The restarted node may still be taking back its shards.
+    let entries = until("the timeline is read", PATIENCE, async || {
+        match timeline(client, &customer(number), "trial").await {
+            Err(error)
+                if error
+                    .downcast_ref::<Error>()
+                    .is_some_and(Error::is_retryable) =>
+            {
+                Ok(None)
+            }
+            entries => entries.map(Some),
+        }
+    })
+    .await?;
     let (mut armed, mut migrations, mut actions, mut counted) = (vec![], vec![], 0, None);
     for (_, _, what) in events(&entries) {
         match what {

@@ -300,7 +300,7 @@ impl Report {
         for cap in &self.entry_caps {
             text.push_str(&format!("\n{}", messages::cap_text(cap)));
         }
-        let mut stages = Table::new(&[
+        let mut columns = vec![
             ("stage", Align::Left),
             ("here", Align::Right),
             ("entered", Align::Right),
@@ -308,10 +308,18 @@ impl Report {
             ("mean", Align::Right),
             ("median", Align::Right),
             ("p90", Align::Right),
-        ]);
+        ];
+        let has_migrations = self.migrated_in + self.migrated_out > 0;
+        if has_migrations {
+            columns.extend([
+                ("migrated in", Align::Right),
+                ("migrated out", Align::Right),
+            ]);
+        }
+        let mut stages = Table::new(&columns);
         for s in &self.stages {
             let span = |x: Option<f64>| x.map_or_else(|| "-".to_owned(), show::span);
-            stages.row([
+            let mut cells = vec![
                 s.stage.clone(),
                 show::count(s.here),
                 show::count(s.entered),
@@ -319,7 +327,11 @@ impl Report {
                 span(s.mean),
                 span(s.median),
                 span(s.p90),
-            ]);
+            ];
+            if has_migrations {
+                cells.extend([s.migrated_in, s.migrated_out].map(show::count));
+            }
+            stages.row(cells);
         }
         text.push_str(&format!("\n\n{stages}"));
         if !self.outcomes.is_empty() {

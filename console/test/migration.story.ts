@@ -62,6 +62,7 @@ test("the list of versions migrates customers and rolls back", async () => {
   await publish(api, second, "Bo", workspace);
   const address = `/w/${workspace}/journeys/trial`;
   await user.open(address);
+  await user.page.locator(".react-flow__node").first().waitFor();
   await user.click(user.button("Migrate to live version…"));
   await user.page.getByLabel("Waiting continues as").selectOption("trying");
   await user.page.getByLabel("Reason").fill("Longer trial");

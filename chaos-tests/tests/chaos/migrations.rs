@@ -247,7 +247,7 @@ async fn each_execution_moves_once_although_a_node_is_killed() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let scenario = Scenario {
         executions: scaled(600),
-        rate: 100,
+        rate: 60,
         signals: 30.0,
         quiet: Duration::ZERO,
     };

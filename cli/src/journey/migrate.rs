@@ -32,7 +32,7 @@ pub struct RollbackArgs {
     /// Journey name
     name: String,
     /// Version to return to
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     to: u32,
     #[command(flatten)]
     mapping: MappingArgs,

@@ -18,7 +18,11 @@ pub(super) fn text(
         count(plan.executions)
     )];
     if plan.executions > 0 {
-        sections.extend([stages(plan), timers(plan), effects(plan)]);
+        sections.push(stages(plan));
+        // The effects mean little until every occupied stage has a counterpart.
+        if plan.stages.iter().all(|stage| stage.problem.is_empty()) {
+            sections.extend([timers(plan), effects(plan)]);
+        }
     }
     sections.retain(|section| !section.is_empty());
     sections.join("\n\n")

@@ -21,7 +21,15 @@ type DialogProps = Props & { version: number; close: () => void };
 function MigrateVersion({ workspace, title, journey, version, close }: DialogProps) {
   const who = useWho();
   const [to] = useState(journey.liveVersion);
-  const migration = useMigration({ workspace, journey: journey.name, sources: [version], to, initiallyOn: true });
+  const share = journey.rollout?.share;
+  const migration = useMigration({
+    workspace,
+    journey: journey.name,
+    sources: [version],
+    to,
+    share,
+    initiallyOn: true,
+  });
   const stageTitle = useStageTitles(workspace, journey.name, [version, to]);
   const act = async () => {
     const batch = await migration.start(who.actor(), who.reason);
@@ -39,6 +47,11 @@ function MigrateVersion({ workspace, title, journey, version, close }: DialogPro
       act={act}
       done="The migration has started"
     >
+      {share !== undefined && (
+        <p>
+          Version {to} is being rolled out to {share} % of customers, so only those are migrated.
+        </p>
+      )}
       <MigrationForm {...migration.form} title={stageTitle} />
       {who.fields}
     </Decision>
@@ -56,10 +69,10 @@ function RollBack({ workspace, title, journey, version, close }: DialogProps) {
 }
 
 export default function Versions(props: Props) {
-  const { name, liveVersion, versions, deleted } = props.journey;
+  const { name, liveVersion, versions, deleted, rollout } = props.journey;
   const [dialog, setDialog] = useState<{ kind: "migrate" | "rollback"; version: number }>();
   const close = () => setDialog(undefined);
-  const canMigrate = useCanMigrate();
+  const canMigrate = useCanMigrate() && rollout?.share !== 0;
   const columns: Column<VersionInfo>[] = [
     {
       key: "version",
