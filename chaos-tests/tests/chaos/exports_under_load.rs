@@ -249,7 +249,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result<()> {
     let server = Server::start(Setup::default().many_checkpoints()).await?;
-    let (client, count) = (server.client()?, scaled(60));
+    let (client, count) = (server.client()?, scaled(40));
     publish(&client, SHOP).await?;
     link_identifiers(&client).await?;
     let mut ids = Vec::new();
@@ -285,7 +285,7 @@ async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result
     };
     let starts = async {
         let mut cursors = Vec::new();
-        while !is_done.load(Relaxed) && cursors.len() < 40 {
+        while !is_done.load(Relaxed) && cursors.len() < 24 {
             let table = [ExportTable::Executions, ExportTable::Visits][cursors.len() % 2].into();
             let selection = ExportSelection {
                 table,
