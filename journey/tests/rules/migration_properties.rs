@@ -12,7 +12,7 @@ const TRANSITIONS: [&str; 6] = [
     "{ to: two, absent: a.b.p, within: 12d }",
     "{ absent: a.b.q, after: a.b.p, within: 1d, do: [{ log: quiet }] }",
     "{ to: two, sequence: [a.b.p, a.b.q, a.b.p] }",
-    "{ all: [a.b.q, a.b.q, a.b.r], do: [{ log: all }] }",
+    "{ all: [a.b.changed, { on: a.b.changed, where: signal.data.n > 3 }, a.b.r], do: [{ log: all }] }",
 ];
 
 /// The same stage, with parts that never apply inserted before all the others.
