@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
-import { type Sojourn, startSojourn } from "./server";
+import { type Sojourn, startReceiver, startSojourn } from "./server";
 import { everybodyLeaves, User } from "./user";
 
 const browser = await sharedBrowser();
@@ -30,6 +30,7 @@ stages:
   `
 journey: trial
 entry: [{ on: trial.started }]
+deadline: { after: 30m, move: paid }
 stages:
   - { stage: waiting, stalled_after: 1s, transitions: [{ to: paid, on: trial.paid }] }
   - { stage: paid, end: converted }
@@ -113,6 +114,7 @@ test("every number of the week opens exactly the records that it counts", async 
   expect(listed.get("4 entered sale by this time last week")).toEqual(named("early", 4));
   expect(listed.get("3 exited this week")).toEqual(["early0", "late0", "new0"]);
   expect(listed.get("2 converted this week")).toEqual(["early0", "new0"]);
+  expect(listed.get("3 deadlines this week")).toEqual(named("trial", 3));
   expect(listed.get("9 deadlines next week")).toHaveLength(9);
   expect(listed.get("5 entered visits this week")).toEqual(named("new", 5));
   // Four paths ran out of time on Monday, and two ended in a purchase.
@@ -165,5 +167,42 @@ test("an alert is set up, appears on Home, opens its customers and resolves", as
   await user.sees("No alerts are firing");
   await user.open("/w/default/inbox");
   await user.sees(`Resolved: ${title}`);
+  expect(user.errors).toEqual([]);
+});
+
+test("an endpoint's operation becomes a recipient, and rules and recipients can be removed", async () => {
+  const receiver = await startReceiver();
+  const workspace = "chat";
+  const operations = `
+operations:
+  post: { inputs: { channel: The channel, text: The message }, json: { to: "{{ channel }}", text: "{{ text }}" } }
+`;
+  await server.api.journeys.putEndpoint({
+    workspace,
+    endpoint: { name: "chat", url: receiver.url, definition: operations },
+  });
+  const user = await User.with(browser, server.page);
+  const dialog = user.page.getByRole("dialog");
+  await user.open(`/w/${workspace}/alerts/settings`);
+  await user.click(user.button("Add recipient…"));
+  await dialog.getByLabel("Send to").selectOption("chat");
+  await dialog.getByLabel("channel").fill("#ops");
+  await picture(user, "alert-operation");
+  await user.click(dialog.getByRole("button", { name: "Add recipient" }));
+  await user.sees("Endpoint chat (post, #ops)");
+  await user.click(user.button("Send a test"));
+  await user.sees("answered 500");
+  await receiver.stop();
+  await user.click(user.button("Remove…"));
+  await user.click(user.button("Remove recipient"));
+  await user.sees("No recipients yet");
+
+  await user.click(user.page.getByRole("row", { name: "Manual moves" }).getByRole("button", { name: "Edit…" }));
+  await dialog.getByRole("spinbutton", { name: "Counted over" }).fill("48");
+  await user.click(user.button("Save rule"));
+  await user.sees("5 manual moves within 2 d");
+  await user.click(user.button("Reset…"));
+  await user.click(user.button("Reset rule"));
+  await user.sees("5 manual moves within 7 d");
   expect(user.errors).toEqual([]);
 });
