@@ -4,6 +4,7 @@ mod print;
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, email};
+use sojourn_sdk::DEADLINE_MAX;
 use sojourn_sdk::wire::{DashboardSchedule, RunDashboardRequest, SendDashboardRequest};
 use std::path::{Path, PathBuf};
 
@@ -125,6 +126,8 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let missing = |name: &str| CliError::no(format!("there is no dashboard {name:?}"));
     let client = global.client().await?;
+    // The first computation of a dashboard may have to read the workspace's history.
+    let patient = client.with_deadline(DEADLINE_MAX);
     match command {
         DashboardCommand::List => {
             let dashboards = client.dashboards().await.map_err(CliError::reading)?;
@@ -158,7 +161,7 @@ pub(super) async fn run(
                 period: args.when.period.unwrap_or_default(),
                 time_zone: args.when.time_zone.unwrap_or_default(),
             };
-            let result = client.run_dashboard(request).await;
+            let result = patient.run_dashboard(request).await;
             let result = result.map_err(CliError::reading)?;
             print::result(&result, output);
             let failed = result.cards.iter().filter(|card| !card.error.is_empty());
@@ -176,7 +179,7 @@ pub(super) async fn run(
                 period: args.when.period.unwrap_or_default(),
                 time_zone: args.when.time_zone.unwrap_or_default(),
             };
-            let deliveries = client.send_dashboard(request).await?;
+            let deliveries = patient.send_dashboard(request).await?;
             print::deliveries(&deliveries, output);
             if deliveries.iter().any(|delivery| !delivery.sent) {
                 return Err(CliError::no("the report did not reach every recipient"));

@@ -100,12 +100,9 @@ function counts(metric: Metric, path: Path, index: number): boolean {
   return (metric !== "sum" && metric !== "mean") || path.amount !== undefined;
 }
 
-async function show(name: string, cards: Card[], period = "2023-12-01..2024-02-29") {
+async function put(name: string, cards: Card[], period = "2023-12-01..2024-02-29") {
   const text = JSON.stringify({ dashboard: name, period, time_zone: "Asia/Tokyo", cards });
   await api.dashboards.put({ workspace, text, actor: "Ada" });
-  const user = await User.with(browser, inject("console"));
-  await user.open(`${here}/${name}`);
-  return user;
 }
 
 const card = (user: User, name: string) => user.page.getByRole("region", { name, exact: true });
@@ -138,8 +135,13 @@ test("a cell of every metric and axis opens exactly the records that it counted"
     const variable = metric === "sum" || metric === "mean" ? "amount" : undefined;
     return { title: `${metric} by ${by}`, type: "pivot", paths: "shop", metric, variable, by, split: "vars.plan" };
   });
-  const user = await show("cells", cards, "..2024-01-31");
-  for (const { metric, by } of asked) {
+  const user = await User.with(browser, inject("console"));
+  for (const [at, { metric, by }] of asked.entries()) {
+    // Small dashboards are quick to return to.
+    if (at % 3 === 0) {
+      await put("cells", cards.slice(at, at + 3), "2023-12-20..2024-01-31");
+      await user.open(`${here}/cells`);
+    }
     const table = card(user, `${metric} by ${by}`);
     await table.getByRole("columnheader", { name: "Not set" }).waitFor();
     const column = (await table.getByRole("columnheader").allTextContents()).indexOf("Not set") + 1;
@@ -161,7 +163,7 @@ test("a cell of every metric and axis opens exactly the records that it counted"
 test("a number on every type of card opens exactly the records that it counted", async () => {
   const shop = { paths: "shop" };
   const funnel = { ...shop, type: "funnel", steps: ["cart", "paid"], window: "3d" } as const;
-  const user = await show("types", [
+  await put("types", [
     { ...shop, title: "Revenue", type: "number", metric: "sum", variable: "amount", activities: ["paid"] },
     { ...shop, title: "Rate", type: "number", metric: "conversion" },
     { ...shop, title: "Plans", type: "bar", by: "vars.plan" },
@@ -173,9 +175,10 @@ test("a number on every type of card opens exactly the records that it counted",
     { ...shop, title: "Credit", type: "attribution", model: "last_touch", channels: ["ad", "mail"] },
     { title: "Versions", type: "pivot", stages_of: "ads", by: "version" },
   ]);
+  const user = await User.with(browser, inject("console"));
   const calls: string[] = [];
   user.page.on("request", (request) => calls.push(request.url()));
-  await user.page.reload();
+  await user.open(`${here}/types`);
   const link = (title: string, name: string | RegExp) => card(user, title).getByRole("link", { name });
   const cell = (title: string, row: RegExp, column: number) =>
     card(user, title).getByRole("row", { name: row }).getByRole("cell").nth(column).getByRole("link");
@@ -294,7 +297,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await picture(user, "analytics-editing");
   await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "Last year" });
   await card(user, "Checkout")
-    .getByText(/paths started \d{4}-01-01 to \d{4}-12-31/)
+    .getByText(/started \d{4}-01-01 to \d{4}-12-31/)
     .waitFor();
 
   await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));

@@ -104,7 +104,8 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
         name: "sales".to_owned(),
         ..Default::default()
     };
-    for card in client.run_dashboard(sales).await?.cards {
+    let patient = client.with_deadline(sojourn_client::DEADLINE_MAX);
+    for card in patient.run_dashboard(sales).await?.cards {
         let mut cells = card.rows.iter().flat_map(|row| &row.cells);
         ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
     }

@@ -145,6 +145,10 @@ impl DashboardsService {
         request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Status> {
         let space = workspace(&request.workspace)?;
+        if request.name.is_empty() && request.text.is_empty() {
+            let why = "give the name of a saved dashboard, or its text";
+            return Err(errors::invalid_field("name", why));
+        }
         let text = if request.text.is_empty() {
             let access = self.api.catalog.access();
             call.caller

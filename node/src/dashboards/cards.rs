@@ -18,7 +18,7 @@ use sojourn_proto::v1::{
 const NO_GOAL: &str =
     "this card needs a goal; set `goals` to the activities that count as a conversion";
 
-const CUT_OFF: &str = "events outside the period are ignored, so some paths seem to start later or end earlier than they do";
+const CUT_OFF: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
 /// Builds a card's table from the JSON that its request returned.
 pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
@@ -45,14 +45,18 @@ pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
     Ok(card)
 }
 
-/// Says what the card's period selects.
+/// Says what the card's period selects, and whether a filter narrows that further.
 fn scope(plan: &Plan) -> String {
     let period = plan.setting.period;
-    match (plan.card.period_of, &plan.card.stages_of) {
+    let selected = match (plan.card.period_of, &plan.card.stages_of) {
         _ if period == Period::default() => period.to_string(),
         (Some(PeriodOf::Events), _) => format!("events {period}"),
         (_, Some(_)) => format!("entered {period}"),
-        (_, None) => format!("paths started {period}"),
+        (_, None) => format!("started {period}"),
+    };
+    match plan.card.filter.is_empty() {
+        true => selected,
+        false => format!("{selected}, filtered"),
     }
 }
 

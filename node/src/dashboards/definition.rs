@@ -327,9 +327,11 @@ impl Card {
         let of_paths =
             |axis: &str| axis.starts_with("begun_") || ["next", "first", "last"].contains(&axis);
         let per_event = [Metric::Paths, Metric::Events, Metric::Sum, Metric::Mean];
+        let mut conditions = self.filter.iter().filter_map(Value::as_object);
         matches!(self.kind, Kind::Funnel | Kind::Cohort | Kind::Attribution)
             || !per_event.contains(&self.metric())
             || self.axes().any(of_paths)
+            || conditions.any(|keys| keys.keys().any(|key| key != "vars" && key != "version"))
     }
 
     fn validate_funnel(&self) -> Result<(), String> {

@@ -58,7 +58,7 @@ export function useWidth() {
   useLayoutEffect(() => {
     const element = frame.current;
     if (!element) return undefined;
-    const watch = new ResizeObserver(() => setWidth(element.clientWidth));
+    const watch = new ResizeObserver(([entry]) => setWidth(entry?.contentRect.width ?? element.clientWidth));
     watch.observe(element);
     return () => watch.disconnect();
   }, []);

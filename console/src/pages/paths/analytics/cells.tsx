@@ -127,13 +127,17 @@ export function CardTable({ card, result }: Computed) {
       saved: [[heading.label, ({ cells }) => cells[at]?.value]],
     })),
   ];
+  // An activity at which every path ends has no time until the next one.
+  const rows = result.rows.filter(
+    ({ heading, cells }) => heading?.kind !== CardHeadingKind.VALUE || cells.some(({ value }) => value !== undefined),
+  );
   const places = new Map(result.rows.map((row, at) => [row, String(at)]));
   return (
     <div className={style.scroll}>
       <Table
         caption={result.metric}
         columns={columns}
-        rows={result.rows}
+        rows={rows}
         keyOf={(row) => places.get(row) ?? ""}
         file="report"
       />

@@ -55,6 +55,11 @@ function Filters({ card, known, change }: FormProps) {
     const from = known.variables.find((one) => one.name === variable)?.from;
     return variable && from ? { variables: { ...card.variables, [variable]: from } } : {};
   };
+  const addValue = () => {
+    add({ vars: { [name]: value.trim() || null } }, name);
+    setName("");
+    setValue("");
+  };
   return (
     <>
       {filter.length > 0 && (
@@ -85,16 +90,14 @@ function Filters({ card, known, change }: FormProps) {
               hint="Leave empty for paths without a value."
               value={value}
               onChange={({ target }) => setValue(target.value)}
-            />
-            <Button
-              onClick={() => {
-                add({ vars: { [name]: value.trim() || null } }, name);
-                setName("");
-                setValue("");
+              onKeyDown={(event) => {
+                if (event.key !== "Enter") return;
+                // Enter would otherwise save the card without this filter.
+                event.preventDefault();
+                addValue();
               }}
-            >
-              Add filter
-            </Button>
+            />
+            <Button onClick={addValue}>Add filter</Button>
           </div>
         )}
       </div>

@@ -35,11 +35,18 @@ function Window(props: { label: string; value: string | null | undefined; set: (
   );
 }
 
-function VariableField({ card, known, change, label, none }: FormProps & { label: string; none: string }) {
+function VariableField({
+  card,
+  known,
+  change,
+  label,
+  none,
+  hint,
+}: FormProps & { label: string; none: string; hint?: string }) {
   return (
     <SelectField
       label={label}
-      hint="Each path counts once, with its latest value."
+      hint={hint}
       value={card.variable ?? ""}
       onChange={({ target }) => change({ variable: target.value || undefined })}
     >
@@ -67,7 +74,18 @@ function MetricFields(props: FormProps) {
       >
         {optionsOf(metricsOf(card))}
       </SelectField>
-      {isMeasured(card) && <VariableField {...props} label="Variable" none="Choose a variable…" />}
+      {isMeasured(card) && (
+        <VariableField
+          {...props}
+          label="Variable"
+          none="Choose a variable…"
+          hint={
+            card.activities
+              ? "Each counted event adds its own value."
+              : "Each path adds its latest value. For revenue, count only the purchase."
+          }
+        />
+      )}
       {card.metric === "conversion" && <Goals {...props} />}
       <Activities
         label="Count only"
