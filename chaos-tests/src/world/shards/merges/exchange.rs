@@ -15,6 +15,7 @@ use sojourn_engine::shard::owner::Shard;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::mpsc::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
@@ -23,6 +24,9 @@ const DELAY: u64 = 15_000;
 const LATE_DELAY: u64 = 2_500_000;
 
 type Handler = Arc<dyn Fn(Arc<Shard>) -> BoxFuture<'static, ()> + Send + Sync>;
+
+/// Passes a reply on to its caller if it has arrived or been lost, and returns whether the caller is still waiting.
+type Caller = Box<dyn FnMut() -> bool + Send>;
 
 /// A request on its way to a shard.
 pub struct Request {
@@ -50,6 +54,9 @@ pub struct Exchange {
     calm: Arc<AtomicBool>,
     /// The simulated time, and the requests.
     transit: Mutex<(u64, Vec<Request>)>,
+    /// In the order of their calls. A node that crashes drops its tasks in an order that the seed does not determine, so
+    /// they must not wake their callers directly.
+    callers: Mutex<Vec<Caller>>,
     books: Mutex<Books>,
 }
 
@@ -64,12 +71,14 @@ impl Exchange {
             shards: u16::try_from(shards).unwrap_or(u16::MAX),
             calm,
             transit: Mutex::default(),
+            callers: Mutex::default(),
             books: Mutex::default(),
         }
     }
 
-    /// Advances the time, and returns the requests that have arrived.
+    /// Advances the time, delivers replies, and returns the requests that have arrived.
     pub fn take_due(&self, now: u64) -> Vec<Request> {
+        self.callers.lock().retain_mut(|caller| caller());
         let mut transit = self.transit.lock();
         let (due, later) = std::mem::take(&mut transit.1)
             .into_iter()
@@ -104,7 +113,7 @@ impl Exchange {
         T: Send + 'static,
         F: Future<Output = Option<T>> + Send + 'static,
     {
-        let (replies, mut reply) = mpsc::unbounded_channel();
+        let (replies, mut arrived) = mpsc::unbounded_channel::<Option<T>>();
         let calm = self.calm.clone();
         let handle: Handler = Arc::new(move |shard| {
             let (handled, replies) = (handle(shard), replies.clone());
@@ -129,7 +138,20 @@ impl Exchange {
             post(DELAY);
         }
         drop(handle);
-        tokio::time::timeout_at(until, reply.recv()).await.ok()??
+        let (tx, reply) = oneshot::channel::<Option<T>>();
+        let mut tx = Some(tx);
+        self.callers.lock().push(Box::new(move || {
+            let result = match arrived.try_recv() {
+                Err(TryRecvError::Empty) => return true,
+                other => other.ok().flatten(),
+            };
+            if let Some(tx) = tx.take() {
+                // The caller may have timed out.
+                drop(tx.send(result));
+            }
+            false
+        }));
+        tokio::time::timeout_at(until, reply).await.ok()?.ok()?
     }
 
     /// Notes a signal's receipt.
