@@ -74,6 +74,10 @@ impl JourneysService {
         destination: &str,
         named: &'a str,
     ) -> Result<&'a str, Status> {
+        if named.is_empty() {
+            let why = "name the workspace to copy from";
+            return Err(errors::invalid_field("from_workspace", why));
+        }
         let from = workspace(named)?;
         if from == destination {
             let why = "the source and the destination are the same workspace";
