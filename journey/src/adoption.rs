@@ -224,7 +224,9 @@ fn supersede(
     let mut active: Vec<&Run> = runs.filter(|r| r.slot() == slot && r.is_active()).collect();
     active.sort_by_key(|run| (run.started, run.run));
     let Some(oldest) = active.first() else { return };
-    let live = catalog.live(slot.0).map(|(_, compiled)| compiled);
+    let live = catalog
+        .entering(slot.0, &customer.key)
+        .map(|(_, compiled)| compiled);
     let compiled = live.or_else(|| catalog.version(slot.0, oldest.version));
     let continues = match compiled.map(|compiled| compiled.reentry) {
         None | Some(Reentry::Concurrent) => return,

@@ -106,7 +106,7 @@ impl<'a> Versions<'a> {
     /// Checks the parts of a migration that do not depend on an execution.
     ///
     /// # Errors
-    /// The stage map names a stage that does not exist, or only one version has instances.
+    /// The stage map names a stage that does not exist, or the versions have different instance keys.
     pub fn check(&self) -> Result<(), Refusal> {
         let Migration { from, to, .. } = *self.migration;
         if from == to {
@@ -114,9 +114,11 @@ impl<'a> Versions<'a> {
                 "cannot migrate from version {from} to itself: choose two different versions"
             )));
         }
-        if self.old.instance_key.is_some() != self.new.instance_key.is_some() {
+        let key =
+            |compiled: &'a Compiled| compiled.instance_key.as_ref().map(|key| key.source.trim());
+        if key(self.old) != key(self.new) {
             return Err(Refusal::new(format_args!(
-                "only one of versions {from} and {to} has an `instance_key`, so signals would not reach the migrated \
+                "versions {from} and {to} differ in their `instance_key`, so signals might not reach the migrated \
                  executions: let them finish on version {from}"
             )));
         }

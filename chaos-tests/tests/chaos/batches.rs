@@ -201,6 +201,25 @@ async fn each_operation_applies_to_the_executions_that_match() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_signal_that_the_journey_drops_is_reported_as_refused() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, TRIAL).await?;
+    enter(&client, 0..2).await?;
+    cli.ends(0, &words("journey deactivate trial --mode drop"))
+        .await?;
+    let start = "batch start signal shop.paid --journey trial --reason test --yes --wait";
+    cli.ends(1, &words(start)).await?;
+    let results = results(&client, 1).await?;
+    let is_refused = |result: &wire::BatchResult| result.outcome() == wire::BatchOutcome::Refused;
+    ensure!(
+        results.len() == 2 && results.iter().all(is_refused),
+        "{results:?}"
+    );
+    Ok(())
+}
+
 const ORDER: &str = r#"
 journey: order
 entry: [{ on: web.started }]

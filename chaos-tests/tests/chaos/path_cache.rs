@@ -58,7 +58,7 @@ async fn reports(
     Ok(Some(all))
 }
 
-/// Every event and value of the signals, paths and stages. A new `salt` adds an empty variable that no earlier request
+/// Detailed reports on the signals, paths and stages. A new `salt` adds an empty variable that no earlier request
 /// had, which forces a complete scan.
 async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> {
     let mut variables = json!({ "channel": "signal.data.channel" });
@@ -70,10 +70,10 @@ async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> 
         config: json!({ "variables": variables, "cases_top": 10_000 }).to_string(),
         ..Default::default()
     };
-    let detailed = request("journeys,cases,variants", &variables);
+    let detailed = request("cases,variants,dfg", &variables);
     let without_data = if salt.is_some() { variables } else { json!({}) };
     let requests = vec![
-        request("journeys,variants", &without_data),
+        request("summary,variants,dfg", &without_data),
         wire::PathReportRequest {
             definition: "visits".into(),
             ..detailed.clone()
@@ -186,14 +186,12 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
                 json!(found),
                 json!(expected)
             );
-            let customers = found[0]["journeys"].as_object().context("no paths")?;
-            ensure!(customers.len() >= 5, "{customers:?}");
-            if workspace == "linked" {
-                ensure!(
-                    customers.contains_key("erased") == (round < 2),
-                    "round {round}: {customers:?}"
-                );
-            }
+            let cases = found[3]["cases"]["cases"].as_array().context("no paths")?;
+            ensure!(cases.len() >= 5, "{cases:?}");
+            let has_erased = cases
+                .iter()
+                .any(|case| case["case"] == "erased" && case["identifier"] == "crm");
+            ensure!(has_erased == (round < 2), "round {round}: {cases:?}");
         }
     }
     Ok(())

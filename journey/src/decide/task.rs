@@ -79,7 +79,8 @@ impl Deciding<'_> {
 
     /// Cancels the open tasks that have `cancel_on_leave`. Call it before the actions that leaving causes.
     pub(super) fn cancel_tasks(&mut self) {
-        if !self.compiled.features.contains(&Feature::TaskOutcomes) {
+        let has_migrated_actions = self.state.owed.iter().any(|owed| owed.carried.is_some());
+        if !self.compiled.features.contains(&Feature::TaskOutcomes) && !has_migrated_actions {
             return;
         }
         let first = self.events.first().map_or(u64::MAX, |event| event.number);

@@ -182,6 +182,12 @@ fn an_execution_that_cannot_continue_is_refused() {
             "{refusal}"
         );
     }
+    let keyed = |key: &str| format!("{old}instance_key: signal.data.{key}");
+    let mut run = Run::start(&keyed("n"), r#"{"n":"7"}"#);
+    let refusal = run
+        .try_migrate(&keyed("cart"), "")
+        .expect_err("another key");
+    assert!(refusal.contains("`instance_key`"), "{refusal}");
 }
 
 #[test]

@@ -9,9 +9,11 @@ use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_to;
 use crate::linking::Answer;
 use crate::shard::customer::CustomerState;
+use crate::shard::decision::DecisionPart;
 use ractor::{ActorProcessingErr, ActorRef};
 use sojourn_journey::activity::Activity;
 use sojourn_journey::decide::{ByHand, Command, Moment};
+use sojourn_journey::event::EventKind;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_proto::stored::{self, CatalogBatch};
@@ -39,6 +41,31 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
             .outcome(&record.customer)
             .map(|_| Answer::Skipped("its customer has already received the signal".to_owned())),
     }
+}
+
+/// Why an execution would not receive a signal, although the signal as a whole would be accepted.
+fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
+    let of_journey = || {
+        draft
+            .parts
+            .iter()
+            .filter(|part| part.journey == execution.journey)
+    };
+    let is_own =
+        |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
+    // Without a part of its own, the refusal is that of the whole journey.
+    let has_own = of_journey().any(is_own);
+    let mut parts = of_journey().filter(|part| is_own(part) || !has_own && part.run == 0);
+    parts.find_map(|part| {
+        let fate = part.fate.as_ref().and_then(|fate| fate.fate.as_ref());
+        if let Some(v1::fate::Fate::Refused(refused)) = fate {
+            return Some(refused.reason.clone());
+        }
+        part.events.iter().find_map(|event| match &event.what {
+            EventKind::Refused { reason, .. } => Some(reason.clone()),
+            _ => None,
+        })
+    })
 }
 
 fn add_marks(draft: &mut Draft, batches: Vec<u64>) {
@@ -98,7 +125,7 @@ impl CustomerActorState {
                     None if holds && execution.hold.is_some() => {
                         Answer::Refused("it is already held".to_owned())
                     }
-                    None => match self.draft_item(myself, &input).await? {
+                    None => match self.draft_item(myself, &input, execution).await? {
                         Ok(mut draft) => {
                             let mut done = vec![Subject::execution(batch.number, id)];
                             if let Operation::Signal(_) = selection.operation {
@@ -161,15 +188,20 @@ impl CustomerActorState {
         &mut self,
         myself: &ActorRef<Request>,
         input: &Arc<Input>,
+        execution: &Execution,
     ) -> Result<Result<Draft, Answer>, ActorProcessingErr> {
         if self.has_replay_timers() {
             Box::pin(self.catch_up(myself, input)).await?;
         }
         let now = Moment::now(self.session.at());
         let answer = match self.draft(myself, input, now).await {
-            Ok(draft) => return Ok(Ok(draft)),
+            Ok(draft) => match refusal_in(&draft, execution) {
+                Some(why) => Answer::Refused(why),
+                None => return Ok(Ok(draft)),
+            },
             Err(Reply::Internal(why)) => return Err(why.into()),
             Err(Reply::Refused(why)) => Answer::Refused(why),
+            Err(Reply::Error(error)) if error.retry_after_ms > 0 => Answer::Busy,
             Err(Reply::Error(error)) => Answer::Refused(error.message),
             Err(Reply::NotFound(_)) => Answer::Skipped("it has ended".to_owned()),
             Err(Reply::Receipt(_)) => Answer::Skipped("there was nothing to change".to_owned()),

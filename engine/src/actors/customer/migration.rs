@@ -113,7 +113,11 @@ impl CustomerActorState {
             Ok(backfill)
         });
         let read = read.await.map_err(|e| Reply::Internal(e.to_string()))?;
-        let backfill = read.map_err(|e| Reply::Internal(e.to_string()))?;
+        let backfill = read.map_err(|error| match error {
+            ReadError::Behind { .. } => Reply::Internal(error.to_string()),
+            // Retrying would not help, and would hold up the rest of a batch.
+            _ => Reply::Refused(format!("its history cannot be read: {error}")),
+        })?;
         backfill.finish().map_err(|why| Reply::Refused(why.text))
     }
 
