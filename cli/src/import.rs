@@ -24,7 +24,7 @@ use plan::{Batch, Order, plan};
 use progress::Progress;
 use resume::Resume;
 use rows::Rows;
-use sojourn_formats::Mapping;
+use sojourn_formats::ReadSettings;
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::Source;
 use std::path::PathBuf;
@@ -35,7 +35,7 @@ use titles::Titles;
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
 pub struct ImportArgs {
-    /// Files to import (CSV, CloudEvents, XES or OCEL, optionally gzipped); - reads stdin
+    /// Files to import (CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed); - reads stdin
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -91,7 +91,7 @@ pub(super) async fn run(
             "--history sends each customer's rows in time order; omit --order file",
         ));
     }
-    let mapping = args.mapping.mapping()?;
+    let mut mapping = args.mapping.settings()?;
     if args.patience.is_zero() || args.patience > DEADLINE_MAX {
         return Err(CliError::usage(
             "--patience is out of range, expected more than 0 and at most 60s",
@@ -102,6 +102,12 @@ pub(super) async fn run(
     if args.history {
         client.require_history().await.map_err(CliError::reading)?;
     }
+    titles::assign_types(
+        &client.with_deadline(args.patience),
+        &mut mapping,
+        &args.files,
+    )
+    .await?;
     let mut total = Summary::default();
     let mut files = Vec::new();
     let mut exit = Exit::Done;
@@ -165,10 +171,17 @@ pub(super) async fn run(
     if output.json() {
         let mut value = total.json();
         value["files"] = files.into();
+        value["kept_for_paths"] = total.kept_for_paths().into();
         value["incidents"] = incidents.json();
         output.value(&value);
     } else {
         output.data(total.text());
+    }
+    if let Some(name) = args.paths.as_ref().filter(|_| total.kept_for_paths() > 0) {
+        output.talk(format_args!(
+            "{} no_match rows moved no journey but were kept; see them with `sojourn path overview --definition {name}`",
+            show::count(total.kept_for_paths())
+        ));
     }
     incidents.tell(output);
     if exit == Exit::Done && total.concerned_nobody() {
@@ -193,7 +206,7 @@ async fn send(
     batch: &Batch,
     source: &mut Source,
     args: &ImportArgs,
-    mapping: &Mapping,
+    mapping: &ReadSettings,
     seen: &mut Seen,
     output: &mut Output,
 ) -> Result<(Vec<Summary>, End), CliError> {

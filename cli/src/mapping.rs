@@ -1,7 +1,7 @@
 //! The mapping flags that `signal import` and `simulate` share.
 
 use super::exit::CliError;
-use sojourn_formats::{DateOrder, Format, Mapping, MappingFile};
+use sojourn_formats::{DateOrder, Format, Mapping, ReadSettings};
 use std::path::PathBuf;
 
 const HEADING: &str = "Mapping options";
@@ -12,10 +12,12 @@ pub struct MappingArgs {
     /// Read the mapping from a TOML file; flags override it
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     map: Option<PathBuf>,
-    /// File format
-    /// [default: detected from .csv, .tsv, .jsonl, .ndjson, .json, .xes, .jsonocel or .xmlocel, optionally with .gz]
+    /// File format [default: detected from the name and content]
     #[arg(long, help_heading = HEADING)]
     format: Option<Format>,
+    /// Sheet of a workbook, or file in a ZIP archive [default: the first sheet with the mapped columns]
+    #[arg(long, visible_alias = "entry", value_name = "NAME", help_heading = HEADING)]
+    sheet: Option<String>,
     /// Column with the signal ID [default: an ID derived from the row's content]
     #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
     id: Option<String>,
@@ -38,7 +40,7 @@ pub struct MappingArgs {
     /// Source to set on all signals
     #[arg(long, value_name = "TEXT", help_heading = HEADING)]
     source: Option<String>,
-    /// Column with the signal type
+    /// Column or JSON field with the signal type
     #[arg(long = "type", value_name = "COLUMN", help_heading = HEADING)]
     kind: Option<String>,
     /// Prefix to add to each signal type
@@ -47,6 +49,13 @@ pub struct MappingArgs {
     /// Type to set on all signals, instead of reading a column
     #[arg(long, value_name = "TYPE", conflicts_with_all = ["kind", "type_prefix"], help_heading = HEADING)]
     type_const: Option<String>,
+    /// Column with the date on which a stage was reached, instead of --type and --time; repeat it for each stage, or use a
+    /// pattern such as 'Date entered *'
+    #[arg(long, value_name = "[ACTIVITY=]COLUMN", conflicts_with_all = ["kind", "type_const", "time"], help_heading = HEADING)]
+    stage_column: Vec<String>,
+    /// Values that count as empty, such as 'NULL,(not set)'
+    #[arg(long, value_name = "VALUE,…", value_delimiter = ',', help_heading = HEADING)]
+    missing: Vec<String>,
     /// Columns to use as signal data; they are strings unless typed, as in amount:number,due:time
     /// [default: all unmapped columns]
     #[arg(long, value_name = "COLUMN,…", value_delimiter = ',', help_heading = HEADING)]
@@ -82,10 +91,15 @@ pub struct MappingArgs {
 }
 
 impl MappingArgs {
-    /// The mapping of the file, with the flags over it.
+    /// The mapping alone.
     pub(super) fn mapping(&self) -> Result<Mapping, CliError> {
-        let mut file = match &self.map {
-            None => MappingFile::default(),
+        self.settings().map(|settings| settings.mapping)
+    }
+
+    /// The settings of the mapping file, with the flags over them.
+    pub(super) fn settings(&self) -> Result<ReadSettings, CliError> {
+        let (mut file, mut settings) = match &self.map {
+            None => Default::default(),
             Some(path) => {
                 let text = sojourn_formats::read_text(path).map_err(|e| {
                     CliError::usage(format!(
@@ -93,12 +107,8 @@ impl MappingArgs {
                         path.display()
                     ))
                 })?;
-                toml::from_str(&text).map_err(|e| {
-                    CliError::usage(format!(
-                        "the mapping {} is not valid: {}",
-                        path.display(),
-                        e.to_string().trim_end()
-                    ))
+                ReadSettings::parse_toml(&text).map_err(|e| {
+                    CliError::usage(format!("the mapping {} is not valid: {e}", path.display()))
                 })?
             }
         };
@@ -146,7 +156,15 @@ impl MappingArgs {
         if !self.attributes.is_empty() {
             file.attributes.clone_from(&self.attributes);
         }
-        Mapping::from_file(file)
-            .map_err(|e| CliError::usage(format!("the mapping is not valid: {e}")))
+        over(&self.sheet, &mut settings.sheet);
+        if !self.stage_column.is_empty() {
+            settings.stage_columns.clone_from(&self.stage_column);
+        }
+        if !self.missing.is_empty() {
+            settings.missing.clone_from(&self.missing);
+        }
+        settings.mapping = Mapping::from_file(file)
+            .map_err(|e| CliError::usage(format!("the mapping is not valid: {e}")))?;
+        Ok(settings)
     }
 }

@@ -11,7 +11,7 @@ use super::report::Report;
 use super::{GlobalOpts, Output, args, journey, show};
 use customers::{Counted, Customers};
 use jiff::Timestamp;
-use sojourn_formats::{People, Reader, RowError, Spool, Spooled};
+use sojourn_formats::{People, ReadSettings, RowError, Spool, Spooled};
 use sojourn_journey::event::EventKind;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::signal as theirs;
@@ -54,7 +54,7 @@ pub(super) fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let mapping = args.mapping.mapping()?;
+    let mapping = args.mapping.settings()?;
     let mut compiled = Vec::new();
     let mut bad = Vec::new();
     for path in &args.journeys {
@@ -180,7 +180,7 @@ fn identity(args: &SimulateArgs) -> Result<Option<Settings>, String> {
 /// Reads all rows, grouped by customer unless customers are simulated `together`. Also returns the latest time.
 fn read(
     args: &SimulateArgs,
-    mapping: &sojourn_formats::Mapping,
+    mapping: &ReadSettings,
     together: bool,
     mut people: Option<People>,
     output: &mut Output,
@@ -196,9 +196,10 @@ fn read(
         sorted()
     };
     let (mut all, mut without) = (0, 0);
+    mapping.survey(&args.input);
     for (file, path) in (0..).zip(&args.input) {
         let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
-        let mut reader = Reader::open(path, mapping)?;
+        let mut reader = mapping.open(path)?;
         while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
             if let Ok(signal) = &row.signal {
                 if let Some(people) = &mut people {

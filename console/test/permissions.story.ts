@@ -106,6 +106,7 @@ const routes = (): Route[] => [
   { page: "customer", customer },
   { page: "enrol" },
   { page: "batches" },
+  { page: "log-import" },
   { page: "tasks" },
   { page: "catalogue" },
   { page: "feed" },

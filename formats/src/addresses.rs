@@ -1,6 +1,7 @@
 //! Files for the suppression list: one address per line, or a table as mail providers and spreadsheets export it.
 
 use super::open::{self, Opened};
+use super::unpack::Options;
 use super::values::squash;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
@@ -70,7 +71,7 @@ impl AddressList {
         column: &str,
         reason: SuppressionReason,
     ) -> Result<AddressList, String> {
-        let opened = open::wrap(std::io::Cursor::new(bytes), None, None);
+        let opened = open::from_bytes(bytes.into(), None, &Options::upload());
         read(opened.map_err(|e| e.to_string())?, column, reason)
     }
 }

@@ -6,6 +6,9 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use propose::snake_case;
+pub(crate) use table::first_rows;
+
 use sojourn_proto::v1::{AudienceColumn, AudienceRow, ColumnFormat, ColumnRole};
 use std::collections::BTreeMap;
 use table::Table;
@@ -31,7 +34,7 @@ pub struct ColumnHints {
 }
 
 impl AudienceFile {
-    /// Reads a CSV file, detecting its separator and header. An empty `encoding` is detected too.
+    /// Reads a table (CSV, a workbook or Parquet, possibly compressed), detecting its separator and header. An empty `encoding` is detected too.
     ///
     /// # Errors
     /// The file is not text, is empty or too large, or has an unclosed quote.
@@ -106,7 +109,7 @@ impl AudienceFile {
     }
 }
 
-fn sample(text: &str) -> String {
+pub(crate) fn sample(text: &str) -> String {
     text.chars().take(SAMPLE_LENGTH).collect()
 }
 

@@ -4,7 +4,7 @@ use super::events::Events;
 use super::mapping::Mapping;
 use super::names::{self, Types};
 use super::notes::Notes;
-use super::{Row, RowError, json, numbers};
+use super::{ReadSettings, Row, RowError, json, numbers};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde::de::IgnoredAny;
@@ -28,32 +28,15 @@ pub(super) struct EventRows {
 impl EventRows {
     pub fn new(
         reader: Box<dyn BufRead + Send>,
-        mapping: &Mapping,
+        mapping: &ReadSettings,
         notes: Notes,
     ) -> Result<EventRows, String> {
-        for (key, set) in [
-            ("type", mapping.kind.is_some()),
-            ("type-const", mapping.constant.is_some()),
-            ("id", mapping.id.is_some()),
-            ("time", mapping.time.is_some()),
-            ("time-of-day", mapping.time_of_day.is_some()),
-            ("data", mapping.data.is_some()),
-            ("data-json", !mapping.data_json.is_empty()),
-            ("attributes", !mapping.attributes.is_empty()),
-            ("separator", mapping.separator.is_some()),
-            ("escape", mapping.escape.is_some()),
-        ] {
-            if set {
-                return Err(format!(
-                    "--{key} applies only to csv; a CloudEvent has its own"
-                ));
-            }
-        }
+        check_mapping(mapping)?;
         Ok(EventRows {
             events: Events::new(reader),
-            mapping: mapping.clone(),
+            mapping: mapping.mapping.clone(),
             number: 0,
-            types: Types::new(notes.clone()),
+            types: Types::new(notes.clone(), mapping),
             notes,
             first: None,
         })
@@ -117,6 +100,7 @@ impl EventRows {
         event.retain(|_, value| !value.is_null());
         unpack(&mut event)?;
         if !event.contains_key("specversion") {
+            self.notes.add("to read JSON that is not CloudEvents, name its fields with --type, --customer and --time");
             return Err(RowError::new(
                 "specversion",
                 "it is missing, expected a CloudEvent 1.0 in structured form",
@@ -130,11 +114,10 @@ impl EventRows {
             ));
         }
         let kind = format!("{}{}", self.mapping.prefix, text(&event, "type")?);
-        let kind = if self.mapping.keep_types {
-            kind
-        } else {
-            self.types.name("type", kind)?
-        };
+        if !self.mapping.keep_types {
+            names::refuse_reserved("type", &kind)?;
+        }
+        let kind = self.types.name(kind);
         let source = match &self.mapping.source {
             Some(source) => source.clone(),
             None => names::source(text(&event, "source")?),
@@ -163,6 +146,29 @@ impl EventRows {
         }
         Ok(signal)
     }
+}
+
+/// Refuses a mapping that names fields which every CloudEvent has.
+pub(super) fn check_mapping(mapping: &Mapping) -> Result<(), String> {
+    for (key, set) in [
+        ("type", mapping.kind.is_some()),
+        ("type-const", mapping.constant.is_some()),
+        ("id", mapping.id.is_some()),
+        ("time", mapping.time.is_some()),
+        ("time-of-day", mapping.time_of_day.is_some()),
+        ("data", mapping.data.is_some()),
+        ("data-json", !mapping.data_json.is_empty()),
+        ("attributes", !mapping.attributes.is_empty()),
+        ("separator", mapping.separator.is_some()),
+        ("escape", mapping.escape.is_some()),
+    ] {
+        if set {
+            return Err(format!(
+                "--{key} applies only to csv; a CloudEvent has its own"
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// The extension attribute that sets attributes of the customer.
@@ -236,7 +242,7 @@ fn is_json_object(text: &str) -> bool {
 }
 
 /// Letters that are written as two signs, as some systems do with accents, as those of one.
-fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+pub(super) fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     match std::str::from_utf8(&json) {
         Ok(text) if !text.is_ascii() && !is_nfc(text) => {
             Cow::Owned(text.nfc().collect::<String>().into_bytes())

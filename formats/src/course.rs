@@ -15,6 +15,7 @@ pub struct Course {
     last: HashMap<u64, Last>,
     forward: u64,
     backward: u64,
+    ties: u64,
     /// A customer whose key is there in other letters too.
     alike: Option<Identifier>,
     people: Option<Arc<People>>,
@@ -54,6 +55,7 @@ impl Course {
         if let Some(before) = before {
             self.forward += u64::from(before < now);
             self.backward += u64::from(before > now);
+            self.ties += u64::from(before == now);
         }
     }
 
@@ -92,9 +94,15 @@ impl Course {
         self.backward
     }
 
-    /// Whether the newest row comes first, so that of rows with equal times the later one is the earlier.
+    /// How many rows have the same time as the same customer's previous row.
+    pub fn ties(&self) -> u64 {
+        self.ties
+    }
+
+    /// Whether the newest row comes first, so that of rows with equal times the later one is the earlier. A shuffled file
+    /// goes backwards about as often as forwards, and does not count.
     pub fn is_newest_first(&self) -> bool {
-        self.backward > self.forward
+        self.backward > 2 * self.forward
     }
 
     /// What the user should know of the customers.

@@ -1,15 +1,16 @@
 //! Reads rows of delimited text. The header names the columns, and the mapping assigns them to signal fields.
 
-use super::header::{Columns, Field, Header};
+use super::header::{Columns, Field, Form, Header};
 use super::ids::RowIds;
-use super::mapping::Mapping;
-use super::names::Types;
+use super::names::{self, Types};
 use super::notes::Notes;
+use super::open::Opened;
 use super::quotes::Quotes;
 use super::values::{self, shortened};
-use super::{OpenError, Row, RowError, cells};
+use super::{OpenError, ReadSettings, Row, RowError, cells};
 use sojourn_sdk::Signal;
 use std::borrow::Cow;
+use std::collections::VecDeque;
 use std::io::{BufRead, Cursor, Read as _};
 
 /// The source of rows whose mapping names none.
@@ -24,7 +25,7 @@ type Text = std::io::Chain<Cursor<Vec<u8>>, Box<dyn BufRead + Send>>;
 pub(super) struct CsvRows {
     reader: csv::Reader<Quotes<Text>>,
     record: csv::ByteRecord,
-    mapping: Mapping,
+    mapping: ReadSettings,
     columns: Columns,
     separator: u8,
     pub(super) types: Types,
@@ -35,22 +36,49 @@ pub(super) struct CsvRows {
     number: u64,
     /// By how much the reader's line numbers lag behind.
     late: u64,
+    /// In a table with stage columns, the current row's remaining events, and the number of events before them.
+    events: VecDeque<Result<Signal, RowError>>,
+    event_number: u64,
+    notes: Notes,
 }
 
 impl CsvRows {
     /// `name`: that of the file.
-    pub fn new(
-        mut reader: Box<dyn BufRead + Send>,
-        mapping: &Mapping,
-        notes: Notes,
-        name: &str,
-    ) -> Result<CsvRows, OpenError> {
-        let mut header = Header::find(&mut reader, mapping)?;
+    pub fn new(opened: Opened, mapping: &ReadSettings, name: &str) -> Result<CsvRows, OpenError> {
+        let Opened {
+            mut reader,
+            notes,
+            contents,
+            ..
+        } = opened;
+        let mut mapping = mapping.clone();
+        if contents.is_table {
+            (mapping.separator, mapping.escape) = (Some(b','), None);
+        }
+        let has_stages = !mapping.stage_columns.is_empty();
+        if has_stages
+            && (mapping.kind.is_some() || mapping.constant.is_some() || mapping.time.is_some())
+        {
+            let text = "--stage-column gives each event its type and time; omit --type, --type-const and --time";
+            return Err(OpenError::Mapping(text.to_owned()));
+        }
+        let mut header = Header::find(&mut reader, &mapping)?;
+        if let Some(forms) = contents.forms.get() {
+            let fields = header
+                .columns
+                .data
+                .iter_mut()
+                .chain(&mut header.columns.attributes);
+            for field in fields.filter(|field| !field.is_typed) {
+                field.form = forms.get(field.column).copied().unwrap_or(Form::Text);
+            }
+        }
         let ids = match (&mapping.id, &mapping.time) {
             _ if mapping.without_ids => None,
             (Some(_), _) => None,
             // rows with a time are the same rows in another file
             (None, Some(_)) => Some(RowIds::new(&[])),
+            (None, None) if has_stages => Some(RowIds::new(&[])),
             (None, None) => {
                 let length = header.text.len();
                 (&mut reader)
@@ -91,24 +119,34 @@ impl CsvRows {
             reader,
             separator: header.separator,
             record: csv::ByteRecord::new(),
-            mapping: mapping.clone(),
+            types: Types::new(notes.clone(), &mapping),
+            mapping,
             columns: header.columns,
-            types: Types::new(notes),
             ids,
             id: String::new(),
             number: 0,
             late: late + header.line - 1,
+            events: VecDeque::new(),
+            event_number: 0,
+            notes,
         })
     }
 
     pub fn skip_row(&mut self) -> Result<bool, String> {
+        match self.columns.stages.is_empty() {
+            true => self.advance(),
+            false => self.next_row().map(|row| row.is_some()),
+        }
+    }
+
+    fn advance(&mut self) -> Result<bool, String> {
         let more = self
             .reader
             .read_byte_record(&mut self.record)
             .map_err(|e| format!("after row {}: cannot continue reading: {e}", self.number))?;
         if more {
             self.number += 1;
-            if let Some(ids) = &mut self.ids {
+            if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
                 // a column without a name holds the numbers of the rows, which differ from export to export
                 let names = self
                     .columns
@@ -126,30 +164,108 @@ impl CsvRows {
 
     /// Whether nothing tells a row from an equal one in another file.
     pub fn are_alike(&self) -> bool {
-        self.mapping.id.is_none() && self.mapping.time.is_none()
+        self.mapping.id.is_none() && self.mapping.time.is_none() && self.columns.stages.is_empty()
+    }
+
+    /// Whether a field of the data holds times.
+    pub fn is_time_field(&self, name: &str) -> bool {
+        let mut times = self
+            .columns
+            .data
+            .iter()
+            .filter(|field| field.form == Form::Time);
+        times.any(|field| field.key.strip_suffix(':') == Some(values::quoted(name).as_str()))
     }
 
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
         loop {
-            if !self.skip_row()? {
+            if let Some(signal) = self.events.pop_front() {
+                self.event_number += 1;
+                return Ok(Some(Row {
+                    number: self.event_number,
+                    line: self.line(),
+                    signal,
+                }));
+            }
+            if !self.advance()? {
                 return Ok(None);
             }
             // a row of separators only: it has a number, as it always had, and says nothing
-            if !self.record.iter().all(|cell| cell.trim_ascii().is_empty()) {
-                break;
+            if self.record.iter().all(|cell| cell.trim_ascii().is_empty()) {
+                continue;
+            }
+            if self.columns.stages.is_empty() {
+                return Ok(Some(Row {
+                    number: self.number,
+                    line: self.line(),
+                    signal: self.signal(),
+                }));
+            }
+            self.events = self
+                .stage_events()
+                .unwrap_or_else(|error| vec![Err(error)])
+                .into();
+            if self.events.is_empty() {
+                let line = format!("line {}", self.line());
+                self.notes
+                    .add_example("rows without a date in any stage column were skipped", line);
             }
         }
-        let line = self.record.position().map_or(0, csv::Position::line) + self.late;
-        Ok(Some(Row {
-            number: self.number,
-            line,
-            signal: self.signal(),
-        }))
+    }
+
+    fn line(&self) -> u64 {
+        self.record.position().map_or(0, csv::Position::line) + self.late
+    }
+
+    fn check_width(&self) -> Result<(), RowError> {
+        cells::check_width(&self.record, self.columns.names.len(), self.separator)
+            .map_err(|why| RowError::new("", why))
+    }
+
+    /// An event for each stage column that has a date, in time order and then in the order of the stages.
+    fn stage_events(&mut self) -> Result<Vec<Result<Signal, RowError>>, RowError> {
+        self.check_width()?;
+        let row_id = self
+            .columns
+            .id
+            .map(|column| self.name(column))
+            .transpose()?;
+        let common = self.complete(Signal::with_id("", ""))?;
+        let mut events = Vec::new();
+        for stage in &self.columns.stages {
+            let heading = &self.columns.names[stage.column];
+            let time = match self.text(stage.column) {
+                Ok(text) if text.is_empty() => continue,
+                text => text.and_then(|text| self.mapping.time(heading, &text)),
+            };
+            events.push(time.map(|time| {
+                // The row's other cells change as it moves on, so the ID must not depend on them.
+                let event = format!("{}\n{time}", stage.activity);
+                let id = match (&row_id, &mut self.ids) {
+                    (Some(id), _) => names::signal_id(format!("{id}-{}", names::hash(&event))),
+                    (None, Some(ids)) => {
+                        let customer = common
+                            .wire
+                            .identifiers
+                            .iter()
+                            .take(1)
+                            .map(|i| i.value.as_bytes());
+                        ids.next(customer.chain([event.as_bytes()]))
+                    }
+                    (None, None) => String::new(),
+                };
+                let mut signal = common.clone().id(id).time(time);
+                let activity = format!("{}{}", self.mapping.prefix, stage.activity);
+                signal.wire.r#type = self.types.name(activity.replace('\u{a0}', " "));
+                signal
+            }));
+        }
+        events.sort_by_key(|event| event.as_ref().ok().and_then(|signal| signal.wire.time));
+        Ok(events)
     }
 
     fn signal(&mut self) -> Result<Signal, RowError> {
-        cells::check_width(&self.record, self.columns.names.len(), self.separator)
-            .map_err(|why| RowError::new("", why))?;
+        self.check_width()?;
         let id = match self.columns.id {
             Some(column) => self.name(column)?,
             None => self.id.clone(),
@@ -158,18 +274,21 @@ impl CsvRows {
             (Some(constant), _) => constant.clone(),
             (None, Some(column)) => {
                 let kind = format!("{}{}", self.mapping.prefix, self.filled(column)?);
-                if self.mapping.keep_types {
-                    // a blank that keeps words on one line, as web pages and word processors have them
-                    kind.replace('\u{a0}', " ")
-                } else {
-                    self.types.name(&self.columns.names[column], kind)?
-                }
+                // a blank that keeps words on one line, as web pages and word processors have them
+                self.types.name(kind.replace('\u{a0}', " "))
             }
             // `Columns::new` refuses a mapping without either
             (None, None) => String::new(),
         };
-        let mut signal =
-            Signal::with_id(kind, id).source(self.mapping.source.as_deref().unwrap_or(SOURCE));
+        self.complete(Signal::with_id(kind, id))
+    }
+
+    /// Adds everything but the type and the ID.
+    fn complete(&self, signal: Signal) -> Result<Signal, RowError> {
+        if self.mapping.activities_only {
+            return Ok(signal);
+        }
+        let mut signal = signal.source(self.mapping.source.as_deref().unwrap_or(SOURCE));
         let names = self.mapping.customer.iter().map(|i| i.name.as_str());
         signal.wire.identifiers = crate::identifiers::filled(
             names.zip(self.columns.customer.iter().copied()),
@@ -193,8 +312,13 @@ impl CsvRows {
     }
 
     fn text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
-        cells::text(self.record.get(column).unwrap_or_default())
-            .map_err(|why| RowError::new(&self.columns.names[column], why))
+        let text = cells::text(self.record.get(column).unwrap_or_default())
+            .map_err(|why| RowError::new(&self.columns.names[column], why))?;
+        Ok(if self.mapping.is_missing(&text) {
+            Cow::Borrowed("")
+        } else {
+            text
+        })
     }
 
     /// The text of a cell that holds an ID or an identifier.
@@ -234,11 +358,14 @@ impl CsvRows {
                     ),
                 ));
             }
-            json.push(if json.is_empty() { b'{' } else { b',' });
-            json.extend_from_slice(field.key.as_bytes());
             let name = &self.columns.names[field.column];
             let semicolons = self.separator == b';';
-            let value = values::json(&self.mapping, name, &text, field.form, semicolons)?;
+            let Some(value) = values::json(&self.mapping, name, &text, field.form, semicolons)?
+            else {
+                continue;
+            };
+            json.push(if json.is_empty() { b'{' } else { b',' });
+            json.extend_from_slice(field.key.as_bytes());
             json.extend_from_slice(value.as_bytes());
         }
         if json.is_empty() {

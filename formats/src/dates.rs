@@ -53,6 +53,9 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
             let text = time.to_string();
             return Ok(Some(Usual { text, zone: None }));
         }
+        if let Some(text) = compact(text) {
+            return Ok(Some(Usual { text, zone: None }));
+        }
         if text.replace(',', ".").parse::<f64>().is_ok() {
             return Err(format!(
                 "is a number, probably a spreadsheet date that has lost its format; {SAVE}"
@@ -100,6 +103,20 @@ fn unix(text: &str) -> Option<Timestamp> {
         _ => return None,
     };
     Timestamp::from_nanosecond(nanos).ok()
+}
+
+/// Reads `2026031409`, `202603140900` and `20260314090000`.
+fn compact(text: &str) -> Option<String> {
+    let is_digits =
+        matches!(text.len(), 10 | 12 | 14) && text.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_digits || !matches!(&text[..2], "19" | "20") {
+        return None;
+    }
+    let usual = format!("{}T{}", &text[..8], &text[8..]);
+    usual
+        .parse::<jiff::civil::DateTime>()
+        .ok()
+        .map(|local| local.to_string())
 }
 
 /// What the words of a time say.

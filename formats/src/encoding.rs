@@ -42,12 +42,6 @@ impl<R: BufRead> Decoded<R> {
         notes: Notes,
     ) -> io::Result<Decoded<R>> {
         let start = raw.fill_buf()?;
-        if start.starts_with(b"PK\x03\x04") || start.starts_with(b"\xd0\xcf\x11\xe0") {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                "it is a workbook or an archive, not a text file; save the sheet as CSV, or unpack the file",
-            ));
-        }
         let marked = Encoding::for_bom(start);
         let found = marked
             .map(|(encoding, _)| encoding)

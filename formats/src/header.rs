@@ -1,9 +1,10 @@
 //! Detects a table's header and separator. The header is the first row that contains every mapped column, so titles and
 //! empty rows can precede it.
 
-use super::OpenError;
 use super::mapping::Mapping;
 use super::quotes::Quotes;
+use super::stages::{self, Stage};
+use super::{OpenError, ReadSettings};
 use std::io::{self, BufRead};
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -36,6 +37,7 @@ pub(super) struct Columns {
     pub time: Option<usize>,
     pub time_of_day: Option<usize>,
     pub kind: Option<usize>,
+    pub stages: Vec<Stage>,
     pub customer: Vec<usize>,
     pub data: Vec<Field>,
     pub attributes: Vec<Field>,
@@ -46,6 +48,8 @@ pub(super) struct Field {
     /// `"name":`, as it is written into the data.
     pub key: String,
     pub form: Form,
+    /// Whether the mapping gives the form.
+    pub is_typed: bool,
 }
 
 /// What the text of a cell is.
@@ -66,7 +70,7 @@ pub(super) const FORMS: [(&str, Form); 3] = [
 
 impl Header {
     /// Reads up to the end of the header.
-    pub fn find(reader: &mut dyn BufRead, mapping: &Mapping) -> Result<Header, OpenError> {
+    pub fn find(reader: &mut dyn BufRead, mapping: &ReadSettings) -> Result<Header, OpenError> {
         let unreadable = |e: &dyn std::fmt::Display| {
             OpenError::File(format!("the header line cannot be read: {e}"))
         };
@@ -245,7 +249,7 @@ pub(super) fn separator_name(separator: u8) -> String {
 }
 
 /// The column of this name, or the only one whose name differs in nothing but the case of its letters.
-fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
+pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
     let columns = |same: &dyn Fn(&str) -> bool| -> Vec<usize> {
         (0..names.len()).filter(|at| same(&names[*at])).collect()
     };
@@ -277,7 +281,7 @@ fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
 }
 
 impl Columns {
-    fn new(names: Vec<String>, mapping: &Mapping) -> Result<Columns, String> {
+    fn new(names: Vec<String>, mapping: &ReadSettings) -> Result<Columns, String> {
         let one = |key: &str, name: &Option<String>| {
             name.as_ref().map(|n| find(&names, key, n)).transpose()
         };
@@ -285,9 +289,10 @@ impl Columns {
         let time = one("time", &mapping.time)?;
         let time_of_day = one("time-of-day", &mapping.time_of_day)?;
         let kind = one("type", &mapping.kind)?;
-        if kind.is_none() && mapping.constant.is_none() {
+        let stages = stages::resolve(&names, &mapping.stage_columns)?;
+        if kind.is_none() && mapping.constant.is_none() && stages.is_empty() {
             return Err(format!(
-                "the signal type is not mapped; add --type COLUMN or --type-const TYPE (the columns are {})",
+                "the signal type is not mapped; add --type COLUMN, --type-const TYPE or --stage-column COLUMN (the columns are {})",
                 names.join(", ")
             ));
         }
@@ -310,8 +315,12 @@ impl Columns {
                         .iter()
                         .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, *form)))
                         .filter(|_| form == Form::Text && !names.contains(name));
+                    let is_typed = typed.is_some() || form != Form::Text;
                     let (name, form) = typed.unwrap_or((name, form));
-                    find(&names, key, name).map(|column| field(column, name, form))
+                    find(&names, key, name).map(|column| Field {
+                        is_typed,
+                        ..field(column, name, form)
+                    })
                 })
                 .collect::<Result<Vec<Field>, String>>()
         };
@@ -331,6 +340,7 @@ impl Columns {
                         && time_of_day != Some(*c)
                         && kind != Some(*c)
                         && !customer.contains(c)
+                        && !stages.iter().any(|stage| stage.column == *c)
                         && !has(&attributes, *c)
                 })
                 .map(|c| field(c, &spelled(&names[c]), Form::Text))
@@ -363,6 +373,7 @@ impl Columns {
             time,
             time_of_day,
             kind,
+            stages,
             customer,
             data,
             attributes,
@@ -410,5 +421,6 @@ fn field(column: usize, name: &str, form: Form) -> Field {
         column,
         key: format!("{}:", serde_json::Value::from(name)),
         form,
+        is_typed: false,
     }
 }

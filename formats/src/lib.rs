@@ -1,5 +1,6 @@
-//! Reads signals from CSV (with a column mapping), CloudEvents 1.0 (as JSON Lines or an array), XES and OCEL, in any
-//! encoding and optionally gzipped. Ambiguous input is rejected with the name of the option that resolves it.
+//! Reads signals from tables (CSV, Excel workbooks and Parquet) and JSON records with a mapping, and from CloudEvents 1.0,
+//! XES and OCEL. Files may have any encoding and may be compressed with gzip, xz or ZIP. Ambiguous input is rejected with
+//! the name of the option that resolves it.
 //! `signal import` and `simulate` both use this module, so they see the same signals.
 //!
 //! An unreadable row is returned with an error, and reading continues with the next row.
@@ -19,6 +20,7 @@ mod header;
 pub mod hook;
 mod identifiers;
 mod ids;
+mod import_definition;
 mod json;
 mod logs;
 mod mapping;
@@ -28,11 +30,17 @@ mod numbers;
 mod one_event;
 mod open;
 mod people;
+mod placeholders;
 #[doc(hidden)]
 pub mod presets;
 mod quotes;
 mod receipt;
+mod records;
+mod settings;
 mod spool;
+mod stages;
+mod unpack;
+mod upload;
 mod values;
 pub mod write;
 
@@ -41,14 +49,18 @@ pub use audience::{AudienceFile, ColumnHints};
 pub use cloudevents::is_text_media_type;
 pub use course::Course;
 pub use hook::hook_signal;
+pub use import_definition::import_definition;
 pub use mapping::separator;
 pub use mapping::{DateOrder, Format, Mapping, MappingFile};
+pub use names::TypeNames;
 pub use numbers::keep_digits;
 pub use one_event::{cloud_event, cloud_event_from_json};
 pub use open::read_text;
 pub use people::People;
 pub use receipt::{fate_json, receipt_json};
+pub use settings::ReadSettings;
 pub use spool::{Next, Spool, Spooled};
+pub use upload::LogUpload;
 pub use values::{fold, squash};
 
 use sojourn_sdk::Signal;
@@ -111,11 +123,13 @@ pub struct Reader {
     read: Arc<AtomicU64>,
     size: Option<u64>,
     notes: notes::Notes,
+    placeholders: placeholders::Placeholders,
 }
 
 enum Rows {
     Csv(Box<csv::CsvRows>),
     CloudEvents(Box<cloudevents::EventRows>),
+    Records(Box<records::RecordRows>),
     Log(Box<logs::LogRows>),
 }
 
@@ -142,55 +156,65 @@ impl OpenError {
 
 impl Reader {
     /// Opens a file; `-` is the standard input. The format is what the mapping says, else what the name says
-    /// (`.csv`, `.tsv`, `.jsonl`, `.ndjson`, `.json`, `.xes`, `.jsonocel`, `.xmlocel`, each with or without
-    /// `.gz`), and for `.json` and `.xml` what is in it.
+    /// (`.csv`, `.tsv`, `.jsonl`, `.ndjson`, `.json`, `.xes`, `.jsonocel`, `.xmlocel`, each possibly compressed), and for
+    /// `.json` and `.xml` what is in it. Workbooks and Parquet files are recognised by their content. [`ReadSettings`] has
+    /// further options.
     ///
     /// # Errors
     /// When the file cannot be opened, has no known format, is empty, or lacks a column that the mapping names.
     pub fn open(path: &Path, mapping: &Mapping) -> Result<Reader, OpenError> {
-        let format = mapping.format_of(path).map_err(OpenError::Mapping)?;
-        let opened = open::open(path, mapping.encoding)
-            .map_err(|e| OpenError::File(e.to_string()).of(path))?;
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        Reader::of(opened, format, mapping, &name, Some(path)).map_err(|e| e.of(path))
+        ReadSettings::from(mapping.clone()).open(path)
     }
 
+    /// `reopen` opens the file a second time, if that is possible.
     fn of(
-        mut opened: open::Opened,
+        opened: open::Opened,
         format: Format,
-        mapping: &Mapping,
+        settings: &ReadSettings,
         name: &str,
-        path: Option<&Path>,
+        reopen: Option<&dyn Fn() -> std::io::Result<open::Opened>>,
     ) -> Result<Reader, OpenError> {
-        if mapping.object_type.is_some() && format != Format::Ocel {
+        if settings.object_type.is_some() && format != Format::Ocel {
             let text = "--object-type applies only to ocel; other formats have no objects";
             return Err(OpenError::Mapping(text.to_owned()));
         }
-        let notes = opened.notes.clone();
+        if !settings.stage_columns.is_empty() && format != Format::Csv {
+            let text = "--stage-column applies only to tables: csv, xlsx and parquet";
+            return Err(OpenError::Mapping(text.to_owned()));
+        }
+        let (mut read, mut size, mut notes) =
+            (opened.read.clone(), opened.size, opened.notes.clone());
         let rows = match format {
-            Format::Csv => Rows::Csv(Box::new(csv::CsvRows::new(
-                opened.reader,
-                mapping,
-                notes,
-                name,
-            )?)),
+            Format::Csv => Rows::Csv(Box::new(csv::CsvRows::new(opened, settings, name)?)),
+            Format::Cloudevents if settings.kind.is_some() || settings.constant.is_some() => {
+                Rows::Records(Box::new(records::RecordRows::new(
+                    opened.reader,
+                    settings,
+                    opened.notes,
+                )?))
+            }
             Format::Cloudevents => Rows::CloudEvents(Box::new(
-                cloudevents::EventRows::new(opened.reader, mapping, notes)
+                cloudevents::EventRows::new(opened.reader, settings, opened.notes)
                     .map_err(OpenError::Mapping)?,
             )),
-            Format::Xes => Rows::Log(Box::new(logs::LogRows::xes(opened.reader, mapping, notes)?)),
+            Format::Xes => Rows::Log(Box::new(logs::LogRows::xes(
+                opened.reader,
+                settings,
+                opened.notes,
+            )?)),
             Format::Ocel => {
-                let file = path.filter(|path| path.is_file());
-                let (rows, again) = logs::LogRows::ocel(opened, file, mapping)?;
-                opened = again;
+                let (rows, again) = logs::LogRows::ocel(opened, reopen, settings)?;
+                (read, size, notes) = (again.read, again.size, again.notes);
                 Rows::Log(Box::new(rows))
             }
         };
+        let placeholders = placeholders::Placeholders::new(&settings.missing);
         Ok(Reader {
             rows,
-            read: opened.read,
-            size: opened.size,
-            notes: opened.notes,
+            read,
+            size,
+            notes,
+            placeholders,
         })
     }
 
@@ -203,10 +227,9 @@ impl Reader {
         format: Format,
         mapping: &Mapping,
     ) -> Result<Reader, OpenError> {
-        let size = Some(bytes.len() as u64);
-        let opened = open::wrap(std::io::Cursor::new(bytes), size, mapping.encoding)
-            .map_err(|e| OpenError::File(e.to_string()))?;
-        Reader::of(opened, format, mapping, "", None)
+        let mut settings = ReadSettings::from(mapping.clone());
+        settings.format = Some(format);
+        settings.open_bytes("", bytes.into())
     }
 
     /// The next row; `None` at the end.
@@ -214,11 +237,18 @@ impl Reader {
     /// # Errors
     /// When the file cannot be read on: a broken disk, a truncated gzip file.
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
-        match &mut self.rows {
+        let row = match &mut self.rows {
             Rows::Csv(rows) => rows.next_row(),
             Rows::CloudEvents(rows) => rows.next_row(),
+            Rows::Records(rows) => rows.next_row(),
             Rows::Log(rows) => rows.next_row(),
-        }
+        }?;
+        Ok(row.map(|row| Row {
+            signal: row
+                .signal
+                .and_then(|signal| self.placeholders.check(signal)),
+            ..row
+        }))
     }
 
     /// Passes over the first rows without looking at what they say. Returns how many there were, fewer at the end.
@@ -230,6 +260,7 @@ impl Reader {
             let more = match &mut self.rows {
                 Rows::Csv(rows) => rows.skip_row()?,
                 Rows::CloudEvents(rows) => rows.skip_row()?,
+                Rows::Records(rows) => rows.next_row()?.is_some(),
                 Rows::Log(rows) => rows.skip_row()?,
             };
             if !more {
@@ -241,7 +272,9 @@ impl Reader {
 
     /// What the user should know of how the rows so far were read, such as an encoding that was guessed.
     pub fn notes(&self) -> Vec<String> {
-        self.notes.all()
+        let mut notes = self.notes.all();
+        notes.extend(self.placeholders.note());
+        notes
     }
 
     /// The signal types read so far whose names had to be changed, with their original names: (`Create_Fine`, `Create
@@ -250,14 +283,30 @@ impl Reader {
         let types = match &self.rows {
             Rows::Csv(rows) => &rows.types,
             Rows::CloudEvents(rows) => &rows.types,
+            Rows::Records(rows) => &rows.types,
             Rows::Log(rows) => &rows.types,
         };
-        types.made()
+        types.titles()
     }
 
     /// Whether nothing tells a row of this file from an equal one in another: there is neither an id nor a time.
     pub fn are_rows_alike(&self) -> bool {
-        matches!(&self.rows, Rows::Csv(rows) if rows.are_alike())
+        match &self.rows {
+            Rows::Csv(rows) => rows.are_alike(),
+            Rows::Records(rows) => rows.are_alike(),
+            Rows::CloudEvents(_) | Rows::Log(_) => false,
+        }
+    }
+
+    /// Whether a field of the signals' data has held times. An event log says so only with
+    /// [`ReadSettings::case_attributes`].
+    #[doc(hidden)]
+    pub fn is_time_field(&self, name: &str) -> bool {
+        match &self.rows {
+            Rows::Csv(rows) => rows.is_time_field(name),
+            Rows::Log(rows) => rows.time_fields.contains(name),
+            Rows::CloudEvents(_) | Rows::Records(_) => false,
+        }
     }
 
     /// Bytes of the file read so far, as they lie on the disk (compressed where it is).

@@ -5,19 +5,17 @@ mod fields;
 mod objects;
 
 use super::ids::RowIds;
-use super::mapping::Mapping;
 use super::names::{self, Types};
 use super::notes::Notes;
-use super::open::{self, Opened};
+use super::open::Opened;
 use super::values::composed;
-use super::{OpenError, Row, RowError};
-use encoding_rs::Encoding;
+use super::{OpenError, ReadSettings, Row, RowError};
 use fields::Fields;
-use sojourn_paths::read::{Event, ObjectTypeError, Ocel, Xes, key};
+use sojourn_paths::read::{Event, Kind, ObjectTypeError, Ocel, Xes, key};
 use sojourn_sdk::{Identifier, Signal};
 use std::borrow::Cow;
-use std::io::BufRead;
-use std::path::Path;
+use std::collections::HashSet;
+use std::io::{self, BufRead};
 
 /// The source of events whose mapping names none.
 const SOURCE: &str = "import";
@@ -28,7 +26,7 @@ pub(super) struct LogRows {
     events: Events,
     /// Read to see whether the file is a log at all.
     first: Option<Event>,
-    mapping: Mapping,
+    mapping: ReadSettings,
     data: Fields,
     attributes: Fields,
     pub(super) types: Types,
@@ -36,6 +34,8 @@ pub(super) struct LogRows {
     ids: Option<RowIds>,
     number: u64,
     notes: Notes,
+    /// The attributes that held times so far, if case attributes are kept.
+    pub(super) time_fields: HashSet<String>,
 }
 
 enum Events {
@@ -68,19 +68,19 @@ impl Events {
 impl LogRows {
     pub fn xes(
         reader: Box<dyn BufRead + Send>,
-        mapping: &Mapping,
+        mapping: &ReadSettings,
         notes: Notes,
     ) -> Result<LogRows, OpenError> {
         LogRows::new(Events::Xes(Xes::new(reader)), mapping, notes)
     }
 
-    /// Also gives the file as it was opened again. `file`: where it is, if it can be.
+    /// Also gives the file as it was opened again. `reopen` does that, if it is possible.
     pub fn ocel(
         opened: Opened,
-        file: Option<&Path>,
-        mapping: &Mapping,
+        reopen: Option<&dyn Fn() -> io::Result<Opened>>,
+        mapping: &ReadSettings,
     ) -> Result<(LogRows, Opened), OpenError> {
-        let (mut objects, mut opened) = objects::objects(opened, file, mapping.encoding)?;
+        let (mut objects, mut opened) = objects::objects(opened, reopen)?;
         objects
             .choose(mapping.object_type.as_deref())
             .map_err(|e| {
@@ -95,7 +95,7 @@ impl LogRows {
         Ok((rows, opened))
     }
 
-    fn new(mut events: Events, mapping: &Mapping, notes: Notes) -> Result<LogRows, OpenError> {
+    fn new(mut events: Events, mapping: &ReadSettings, notes: Notes) -> Result<LogRows, OpenError> {
         for (key, set) in [
             ("separator", mapping.separator.is_some()),
             ("escape", mapping.escape.is_some()),
@@ -119,10 +119,11 @@ impl LogRows {
             events,
             data: Fields::data(&mapping),
             attributes: Fields::attributes(&mapping),
-            types: Types::new(notes.clone()),
+            types: Types::new(notes.clone(), &mapping),
             ids: ids.then(|| RowIds::new(&[])),
             mapping,
             number: 0,
+            time_fields: HashSet::new(),
             notes,
         })
     }
@@ -188,13 +189,20 @@ impl LogRows {
             (None, key) => {
                 let key = key.as_deref().unwrap_or(key::ACTIVITY);
                 let kind = format!("{}{}", mapping.prefix, exact(key)?);
-                if mapping.keep_types {
-                    kind
-                } else {
-                    self.types.name(key, kind)?
-                }
+                self.types.name(kind)
             }
         };
+        if mapping.activities_only {
+            return Ok(Signal::with_id(kind, id));
+        }
+        if mapping.case_attributes {
+            let own = event.attributes.iter().map(|attribute| ("", attribute));
+            let of_case = event.case.iter().flat_map(|case| &case.attributes);
+            let all = own.chain(of_case.map(|attribute| (key::OF_CASE, attribute)));
+            let times = all.filter(|(_, attribute)| attribute.value.kind == Kind::Time);
+            self.time_fields
+                .extend(times.map(|(prefix, attribute)| format!("{prefix}{}", attribute.key)));
+        }
         let source = mapping.source.as_deref().unwrap_or(SOURCE);
         let mut signal = Signal::with_id(kind, id).source(source);
         signal.wire.identifiers = crate::identifiers::filled(
@@ -216,17 +224,6 @@ impl LogRows {
         }
         Ok(signal)
     }
-}
-
-/// Whether what is in this file begins as OCEL.
-pub(super) fn is_ocel(path: &Path, encoding: Option<&'static Encoding>) -> bool {
-    // Anything other than a regular file can be read only once.
-    let opened = path.is_file().then(|| open::open(path, encoding));
-    let Some(Ok(mut opened)) = opened else {
-        return false;
-    };
-    let begin = opened.reader.fill_buf();
-    begin.is_ok_and(sojourn_paths::read::is_ocel)
 }
 
 /// The text of an attribute that an event must have.

@@ -5,15 +5,18 @@ use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, Zoned};
 use sojourn_sdk::Identifier;
-use std::path::Path;
 
 /// The format of an input file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
-    /// Delimited text with a header row, separated by commas, semicolons, tabs or another character.
+    /// A table with a header row: delimited text, an Excel workbook (also `xlsx`) or a Parquet file (also `parquet`).
+    #[value(aliases = ["xlsx", "parquet"])]
+    #[serde(alias = "xlsx", alias = "parquet")]
     Csv,
-    /// CloudEvents 1.0 in structured form, as JSON Lines or a JSON array.
+    /// JSON Lines or a JSON array (also `json`): CloudEvents 1.0, or any records if the mapping names their type.
+    #[value(aliases = ["json", "jsonl", "ndjson"])]
+    #[serde(alias = "json", alias = "jsonl", alias = "ndjson")]
     Cloudevents,
     /// An XES event log (IEEE 1849), in which each trace is a customer.
     Xes,
@@ -213,33 +216,6 @@ impl Mapping {
             .map(String::as_str)
     }
 
-    /// What this file holds: by its name, and where that leaves it open by how it begins.
-    #[doc(hidden)]
-    pub fn format_of(&self, path: &Path) -> Result<Format, String> {
-        if let Some(format) = self.format {
-            return Ok(format);
-        }
-        let name = path
-            .file_name()
-            .map(|n| n.to_string_lossy().to_lowercase())
-            .unwrap_or_default();
-        let name = name.strip_suffix(".gz").unwrap_or(&name);
-        let open = name.ends_with(".json") || name.ends_with(".xml");
-        if open && (super::logs::is_ocel(path, self.encoding) || name.contains(".ocel.")) {
-            return Ok(Format::Ocel);
-        }
-        match name.rsplit_once('.').map(|(_, ending)| ending) {
-            Some("csv" | "tsv") => Ok(Format::Csv),
-            Some("jsonl" | "ndjson" | "json") => Ok(Format::Cloudevents),
-            Some("xes" | "xml") => Ok(Format::Xes),
-            Some("jsonocel" | "xmlocel") => Ok(Format::Ocel),
-            _ => Err(format!(
-                "{}: cannot tell the format from the file name; add --format csv, cloudevents, xes or ocel",
-                path.display()
-            )),
-        }
-    }
-
     /// Reads a time as the mapping says.
     pub(super) fn time(&self, column: &str, text: &str) -> Result<Timestamp, RowError> {
         if let Ok(time) = text.parse::<Timestamp>() {
@@ -340,6 +316,18 @@ impl Mapping {
             text.push_str(&format!("|object type {name:?}"));
         }
         hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
+    }
+}
+
+/// The format that a lower-case file name suggests.
+pub(super) fn format_by_extension(name: &str) -> Option<Format> {
+    match name.rsplit_once('.')?.1 {
+        "csv" | "tsv" | "xlsx" | "xlsm" | "parquet" => Some(Format::Csv),
+        "json" | "xml" if name.contains(".ocel.") => Some(Format::Ocel),
+        "jsonl" | "ndjson" | "json" => Some(Format::Cloudevents),
+        "xes" | "xml" => Some(Format::Xes),
+        "jsonocel" | "xmlocel" => Some(Format::Ocel),
+        _ => None,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Converts one CloudEvent received over HTTP to the same signal that a file would give.
 
 use super::mapping::{Format, Mapping};
-use super::{Reader, RowError, json};
+use super::{Reader, RowError, json, names};
 use serde_json::Value;
 use sojourn_proto::v1;
 use sojourn_sdk::Identifier;
@@ -29,7 +29,10 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
         let message = format!("the event is {}, expected an object", kind_of(&event));
         return Err(RowError::new("", message));
     }
-    let mut mapping = Mapping::default();
+    let mut mapping = Mapping {
+        keep_types: true,
+        ..Mapping::default()
+    };
     if let Some(customer) = event.get_mut(CUSTOMER)
         && !customer.is_null()
     {
@@ -49,6 +52,7 @@ pub fn cloud_event(mut event: Value) -> Result<v1::Signal, RowError> {
     let mut reader = Reader::from_bytes(bytes, Format::Cloudevents, &mapping)
         .map_err(|error| wrong(error.to_string()))?;
     let row = reader.next_row().map_err(wrong)?;
-    let signal = row.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
+    let mut signal = row.ok_or_else(|| wrong("it is empty".to_owned()))?.signal?;
+    signal.wire.r#type = names::live_type("type", signal.wire.r#type)?;
     Ok(signal.wire)
 }

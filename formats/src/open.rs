@@ -1,29 +1,37 @@
-//! Opens a file as a UTF-8 stream, counting the bytes read, decompressing gzip and decoding other encodings.
+//! Opens a file as a UTF-8 stream, counting the bytes read, unpacking it and decoding other encodings.
 
 use super::encoding::Decoded;
 use super::notes::Notes;
-use encoding_rs::Encoding;
-use std::io::{self, BufRead, BufReader, Read};
+use super::unpack::{BUFFER, Contents, Limit, Options, Source, Stream, Unpacker};
+use bytes::Bytes;
+use encoding_rs::{Encoding, UTF_8};
+use std::io::{self, BufReader, Cursor, Read, Seek};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Bytes read from the disk at once.
-const BUFFER: usize = 256 << 10;
-
 /// An opened file.
 pub(super) struct Opened {
-    pub reader: Box<dyn BufRead + Send>,
+    pub reader: Stream,
     pub read: Arc<AtomicU64>,
     pub size: Option<u64>,
     /// What its user should know of how it is read.
     pub notes: Notes,
+    pub contents: Contents,
 }
 
 /// Opens a file, or the standard input for `-`.
 pub(super) fn open(path: &Path, encoding: Option<&'static Encoding>) -> io::Result<Opened> {
+    open_with(path, encoding, &Options::default())
+}
+
+pub(super) fn open_with(
+    path: &Path,
+    encoding: Option<&'static Encoding>,
+    options: &Options,
+) -> io::Result<Opened> {
     if path.as_os_str() == "-" {
-        return wrap(io::stdin(), None, encoding);
+        return from_stream(io::stdin(), encoding, options);
     }
     let file = std::fs::File::open(path)?;
     let meta = file.metadata()?;
@@ -33,49 +41,93 @@ pub(super) fn open(path: &Path, encoding: Option<&'static Encoding>) -> io::Resu
             "it is a directory, expected a file",
         ));
     }
-    let size = meta.is_file().then_some(meta.len());
-    wrap(file, size, encoding)
+    match meta.is_file() {
+        true => from_seekable(file, meta.len(), encoding, options),
+        false => from_stream(file, encoding, options),
+    }
 }
 
-/// The same from anything that can be read. Gzip is recognised by its first bytes, whatever the name says.
-pub(super) fn wrap(
-    raw: impl Read + Send + 'static,
-    size: Option<u64>,
+pub(super) fn from_bytes(
+    bytes: Bytes,
     encoding: Option<&'static Encoding>,
+    options: &Options,
+) -> io::Result<Opened> {
+    let size = bytes.len() as u64;
+    from_seekable(Cursor::new(bytes), size, encoding, options)
+}
+
+pub(super) fn from_seekable(
+    raw: impl Read + Seek + Send + 'static,
+    size: u64,
+    encoding: Option<&'static Encoding>,
+    options: &Options,
 ) -> io::Result<Opened> {
     let read = Arc::new(AtomicU64::new(0));
-    let mut reader = BufReader::with_capacity(
-        BUFFER,
-        Counted {
-            raw,
-            read: read.clone(),
-        },
-    );
-    let packed = reader.fill_buf()?.starts_with(&[0x1f, 0x8b]);
-    let reader: Box<dyn BufRead + Send> = if packed {
-        Box::new(BufReader::with_capacity(
-            BUFFER,
-            flate2::bufread::MultiGzDecoder::new(reader),
-        ))
-    } else {
-        Box::new(reader)
+    let source = Source::new(raw, size, read.clone());
+    decode(source.clone(), Some(source), read, encoding, options)
+}
+
+fn from_stream(
+    raw: impl Read + Send + 'static,
+    encoding: Option<&'static Encoding>,
+    options: &Options,
+) -> io::Result<Opened> {
+    let read = Arc::new(AtomicU64::new(0));
+    let counted = Counted {
+        raw,
+        read: read.clone(),
     };
-    let notes = Notes::default();
-    let reader = Box::new(Decoded::new(reader, encoding, notes.clone())?);
+    decode(counted, None, read, encoding, options)
+}
+
+fn decode(
+    raw: impl Read + Send + 'static,
+    source: Option<Source>,
+    read: Arc<AtomicU64>,
+    encoding: Option<&'static Encoding>,
+    options: &Options,
+) -> io::Result<Opened> {
+    let size = source.as_ref().map(Source::size);
+    let mut unpacker = Unpacker {
+        options: options.clone(),
+        limit: Limit {
+            read: read.clone(),
+            size,
+            max_bytes: options.max_bytes,
+        },
+        notes: Notes::default(),
+        contents: Contents::default(),
+    };
+    let text = unpacker.unpack(Box::new(BufReader::with_capacity(BUFFER, raw)), source)?;
+    let Unpacker {
+        options,
+        notes,
+        contents,
+        ..
+    } = unpacker;
+    if let Some(sheet) = options.sheet {
+        let text = format!("it has no sheet or entry called {sheet:?}");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
+    }
+    let encoding = if contents.is_table {
+        Some(UTF_8)
+    } else {
+        encoding
+    };
+    let reader = Box::new(Decoded::new(text, encoding, notes.clone())?);
     Ok(Opened {
         reader,
         read,
         size,
         notes,
+        contents,
     })
 }
 
 /// All of a text file, such as a mapping or a journey: in UTF-8, or in UTF-16 with a byte order mark.
 pub fn read_text(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
-    open(path, Some(encoding_rs::UTF_8))?
-        .reader
-        .read_to_end(&mut bytes)?;
+    open(path, Some(UTF_8))?.reader.read_to_end(&mut bytes)?;
     if !bytes.contains(&b'\n') {
         // the line ends of old Macs
         for byte in bytes.iter_mut().filter(|byte| **byte == b'\r') {

@@ -20,6 +20,8 @@ pub(super) struct Quotes<R> {
     opened: u64,
     /// How many bytes have followed it.
     length: u64,
+    /// The bytes of the current row.
+    row: u64,
     wrong: Option<String>,
 }
 
@@ -54,6 +56,7 @@ impl<R: Read> Quotes<R> {
             line,
             opened: 0,
             length: 0,
+            row: 0,
             wrong: None,
         }
     }
@@ -95,6 +98,15 @@ impl<R: Read> Quotes<R> {
             }
             _ => RowState::Plain,
         };
+        let ends_row = self.place == RowState::Begin && matches!(byte, b'\r' | b'\n');
+        self.row = if ends_row { 0 } else { self.row + 1 };
+        if self.row > 2 * LONGEST {
+            return Some(format!(
+                "line {} is longer than {} MiB",
+                self.line,
+                (2 * LONGEST) >> 20
+            ));
+        }
         self.line += u64::from(byte == b'\n');
         None
     }

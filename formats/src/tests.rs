@@ -399,7 +399,8 @@ fn a_cloudevent_names_its_customer_by_a_path() {
 
 #[test]
 fn a_flag_of_csv_is_refused_for_cloudevents() {
-    let found = read_all("", Format::Cloudevents, &mapping("type = \"x\""));
+    let event = r#"{"specversion": "1.0", "x": "a"}"#;
+    let found = read_all(event, Format::Cloudevents, &mapping("type = \"x\""));
     assert_eq!(
         found,
         ["cannot open: --type applies only to csv; a CloudEvent has its own"]

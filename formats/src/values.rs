@@ -7,15 +7,25 @@ use std::borrow::Cow;
 use unicode_normalization::char::is_combining_mark;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
-/// `name`: that of the column; `semicolons`: they separate the columns.
+/// What people and programs write where a number is not known.
+const NOT_A_NUMBER: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
+
+/// `name`: that of the column; `semicolons`: they separate the columns. Returns `None` for a number that is not known.
 pub(super) fn json(
     mapping: &Mapping,
     name: &str,
     text: &str,
     form: Form,
     semicolons: bool,
-) -> Result<String, RowError> {
-    Ok(match form {
+) -> Result<Option<String>, RowError> {
+    Ok(Some(match form {
+        Form::Number
+            if NOT_A_NUMBER
+                .iter()
+                .any(|word| word.eq_ignore_ascii_case(text)) =>
+        {
+            return Ok(None);
+        }
         Form::Text => quoted(text),
         Form::Time => quoted(&mapping.time(name, text)?.to_string()),
         Form::Number => numbers::json(text, mapping.decimal_comma, semicolons)
@@ -28,7 +38,7 @@ pub(super) fn json(
             })?;
             value.to_string()
         }
-    })
+    }))
 }
 
 /// Letters that are written as two signs, as some systems do with accents, as those of one.

@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use prost::Message;
 use sojourn_client::input::hook as hooks;
-use sojourn_client::input::{Format, Mapping, MappingFile, Reader};
+use sojourn_client::input::{Format, LogUpload, Mapping, ReadSettings, TypeNames};
 use sojourn_cluster::format;
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::shard::customer::{pack, unpack};
@@ -29,13 +29,14 @@ use std::sync::Arc;
 pub type Target = fn(&[u8]);
 
 /// The targets, by the names of their files.
-pub const TARGETS: [(&str, Target); 8] = [
+pub const TARGETS: [(&str, Target); 9] = [
     ("language", language),
     ("expression", expression),
     ("template", template),
     ("mapping", mapping),
     ("hook", hook),
     ("logs", logs),
+    ("upload", upload),
     ("stored", stored),
     ("frames", frames),
 ];
@@ -171,15 +172,17 @@ pub fn hook(data: &[u8]) {
 pub fn mapping(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let (mapping, rows) = text.split_once("\n---\n").unwrap_or((text, ""));
-    let Ok(file) = toml::from_str::<MappingFile>(mapping) else {
+    let Ok((file, mut settings)) = ReadSettings::parse_toml(mapping) else {
         return;
     };
     let Ok(mapping) = Mapping::from_file(file) else {
         return;
     };
+    settings.mapping = mapping;
     for format in [Format::Csv, Format::Cloudevents, Format::Xes] {
+        settings.format = Some(format);
         let bytes = rows.as_bytes().to_vec();
-        let Ok(mut reader) = Reader::from_bytes(bytes, format, &mapping) else {
+        let Ok(mut reader) = settings.open_bytes("", bytes.into()) else {
             continue;
         };
         let mut number = 0;
@@ -187,6 +190,29 @@ pub fn mapping(data: &[u8]) {
             assert!(row.number > number, "rows are numbered upwards");
             number = row.number;
         }
+    }
+}
+
+/// An uploaded file of any format, read with the proposed mapping. Every activity gets a valid type of its own.
+pub fn upload(data: &[u8]) {
+    for name in ["log.csv", "log.json"] {
+        let mapping = v1::EventLogMapping {
+            time_zone: "UTC".to_owned(),
+            ..Default::default()
+        };
+        let file = LogUpload::new(name, Bytes::copy_from_slice(data));
+        let Ok(mut reader) =
+            file.open(mapping, true, TypeNames::default(), &mut Default::default())
+        else {
+            continue;
+        };
+        while let Ok(Some(row)) = reader.next_row() {
+            if let Ok(signal) = row.signal {
+                assert!(sojourn_journey::identifier::is_name(signal.kind()));
+            }
+        }
+        let types: BTreeMap<&str, &str> = reader.titles().collect();
+        assert_eq!(types.len(), reader.titles().count());
     }
 }
 

@@ -135,9 +135,27 @@ pub fn read(text: &str) -> Result<Node, Unreadable> {
             ),
         });
     }
-    let tree: Spanned<Raw> =
-        serde_saphyr::from_str_with_options(text, options()).map_err(|e| unreadable(&e))?;
+    let tree: Spanned<Raw> = serde_saphyr::from_str_with_options(text, options())
+        .map_err(|e| no_break_space(text).unwrap_or_else(|| unreadable(&e)))?;
     Ok(located(tree, text))
+}
+
+/// Finds a no-break space in a line's indentation or after a colon or dash, as text copied from a web page may have.
+fn no_break_space(text: &str) -> Option<Unreadable> {
+    let is_misplaced = |line: &str| {
+        line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
+    };
+    let (line, found) = (1..)
+        .zip(text.lines())
+        .find(|(_, line)| is_misplaced(line))?;
+    let (column, _) = (1..).zip(found.chars()).find(|(_, c)| *c == '\u{a0}')?;
+    let message = "this is a no-break space (U+00A0), but YAML needs an ordinary space; replace it"
+        .to_owned();
+    Some(Unreadable {
+        line,
+        column,
+        message,
+    })
 }
 
 /// How plain words and numbers are read, wherever we read YAML: `no` and `007` are texts.

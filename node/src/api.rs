@@ -12,6 +12,7 @@ pub mod common;
 pub mod customers;
 mod dashboards;
 mod dispatch;
+mod event_logs;
 pub mod executions;
 mod experiments;
 mod exports;

@@ -162,6 +162,10 @@ pub const ALERT_RECIPIENTS: usize = 10;
 pub const ALERT_TEXT_BYTES: usize = 500;
 /// Weeks that one request can count.
 pub const WEEKS: u32 = 106;
+/// Bytes of an uploaded event log.
+pub const EVENT_LOG_BYTES: usize = 15 << 20;
+/// Rows of an uploaded event log.
+pub const EVENT_LOG_ROWS: u64 = 500_000;
 /// Bytes of an audience file.
 pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
 /// Bytes of the data that an enrolment adds to every member's signal.

@@ -164,7 +164,10 @@ impl Definition {
         if text.len() > LONGEST {
             return Err("it is larger than 1 MiB".to_owned());
         }
-        let read: Definition = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
+        let read: Definition = serde_saphyr::from_str(text).map_err(|e| match no_break_space(text) {
+            Some(line) => format!("line {line} has a no-break space (U+00A0) where YAML needs an ordinary space; replace it"),
+            None => e.to_string(),
+        })?;
         read.check()?;
         Ok(read)
     }
@@ -282,6 +285,14 @@ impl Definition {
     }
 }
 
+/// The first line that has a no-break space in its indentation or after a colon or dash, as text copied from a web page may.
+fn no_break_space(text: &str) -> Option<usize> {
+    let has_one = |line: &str| {
+        line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
+    };
+    text.lines().position(has_one).map(|index| index + 1)
+}
+
 /// Whether a name is the one of a pattern; `bank.*` is all that begin so.
 pub(crate) fn fits(pattern: &str, kind: &str) -> bool {
     match pattern.strip_suffix('*') {
@@ -363,6 +374,10 @@ touchpoints: desk.*
                 "expected a lower-case letter",
             ),
             ("paths: loan", "names no signals"),
+            (
+                "paths: loan\ntouchpoints:\u{a0}a",
+                "line 2 has a no-break space",
+            ),
             ("paths: loan\ntouchpoints: a b", "expected a signal type"),
             (
                 "paths: loan\ntouchpoints: a\ngoal: b",

@@ -13,6 +13,7 @@ pub mod credentials;
 mod customers;
 mod dashboards;
 mod error;
+mod event_logs;
 mod executions;
 mod experiments;
 mod exports;

@@ -31,6 +31,7 @@ mod emails;
 mod endpoints;
 mod entry_rules;
 mod erasure;
+mod event_files;
 mod event_logs;
 mod experiments;
 mod exports;

@@ -1,7 +1,7 @@
 //! Finds the rows that belong to one person under different identifiers, so that they keep their order.
 
 use crate::exit::CliError;
-use sojourn_formats::{Mapping, People, Reader};
+use sojourn_formats::{People, ReadSettings};
 use sojourn_journey::signal::Identifier;
 use sojourn_sdk::internal::identity_settings;
 use sojourn_sdk::{Client, Signal};
@@ -24,7 +24,7 @@ impl Linked {
     pub async fn scan(
         client: Client,
         files: &[PathBuf],
-        mapping: &Mapping,
+        mapping: &ReadSettings,
     ) -> Result<Option<Linked>, CliError> {
         let found = client.identity().await.map_err(CliError::reading)?;
         let Some(settings) = found.settings else {
@@ -37,7 +37,7 @@ impl Linked {
         };
         // A file that cannot be read is reported when its turn comes.
         let readable = files.iter().filter(|path| path.is_file());
-        for mut reader in readable.filter_map(|path| Reader::open(path, mapping).ok()) {
+        for mut reader in readable.filter_map(|path| mapping.open(path).ok()) {
             while let Ok(Some(row)) = reader.next_row() {
                 if let Ok(signal) = &row.signal {
                     linked.see(signal);

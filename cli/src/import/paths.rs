@@ -2,60 +2,57 @@
 
 use crate::Output;
 use crate::exit::CliError;
-use sojourn_formats::{Mapping, Reader};
+use sojourn_formats::{ReadSettings, import_definition};
 use sojourn_journey::identifier::is_name;
-use sojourn_paths::Definition;
 use sojourn_sdk::{Client, Code};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// Publishes a path definition of the types in these files, unless there is one that names them.
+/// Publishes a path definition of the types in these files, or adds them to the one that an earlier import published.
 pub(super) async fn keep(
     client: &Client,
     name: &str,
     files: &[PathBuf],
-    mapping: &Mapping,
+    mapping: &ReadSettings,
     output: &mut Output,
 ) -> Result<(), CliError> {
     let types = types(files, mapping)?;
-    match client.path_definition(name).await {
-        Ok(known) => {
-            let definition = Definition::read(&known.text).map_err(CliError::no)?;
-            return match types.iter().find(|kind| !definition.names(kind)) {
-                Some(kind) => Err(CliError::no(format!(
-                    "the path definition {name} does not include the signal type {kind}: add it, or choose another name"
-                ))),
-                None if !known.active => Err(CliError::no(format!(
-                    "the path definition {name} is not active: sojourn path activate {name}"
-                ))),
-                None => Ok(()),
-            };
-        }
-        Err(error) if error.code() == Code::NotFound => {}
+    let known = match client.path_definition(name).await {
+        Ok(known) => Some(known),
+        Err(error) if error.code() == Code::NotFound => None,
         Err(error) => return Err(CliError::reading(error)),
+    };
+    let published = known.as_ref().map(|known| known.text.as_str());
+    let text = import_definition(name, published, &types).map_err(|why| match published {
+        Some(_) => CliError::no(why),
+        None => CliError::usage(why),
+    })?;
+    if known.as_ref().is_some_and(|known| !known.active) {
+        return Err(CliError::no(format!(
+            "the path definition {name} is not active: sojourn path activate {name}"
+        )));
     }
-    // in quotes: `true` is a type as well
-    let touchpoints: Vec<String> = types.iter().map(|kind| format!("{kind:?}")).collect();
-    let text = format!(
-        "paths: {name}\ntouchpoints: [{}]\nends: {{ after: never }}\n",
-        touchpoints.join(", ")
-    );
-    client.publish_paths(&text, "", "").await?;
-    output.talk(format_args!(
-        "path definition {name} records signals of {} types",
-        types.len()
-    ));
+    if let Some(text) = text {
+        client.publish_paths(&text, "", "").await?;
+        let count = types.len();
+        output.talk(match known {
+            Some(_) => format!(
+                "path definition {name} was updated to include the {count} types of this import"
+            ),
+            None => format!("path definition {name} records signals of {count} types"),
+        });
+    }
     Ok(())
 }
 
-fn types(files: &[PathBuf], mapping: &Mapping) -> Result<BTreeSet<String>, CliError> {
+fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, CliError> {
     let mut types = BTreeSet::new();
     for path in files {
         if !path.is_file() {
             let text = "--paths reads the files twice, so it cannot be used with stdin";
             return Err(CliError::usage(text));
         }
-        let mut reader = Reader::open(path, mapping)?;
+        let mut reader = mapping.open(path)?;
         while let Ok(Some(row)) = reader.next_row() {
             // a row whose type cannot be one fails when it is sent, and no other with it
             if let Ok(signal) = row.signal

@@ -9,7 +9,7 @@ use super::source::Source;
 use super::titles::Titles;
 use crate::exit::CliError;
 use crate::{Output, show};
-use sojourn_formats::{Course, Mapping, People, Reader, Spool};
+use sojourn_formats::{Course, People, ReadSettings, Spool};
 use sojourn_sdk::Signal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ struct FileSurvey {
 /// Which files are sent together, in which order, and what is to be reported of it.
 pub(super) fn plan(
     args: &ImportArgs,
-    mapping: &Mapping,
+    mapping: &ReadSettings,
     people: Option<&Arc<People>>,
     titles: &mut Titles,
     old: &mut OldRows,
@@ -137,13 +137,13 @@ pub(super) fn plan(
 /// Reads a file to its end, or to where it is broken: that is reported when its rows are sent.
 fn look(
     path: &Path,
-    mapping: &Mapping,
+    mapping: &ReadSettings,
     people: Option<&Arc<People>>,
     titles: &mut Titles,
     old: &mut OldRows,
     output: &mut Output,
 ) -> Result<FileSurvey, CliError> {
-    let mut reader = Reader::open(path, mapping)?;
+    let mut reader = mapping.open(path)?;
     let visible = output.terminal() && !output.json();
     let mut progress = Progress::new(visible, "looking", reader.size(), reader.counter());
     let mut course = Course::of(people.cloned());
@@ -178,8 +178,12 @@ fn look(
     })
 }
 
-fn follow(path: &Path, mapping: &Mapping, mut see: impl FnMut(&Signal)) -> Result<(), CliError> {
-    let mut reader = Reader::open(path, mapping)?;
+fn follow(
+    path: &Path,
+    mapping: &ReadSettings,
+    mut see: impl FnMut(&Signal),
+) -> Result<(), CliError> {
+    let mut reader = mapping.open(path)?;
     while let Ok(Some(row)) = reader.next_row() {
         if let Ok(signal) = &row.signal {
             see(signal);
@@ -192,12 +196,12 @@ impl Batch {
     /// Opens the files. A file that is sent as it is is read while its rows are sent.
     pub async fn open(
         &self,
-        mapping: &Mapping,
+        mapping: &ReadSettings,
         titles: &mut Titles,
         mut linked: Option<&mut Linked>,
     ) -> Result<Source, CliError> {
         if let ([path], false) = (&self.files[..], self.by_time) {
-            let reader = Box::new(Reader::open(path, mapping)?);
+            let reader = Box::new(mapping.open(path)?);
             let course = (!self.seen).then(Course::default);
             return Ok(Source::File(reader, course));
         }
@@ -212,7 +216,7 @@ impl Batch {
         for (file, path) in (0..).zip(&self.files) {
             let failed =
                 |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
-            let mut reader = Reader::open(path, mapping)?;
+            let mut reader = mapping.open(path)?;
             loop {
                 match reader.next_row() {
                     Ok(Some(row)) => {

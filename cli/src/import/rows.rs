@@ -225,6 +225,9 @@ impl Rows<'_> {
                         self.seen.touched.see(&receipt);
                         let summary = &mut self.summaries[row.file];
                         summary.done(receipt.word(), receipt.first_word());
+                        if receipt.no_match && !receipt.duplicate && !receipt.decision.is_empty() {
+                            summary.keep_for_paths();
+                        }
                         if receipt.duplicate && receipt.content_differs {
                             summary.differs();
                         }

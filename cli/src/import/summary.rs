@@ -32,6 +32,9 @@ pub(crate) struct Summary {
     /// Duplicates that say something else than the signal whose id they have.
     #[serde(default)]
     differ: u64,
+    /// Rows that concerned no execution, but were added to their customers' paths.
+    #[serde(default)]
+    kept: u64,
     /// Rows that got no receipt.
     failed: u64,
     /// The first of them.
@@ -65,6 +68,16 @@ impl Summary {
         self.differ += 1;
     }
 
+    /// The row that was counted last concerned no execution, but is part of a path.
+    pub fn keep_for_paths(&mut self) {
+        self.kept += 1;
+    }
+
+    /// The number of such rows.
+    pub fn kept_for_paths(&self) -> u64 {
+        self.kept
+    }
+
     /// A row without.
     pub fn failed(&mut self, failed: Failed) {
         self.failed += 1;
@@ -83,6 +96,7 @@ impl Summary {
             *self.first.entry(fate).or_default() += count;
         }
         self.differ += other.differ;
+        self.kept += other.kept;
         self.failed += other.failed;
         self.failures.extend(other.failures);
         self.failures.truncate(SHOWN);

@@ -2,12 +2,49 @@
 
 use super::source::Source;
 use crate::Output;
-use sojourn_formats::Reader;
-use sojourn_sdk::{Client, Code};
+use crate::exit::CliError;
+use sojourn_formats::{ReadSettings, Reader, TypeNames};
+use sojourn_journey::identifier::is_name;
+use sojourn_sdk::{Client, Code, Error};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-/// Longer ones are refused by servers, and all others with them.
-const LONGEST: usize = 400;
+/// Assigns signal types to the files' activities, taking into account the types that the workspace already has.
+pub(super) async fn assign_types(
+    client: &Client,
+    settings: &mut ReadSettings,
+    files: &[PathBuf],
+) -> Result<(), CliError> {
+    let activities = settings.activities(files);
+    // A token that may only send signals, or an older server, leaves the files to themselves.
+    let is_unavailable = |error: &Error| matches!(error.code(), Code::Denied | Code::Unsupported);
+    let titles = match client.titles().await {
+        Ok(titles) => titles,
+        Err(error) if is_unavailable(&error) => Vec::new(),
+        Err(error) => return Err(CliError::reading(error)),
+    };
+    let mut in_use = Vec::new();
+    let is_titled = |activity: &String| titles.iter().any(|known| known.title == *activity);
+    if activities
+        .iter()
+        .any(|activity| !is_name(activity) && !is_titled(activity))
+    {
+        // If titles cannot be saved, a type without one may be from this caller's last import of the same activity.
+        let types = async {
+            client.put_titles(Vec::new(), true, "").await?;
+            client.signal_types(None).await
+        };
+        match types.await {
+            Ok(seen) => in_use.extend(seen.types.into_iter().map(|seen| seen.r#type)),
+            Err(error) if is_unavailable(&error) => {}
+            Err(error) => return Err(CliError::reading(error)),
+        }
+    }
+    let titles = titles.into_iter().map(|known| (known.r#type, known.title));
+    settings.type_names = TypeNames::of_workspace(titles, in_use);
+    settings.type_names.assign_all(activities);
+    Ok(())
+}
 
 /// Titles by type, and how many of them the server has.
 #[derive(Default)]
@@ -19,8 +56,7 @@ pub(super) struct Titles {
 impl Titles {
     pub fn of(&mut self, reader: &Reader) {
         for (kind, title) in reader.titles() {
-            let fits = title.len() <= LONGEST && !title.chars().any(char::is_control);
-            if fits && !self.all.contains_key(kind) {
+            if !self.all.contains_key(kind) {
                 self.all.insert(kind.to_owned(), title.to_owned());
             }
         }

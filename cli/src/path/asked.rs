@@ -19,9 +19,12 @@ const WARNINGS: &str = "warnings";
 /// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
 pub(super) struct LogArgs {
-    /// Event log (CSV, XES, OCEL or CloudEvents); - reads stdin [default: the signals on the server]
+    /// Event log (CSV, Excel, Parquet, JSON, XES or OCEL); - reads stdin [default: the signals on the server]
     #[arg(value_name = "LOG")]
     pub log: Option<PathBuf>,
+    /// Further event logs to analyse together with the first; rows that they share count once
+    #[arg(value_name = "MORE")]
+    more: Vec<PathBuf>,
     /// JSON file with the report configuration, such as columns, goals and funnel steps
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     config: Option<PathBuf>,
@@ -224,8 +227,15 @@ impl LogArgs {
             CliError::usage(format!("{name}: {why}"))
         })?;
         let asked = asked.filter(|asked| !asked.conditions.is_empty());
-        let (mut log, left_out) =
-            read::log(path, &query, &self.mapping, called, asked.as_ref(), output)?;
+        let files = [&[path.to_owned()], &self.more[..]].concat();
+        let (mut log, left_out) = read::log(
+            &files,
+            &query,
+            &self.mapping,
+            called,
+            asked.as_ref(),
+            output,
+        )?;
         if let Some(definition) = definition {
             log = definition.view(&log);
         }

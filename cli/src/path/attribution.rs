@@ -68,7 +68,7 @@ fn copy_of_pipe(file: &Path) -> std::io::Result<Option<NamedTempFile>> {
 type Columns = [Option<String>; 3];
 
 fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError> {
-    let mut mapping = flags.mapping()?;
+    let mut mapping = flags.settings()?;
     mapping.keep_types = true;
     mapping.without_ids = true;
     mapping.format.get_or_insert(Format::Csv);
@@ -83,7 +83,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
             .flatten()
             .map(|name| format!("{name}:number"));
         mapping.data = Some(numbers.collect());
-        Reader::open(file, &mapping).map(|reader| (reader, columns))
+        mapping.open(file).map(|reader| (reader, columns))
     };
     if let Some(given) = given {
         return Ok(open(

@@ -1,23 +1,26 @@
 //! `path export`: converts an event log to another format.
 
+mod workbook;
+
 use super::read;
 use crate::Output;
 use crate::exit::CliError;
 use crate::mapping::MappingArgs;
 use serde_json::{Map, Value};
-use sojourn_formats::{Mapping, Reader, Row, RowError, Spool, Spooled};
+use sojourn_formats::{Reader, RowError, Spool, Spooled};
 use sojourn_paths::Query;
-use sojourn_paths::read::{Attribute, Case, Event, Kind};
+use sojourn_paths::read::{Attribute, Case, Event, Kind, key};
 use sojourn_paths::write::{Format, Outline, Writer};
 use sojourn_sdk::Signal;
-use std::io::{self, BufWriter};
+use std::collections::HashMap;
+use std::io::{self, BufWriter, IsTerminal as _};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// `sojourn path export LOG`.
 #[derive(Debug, clap::Args)]
 pub struct ExportArgs {
-    /// Event log (CSV, XES, OCEL or CloudEvents)
+    /// Event log (CSV, Excel, Parquet, JSON, XES or OCEL)
     #[arg(value_name = "LOG")]
     log: PathBuf,
     /// Output format
@@ -28,7 +31,7 @@ pub struct ExportArgs {
 }
 
 /// An output format for event logs.
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum ExportFormat {
     /// CSV
     Csv,
@@ -38,12 +41,15 @@ pub enum ExportFormat {
     OcelJson,
     /// OCEL 2.0 in XML
     OcelXml,
+    /// An Excel workbook, in which identifiers such as 007 stay text
+    Xlsx,
 }
 
 impl From<ExportFormat> for Format {
     fn from(format: ExportFormat) -> Format {
         match format {
-            ExportFormat::Csv => Format::Csv,
+            // A workbook has the same columns as CSV.
+            ExportFormat::Csv | ExportFormat::Xlsx => Format::Csv,
             ExportFormat::Xes => Format::Xes,
             ExportFormat::OcelJson => Format::OcelJson,
             ExportFormat::OcelXml => Format::OcelXml,
@@ -56,82 +62,151 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         let text = "the file is read twice, so it cannot be stdin";
         return Err(CliError::usage(text));
     }
-    let query = Query::default();
-    let mapping = read::mapping_of_all(&args.log, &query, &args.mapping)?;
+    if args.to == ExportFormat::Xlsx && output.terminal() && io::stdout().is_terminal() {
+        return Err(CliError::usage(
+            "a workbook cannot be shown in a terminal; add > FILE.xlsx",
+        ));
+    }
+    let mapping = read::mapping_of_all(&args.log, &Query::default(), &args.mapping)?;
     let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
     let mut outline = Outline::new(args.to.into());
+    let listed = mapping.data.iter().flatten();
+    let mut events = Events {
+        reader: mapping.open(&args.log)?,
+        listed_times: listed
+            .filter_map(|name| name.strip_suffix(":time"))
+            .map(str::to_owned)
+            .collect(),
+        cases: (outline.format() != Format::Csv).then(HashMap::new),
+    };
     let mut left_out = read::LeftOut::default();
     let mut spool = Spool::new(true).by_customer();
-    each(args, &mapping, output, |row| {
-        match row.signal.as_ref().map_err(Clone::clone).and_then(event) {
+    while let Some(row) = events.reader.next_row().map_err(|e| failed(&e))? {
+        match row
+            .signal
+            .as_ref()
+            .map_err(Clone::clone)
+            .and_then(|signal| events.event(signal))
+        {
             Ok(event) => {
                 outline.see(&event);
                 spool.push(0, &row).map_err(|e| failed(&e))?;
             }
             Err(wrong) => left_out.add(wrong, row.line),
         }
-        Ok(())
-    })?;
+    }
+    for note in events.reader.notes() {
+        output.talk(format_args!("{}: {note}", args.log.display()));
+    }
     left_out.tell("event", output);
     let mut rows = spool.rows().map_err(|e| failed(&e))?;
-    match write(&mut rows, outline, output) {
+    let next = || events.next_of(&mut rows);
+    let written = match args.to {
+        ExportFormat::Xlsx => workbook::write(next, &outline, output),
+        _ => write(next, outline, output),
+    };
+    match written {
         // a reader that has gone (`| head`) needs nothing more
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(failed(&error)),
         _ => Ok(()),
     }
 }
 
-fn write(rows: &mut Spooled, outline: Outline, output: &mut Output) -> io::Result<()> {
+fn write(
+    mut next: impl FnMut() -> io::Result<Option<Event>>,
+    outline: Outline,
+    output: &mut Output,
+) -> io::Result<()> {
     let mut log = Writer::new(BufWriter::new(output.stream()), outline)?;
-    while let Some(next) = rows.next_row()? {
-        let signal = next.row.signal.as_ref().map_err(Clone::clone);
-        if let Ok(event) = signal.and_then(event) {
-            log.write(&event)?;
-        }
+    while let Some(event) = next()? {
+        log.write(&event)?;
     }
     log.finish().map(drop)
 }
 
-fn each(
-    args: &ExportArgs,
-    mapping: &Mapping,
-    output: &mut Output,
-    mut take: impl FnMut(Row) -> Result<(), CliError>,
-) -> Result<(), CliError> {
-    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", args.log.display()));
-    let mut reader = Reader::open(&args.log, mapping)?;
-    while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
-        take(row)?;
-    }
-    for note in reader.notes() {
-        output.talk(format_args!("{}: {note}", args.log.display()));
-    }
-    Ok(())
+/// Converts a file's signals back to events.
+struct Events {
+    reader: Reader,
+    /// The fields that `--data` declares as times.
+    listed_times: Vec<String>,
+    /// The cases, with the attributes of their first rows. `None` for tables, which have no cases of their own.
+    cases: Option<HashMap<String, Arc<Case>>>,
 }
 
-fn event(signal: &Signal) -> Result<Event, RowError> {
-    let missing = |column: &str| RowError {
-        column: column.to_owned(),
-        message: "it is missing".to_owned(),
-    };
-    let identifiers = signal.identifiers();
-    let case = identifiers.first().ok_or_else(|| missing("case"))?;
-    let time = signal.happened().ok_or_else(|| missing("time"))?;
-    let case = Arc::new(Case::new(case.value.as_str()));
-    let mut event = Event::new(case, signal.kind(), time.to_string());
-    let data: Map<String, Value> = match signal.data_json() {
-        b"" => Map::new(),
-        json => serde_json::from_slice(json).unwrap_or_default(),
-    };
-    for (name, value) in data {
+impl Events {
+    fn next_of(&mut self, rows: &mut Spooled) -> io::Result<Option<Event>> {
+        while let Some(next) = rows.next_row()? {
+            if let Ok(event) = next.row.signal.and_then(|signal| self.event(&signal)) {
+                return Ok(Some(event));
+            }
+        }
+        Ok(None)
+    }
+
+    fn event(&mut self, signal: &Signal) -> Result<Event, RowError> {
+        let missing = |column: &str| RowError {
+            column: column.to_owned(),
+            message: "it is missing".to_owned(),
+        };
+        let identifiers = signal.identifiers();
+        let name = &identifiers.first().ok_or_else(|| missing("case"))?.value;
+        let time = signal.happened().ok_or_else(|| missing("time"))?;
+        let data: Map<String, Value> = match signal.data_json() {
+            b"" => Map::new(),
+            json => serde_json::from_slice(json).unwrap_or_default(),
+        };
+        let mut attributes: Vec<Attribute> = data
+            .into_iter()
+            .map(|(name, value)| self.attribute(name, value))
+            .collect();
+        let case = match &mut self.cases {
+            Some(cases) => take_case(cases, name, &mut attributes),
+            None => Arc::new(Case::new(name.as_str())),
+        };
+        let mut event = Event::new(case, signal.kind(), time.to_string());
+        event.attributes.extend(attributes);
+        Ok(event)
+    }
+
+    fn attribute(&self, name: String, value: Value) -> Attribute {
+        let is_time = || self.reader.is_time_field(&name) || self.listed_times.contains(&name);
         let (kind, text) = match value {
+            Value::String(text) if is_time() => (Kind::Time, text),
             Value::String(text) => (Kind::Text, text),
             Value::Number(number) if number.is_f64() => (Kind::Float, number.to_string()),
             Value::Number(number) => (Kind::Int, number.to_string()),
             Value::Bool(value) => (Kind::Bool, value.to_string()),
             other => (Kind::Text, other.to_string()),
         };
-        event = event.with(Attribute::new(name, kind, text));
+        Attribute::new(name, kind, text)
     }
-    Ok(event)
+}
+
+/// Moves the attributes that start with `case:` to the case. A value that differs from the case's stays with its event.
+fn take_case(
+    cases: &mut HashMap<String, Arc<Case>>,
+    name: &str,
+    attributes: &mut Vec<Attribute>,
+) -> Arc<Case> {
+    let of_case = |attribute: &Attribute| {
+        let key = attribute
+            .key
+            .strip_prefix(key::OF_CASE)
+            .filter(|key| *key != key::ACTIVITY)?;
+        Some(Attribute {
+            key: key.to_owned(),
+            value: attribute.value.clone(),
+        })
+    };
+    let case = cases.get(name).cloned().unwrap_or_else(|| {
+        let case = Arc::new(Case {
+            attributes: attributes.iter().filter_map(of_case).collect(),
+            ..Case::new(name)
+        });
+        cases.insert(name.to_owned(), case.clone());
+        case
+    });
+    attributes
+        .retain(|attribute| of_case(attribute).is_none_or(|own| !case.attributes.contains(&own)));
+    case
 }

@@ -10,12 +10,13 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
-use sojourn_formats::{Format, Mapping, Reader, RowError};
+use sojourn_formats::{Course, Format, ReadSettings, Reader, Row, RowError, Spool, TypeNames};
 use sojourn_journey::marks::{Conditions, Sources};
 use sojourn_paths::{Definition, Event, Log, LogBuilder, Query};
 use sojourn_sdk::{Identifier, Signal};
-use std::collections::HashSet;
-use std::path::Path;
+use std::collections::{BTreeMap, HashSet};
+use std::io;
+use std::path::{Path, PathBuf};
 
 /// What tables that were made of XES call their columns.
 const CASE: &str = "case:concept:name";
@@ -29,6 +30,8 @@ pub(super) struct LeftOut(Vec<Reason>);
 
 struct Reason {
     column: String,
+    /// The message without the values that it quotes.
+    cause: String,
     example: String,
     line: u64,
     events: u64,
@@ -36,11 +39,14 @@ struct Reason {
 
 impl LeftOut {
     pub fn add(&mut self, wrong: RowError, line: u64) {
-        match self.0.iter_mut().find(|r| r.column == wrong.column) {
+        let cause = cause(&wrong.message);
+        let is_same = |r: &&mut Reason| r.column == wrong.column && r.cause == cause;
+        match self.0.iter_mut().find(is_same) {
             Some(reason) => reason.events += 1,
             None => self.0.push(Reason {
                 example: wrong.to_string(),
                 column: wrong.column,
+                cause,
                 line,
                 events: 1,
             }),
@@ -73,6 +79,27 @@ impl LeftOut {
     }
 }
 
+/// The first words of a message, without the value that it quotes and without numbers, so that rows which fail for the
+/// same reason have the same cause.
+fn cause(message: &str) -> String {
+    const WORDS: usize = 6;
+    let mut rest = String::new();
+    let (mut quoted, mut escaped) = (false, false);
+    for c in message.chars() {
+        match c {
+            _ if escaped => escaped = false,
+            '\\' if quoted => escaped = true,
+            '"' => quoted = !quoted,
+            _ if !quoted && !c.is_ascii_digit() => rest.push(c),
+            _ => {}
+        }
+    }
+    rest.split_whitespace()
+        .take(WORDS)
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
 /// What a definition asks of the data of signals.
 pub(super) struct Asked<'a> {
     pub definition: &'a Definition,
@@ -90,9 +117,9 @@ pub(super) enum Called {
     Titles,
 }
 
-/// Reads the events of a file that the query is about.
+/// Reads the events of the files that the query is about.
 pub(super) fn log(
-    path: &Path,
+    files: &[PathBuf],
     query: &Query,
     flags: &MappingArgs,
     called: Called,
@@ -100,59 +127,156 @@ pub(super) fn log(
     output: &mut Output,
 ) -> Result<(Log, LeftOut), CliError> {
     let keys = Keys::new(query);
-    let mut mapping = mapping(path, query, flags, &keys)?;
     let sources = query.variables.iter();
     let sources = Sources::read(sources.map(|(name, text)| (&**name, &**text)));
     let sources = sources.map_err(|why| invalid(&why))?;
-    if asked.is_some() || !query.variables.is_empty() {
-        // which parts of them is only known to the conditions
-        mapping.data = flags.mapping()?.data;
+    let mut inputs = Vec::new();
+    for path in files {
+        let mut mapping = mapping(path, query, flags, &keys)?;
+        if asked.is_some() || !query.variables.is_empty() {
+            // which parts of them is only known to the conditions
+            mapping.data = flags.mapping()?.data;
+        }
+        mapping.keep_types = called == Called::Texts;
+        // Exports often overlap, and a server would count their common rows once.
+        mapping.without_ids = files.len() == 1;
+        inputs.push((path.as_path(), mapping));
     }
-    mapping.keep_types = called == Called::Texts;
-    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
-    let mut reader = Reader::open(path, &mapping)?;
-    let mut log = match &keys.start {
-        Some(_) => LogBuilder::with_start(),
-        None => LogBuilder::default(),
+    let type_names = TypeNames::default();
+    let activities = files
+        .iter()
+        .zip(&inputs)
+        .flat_map(|(path, (_, mapping))| mapping.activities(std::slice::from_ref(path)));
+    type_names.assign_all(activities.collect());
+    for (_, mapping) in &mut inputs {
+        mapping.type_names = type_names.clone();
+    }
+    let has_ids = inputs
+        .iter()
+        .any(|(_, mapping)| mapping.id.is_some() || !mapping.without_ids);
+    let start = || {
+        let mut log = match &keys.start {
+            Some(_) => LogBuilder::with_start(),
+            None => LogBuilder::default(),
+        };
+        log.variables(query.variables.keys().cloned());
+        Loaded {
+            log,
+            left_out: LeftOut::default(),
+            ids: has_ids.then(Ids::default),
+        }
     };
-    log.variables(query.variables.keys().cloned());
-    let mut left_out = LeftOut::default();
-    let mut ids = mapping.id.as_ref().map(|_| Ids::default());
-    while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
-        if let (Some(ids), Ok(signal)) = (&mut ids, &row.signal)
+    let add = |loaded: &mut Loaded, row: Row| {
+        if let (Some(ids), Ok(signal)) = (&mut loaded.ids, &row.signal)
             && !ids.is_new(signal)
         {
-            continue;
+            return;
         }
         let added = row.signal.and_then(|signal| {
-            keys.add(&signal, asked, &mut log)?;
+            keys.add(&signal, asked, &mut loaded.log)?;
             if !query.variables.is_empty() {
-                set(&signal, &sources, &mut log)?;
+                set(&signal, &sources, &mut loaded.log)?;
             }
             Ok(())
         });
         if let Err(wrong) = added {
-            left_out.add(wrong, row.line);
+            loaded.left_out.add(wrong, row.line);
+        }
+    };
+
+    let mut loaded = start();
+    let mut course = Course::default();
+    let mut titles = BTreeMap::new();
+    for (path, mapping) in &inputs {
+        let reader = each_row(path, mapping, |row| {
+            if let Ok(signal) = &row.signal {
+                course.see(signal);
+            }
+            add(&mut loaded, row);
+            Ok(())
+        })?;
+        for note in reader.notes() {
+            output.talk(format_args!("{}: {note}", path.display()));
+        }
+        titles.extend(
+            reader
+                .titles()
+                .map(|(kind, title)| (kind.to_owned(), title.to_owned())),
+        );
+    }
+    if course.is_newest_first() && course.ties() > 0 {
+        if files.iter().all(|path| path.is_file()) {
+            output.talk("the newest rows come first, so events with equal times are read from the bottom up");
+            loaded = start();
+            let mut spool = Spool::new(true);
+            for (path, mapping) in &inputs {
+                each_row(path, mapping, |row| spool.push(0, &row))?;
+            }
+            let failed = |e: io::Error| CliError::no(e.to_string());
+            let mut rows = spool.rows().map_err(failed)?;
+            while let Some(next) = rows.next_row().map_err(failed)? {
+                add(&mut loaded, next.row);
+            }
+        } else {
+            output.talk(
+                "warning: the newest rows come first, so events with equal times may be in reverse order; to correct \
+                 that, pass a file instead of a pipe",
+            );
         }
     }
-    for note in reader.notes() {
-        output.talk(format_args!("{}: {note}", path.display()));
-    }
+
+    let Loaded {
+        mut log,
+        left_out,
+        ids,
+    } = loaded;
     left_out.tell("event", output);
     if let Some(repeated) = ids.map(|ids| ids.repeated).filter(|n| *n > 0) {
         output.talk(format_args!(
             "{repeated} repeat the id of another event and count once"
         ));
     }
-    log.titles(reader.titles());
+    log.titles(
+        titles
+            .iter()
+            .map(|(kind, title)| (kind.as_str(), title.as_str())),
+    );
     if called == Called::Titles {
         log.show_titles();
     }
     let log = log.build();
     if log.events() == 0 {
-        return Err(failed(&"it has no valid events"));
+        let names: Vec<String> = files
+            .iter()
+            .map(|path| path.display().to_string())
+            .collect();
+        return Err(CliError::no(format!(
+            "{}: it has no valid events",
+            names.join(", ")
+        )));
     }
     Ok((log, left_out))
+}
+
+/// A log that is being read.
+struct Loaded {
+    log: LogBuilder,
+    left_out: LeftOut,
+    ids: Option<Ids>,
+}
+
+/// Reads a file to its end, and returns the reader for its notes and titles.
+fn each_row(
+    path: &Path,
+    mapping: &ReadSettings,
+    mut take: impl FnMut(Row) -> io::Result<()>,
+) -> Result<Reader, CliError> {
+    let failed = |e: &dyn std::fmt::Display| CliError::no(format!("{}: {e}", path.display()));
+    let mut reader = mapping.open(path)?;
+    while let Some(row) = reader.next_row().map_err(|e| failed(&e))? {
+        take(row).map_err(|e| failed(&e))?;
+    }
+    Ok(reader)
 }
 
 /// Says what a signal knows of its case.
@@ -227,7 +351,17 @@ impl<'a> Keys<'a> {
             b"" => Map::new(),
             json => serde_json::from_slice(json).unwrap_or_default(),
         };
-        let text = |key: &str| data.get(key).and_then(Value::as_str).unwrap_or_default();
+        let text = |key: &str| {
+            let nested = || {
+                let (first, rest) = key.split_once('.')?;
+                rest.split('.')
+                    .try_fold(data.get(first)?, |value, key| value.get(key))
+            };
+            data.get(key)
+                .or_else(nested)
+                .and_then(Value::as_str)
+                .unwrap_or_default()
+        };
         let mut activity = signal.kind().to_owned();
         let mut transition = "";
         if let Some((key, wanted)) = &self.lifecycle {
@@ -282,9 +416,10 @@ pub(super) fn mapping_of_all(
     path: &Path,
     query: &Query,
     flags: &MappingArgs,
-) -> Result<Mapping, CliError> {
+) -> Result<ReadSettings, CliError> {
     let mut all = mapping(path, query, flags, &Keys::new(query))?;
     all.keep_types = true;
+    all.case_attributes = true;
     all.data = flags.mapping()?.data;
     Ok(all)
 }
@@ -295,13 +430,17 @@ fn mapping(
     query: &Query,
     flags: &MappingArgs,
     keys: &Keys<'_>,
-) -> Result<Mapping, CliError> {
-    let mut mapping = flags.mapping()?;
+) -> Result<ReadSettings, CliError> {
+    let mut mapping = flags.settings()?;
     let columns = &query.columns;
     mapping.without_ids = true;
     mapping.zone.get_or_insert(TimeZone::UTC);
     let format = mapping.format_of(path).map_err(CliError::usage)?;
-    if format == Format::Cloudevents {
+    let has_type = mapping.kind.is_some() || mapping.constant.is_some();
+    if format == Format::Cloudevents
+        && !has_type
+        && (columns.activity.is_none() || mapping.holds_cloud_events(path))
+    {
         if mapping.customer.is_empty() {
             let case = columns.case.as_deref().unwrap_or("subject");
             mapping.customer.push(Identifier::new("case", case));
@@ -312,14 +451,15 @@ fn mapping(
         let case = columns.case.as_deref().unwrap_or(CASE);
         mapping.customer.push(Identifier::new("case", case));
     }
-    if mapping.kind.is_none() && mapping.constant.is_none() {
+    let has_stages = !mapping.stage_columns.is_empty();
+    if !has_type && !has_stages {
         let key = columns.activity.as_ref().or(query.activity_key.as_ref());
         mapping.kind = Some(key.cloned().unwrap_or_else(|| ACTIVITY.to_owned()));
     }
-    if mapping.time.is_none() {
+    if mapping.time.is_none() && !has_stages {
         let mut times = columns.timestamp.iter().cloned();
         mapping.time = Some(times.next().unwrap_or_else(|| TIME.to_owned()));
-        mapping.time_of_day = mapping.time_of_day.or_else(|| times.next());
+        mapping.time_of_day = mapping.time_of_day.take().or_else(|| times.next());
     }
     let start = keys.start.map(|key| format!("{key}:time"));
     let lifecycle = keys.lifecycle.as_ref().map(|(key, _)| (*key).to_owned());

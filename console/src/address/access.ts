@@ -31,6 +31,7 @@ const pageNeeds: Partial<Record<Route["page"], string>> = {
   customers: "executions.read",
   customer: "executions.read",
   enrol: "executions.act",
+  "log-import": "paths.publish",
   tasks: "executions.read",
   catalogue: "signals.read",
   feed: "signals.read",

@@ -31,6 +31,7 @@ const places: WorkspaceRoute[] = [
   { page: "journey", name: "loan", version: 3, show: "time", as: "table", at: "applied", workspace },
   { page: "customers", workspace },
   { page: "customers", search: "city=Paris müller", workspace },
+  { page: "log-import", workspace },
   { page: "enrol", journey: "webinar", workspace },
   { page: "catalogue", type: "shop.order.paid", workspace },
   { page: "feed", type: "shop.", customer: "ada@", workspace },

@@ -138,6 +138,7 @@ export type Route =
   | { page: "batches"; number?: number }
   | { page: "customers"; search?: string }
   | { page: "enrol"; journey?: string }
+  | { page: "log-import" }
   | { page: "customer"; customer: Identifier; kinds?: Kind; source?: string; journey?: string }
   // `mine`: those of the user of this browser
   | { page: "tasks"; queue?: string; mine?: boolean }
@@ -220,6 +221,8 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     }
     case "customers":
       return ["/customers", pairsOf({ [searchKey]: place.search })];
+    case "log-import":
+      return ["/paths/import", []];
     case "enrol":
       return ["/customers/enrol", pairsOf({ journey: place.journey })];
     case "catalogue":
@@ -410,6 +413,7 @@ function known(path: string[], taker: Taker): Route | undefined {
       journey: taker.text("journey"),
     };
   }
+  if (first === "paths" && second === "import") return { page: "log-import" };
   if (first === "customers" && second === "enrol") return { page: "enrol", journey: taker.text("journey") };
   if (first === "signals" && second === "types") return { page: "catalogue", type: taker.text("type") };
   if (first === "signals" && second === "live")

@@ -35,7 +35,7 @@ const entries: Entry[] = [
     to: { page: "paths" },
     words: "Path Finder",
     icon: "paths",
-    pages: ["paths", "definitions", "definition"],
+    pages: ["paths", "definitions", "definition", "log-import"],
     has: (place) => !isAnalytics(place),
   },
   {

@@ -181,7 +181,7 @@ pub(super) fn text_warning(table: &Table, column: usize) -> Option<String> {
 }
 
 /// `First Name`, `firstName` and `FIRST-NAME` all become `first_name`.
-fn snake_case(heading: &str) -> String {
+pub(crate) fn snake_case(heading: &str) -> String {
     let mut spaced = String::new();
     let mut after_lowercase = false;
     for c in heading.chars() {

@@ -5,15 +5,18 @@ use super::email_address;
 use super::propose::names_a_person;
 use crate::header::{SEPARATORS, named_separator};
 use crate::quotes::Quotes;
+use crate::unpack::Options;
 use crate::{cells, mapping, open};
 use csv::ByteRecord;
-use std::io::{Cursor, Read};
+use std::io::Read;
 use std::sync::OnceLock;
 
 /// Limits on the text after decoding, its rows and its columns.
 const TEXT_BYTES: u64 = 16 << 20;
 const ROWS: usize = 100_000;
 const COLUMNS: usize = 256;
+/// The rows that [`first_rows`] returns.
+const SAMPLE_ROWS: usize = 1_000;
 /// The rows that are searched for the header.
 const PREAMBLE: usize = 20;
 
@@ -74,11 +77,7 @@ impl Early {
 impl Table {
     pub fn read(bytes: Vec<u8>, encoding: &str) -> Result<Table, String> {
         let (text, mut notes) = decode(bytes, encoding)?;
-        let first_line = text.split_inclusive('\n').next().unwrap_or_default();
-        let (separator, start) = match named_separator(first_line.as_bytes()) {
-            Some(separator) => (separator, first_line.len()),
-            None => (detect_separator(&text), 0),
-        };
+        let (separator, start) = separator(&text);
         let early = early_rows(&text, start, separator);
         let first = first_row(&early).ok_or("it is empty")?;
         let has_header = first.addresses() == 0;
@@ -131,7 +130,8 @@ fn decode(bytes: Vec<u8>, encoding: &str) -> Result<(String, Vec<String>), Strin
         "" => None,
         name => Some(mapping::encoding(name)?),
     };
-    let opened = open::wrap(Cursor::new(bytes), None, encoding).map_err(|e| e.to_string())?;
+    let opened =
+        open::from_bytes(bytes.into(), encoding, &Options::upload()).map_err(|e| e.to_string())?;
     let mut text = String::new();
     let read = opened.reader.take(TEXT_BYTES + 1).read_to_string(&mut text);
     if read.map_err(|e| e.to_string())? as u64 > TEXT_BYTES {
@@ -144,11 +144,40 @@ fn decode(bytes: Vec<u8>, encoding: &str) -> Result<(String, Vec<String>), Strin
             .filter(|_| note.contains("--encoding"))
         {
             Some((fact, _)) => format!("{fact}; if letters look wrong, save the file as UTF-8"),
-            None => note,
+            None => note.replace(
+                "choose another with --sheet",
+                "to read another, move it to the front",
+            ),
         }
     });
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     Ok((text, notes.collect()))
+}
+
+/// The header and the first rows of any table, from the start of its text.
+pub(crate) fn first_rows(text: &str) -> Vec<Vec<String>> {
+    let (separator, start) = separator(text);
+    let early = early_rows(text, start, separator);
+    let Some(header) = first_row(&early) else {
+        return Vec::new();
+    };
+    let records = reader(separator).from_reader(&text.as_bytes()[header.offset..]);
+    let rows = records.into_byte_records().flatten().map(|record| {
+        let cells = record.iter().take(header.cells.len());
+        cells
+            .map(|cell| cells::text(cell).unwrap_or_default().into_owned())
+            .collect()
+    });
+    rows.take(SAMPLE_ROWS).collect()
+}
+
+/// The separator, and the offset of the text after the line that names it, if there is one.
+fn separator(text: &str) -> (u8, usize) {
+    let first_line = text.split_inclusive('\n').next().unwrap_or_default();
+    match named_separator(first_line.as_bytes()) {
+        Some(separator) => (separator, first_line.len()),
+        None => (detect_separator(text), 0),
+    }
 }
 
 /// The right separator leaves addresses in cells of their own, and gives most rows the same width.

@@ -3,8 +3,7 @@
 use super::definition::{Choice, Data, Definition, REQUEST_NAMES, Reply, Suppress, Verify};
 use super::request::Request;
 use super::{EVENTS, Event, Items, Skip, Unreadable, composite_id, form, not_json, read_time};
-use crate::names::{self, Types};
-use crate::notes::Notes;
+use crate::names;
 use crate::{json, numbers};
 use sojourn_journey::expr::{Base, Expression, Miss};
 use sojourn_journey::value::Value;
@@ -333,8 +332,7 @@ impl Definition {
         fallback_id: String,
     ) -> Result<Event, String> {
         let kind = scalar("type", &reader.required("type", &self.kind)?)?;
-        let kind = Types::new(Notes::default())
-            .name("type", kind)
+        let kind = names::live_type("type", kind)
             .map_err(|error| error.in_body().replace("--type-prefix ", ""))?;
         let id = self.id(reader, &kind)?;
         let time = self.time(reader)?;

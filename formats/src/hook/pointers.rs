@@ -2,8 +2,7 @@
 
 use super::request::{Request, elements};
 use super::{Event, Items, Skip, Unreadable, composite_id, not_json, read_time};
-use crate::names::{self, Types};
-use crate::notes::Notes;
+use crate::names;
 use crate::{RowError, identifiers, json};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
@@ -126,7 +125,7 @@ fn signal(
         "" => hook.r#type.clone(),
         at => {
             let written = format!("{}{}", hook.r#type, text(body, at, "the type")?);
-            Types::new(Notes::default()).name(at, written)?
+            names::live_type(at, written)?
         }
     };
     let identifiers = identifiers::filled(

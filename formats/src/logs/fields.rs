@@ -1,11 +1,12 @@
 //! Selects and converts the attributes that become signal data.
 
-use crate::RowError;
 use crate::header::{FORMS, Form};
 use crate::mapping::Mapping;
 use crate::notes::Notes;
 use crate::values::{self, composed, quoted, shortened};
-use sojourn_paths::read::{Event, Kind, Value};
+use crate::{ReadSettings, RowError};
+use sojourn_paths::read::{Event, Kind, Value, key};
+use std::borrow::Cow;
 use std::cell::Cell;
 
 pub(super) enum Fields {
@@ -74,7 +75,11 @@ impl Fields {
     }
 
     /// The object of these attributes; what says nothing is left out.
-    pub fn object(&self, event: &Event, mapping: &Mapping) -> Result<Option<Vec<u8>>, RowError> {
+    pub fn object(
+        &self,
+        event: &Event,
+        mapping: &ReadSettings,
+    ) -> Result<Option<Vec<u8>>, RowError> {
         let mut object = Object::default();
         match self {
             Fields::Chosen(fields) => {
@@ -92,7 +97,15 @@ impl Fields {
                         continue;
                     }
                     let form = mapping.data_json.contains(name).then_some(Form::Json);
-                    object.add(name, json(mapping, name, form, value)?);
+                    object.add(name.as_str(), json(mapping, name, form, value)?);
+                }
+                let case = event.case.iter().filter(|_| mapping.case_attributes);
+                for attribute in case.flat_map(|case| &case.attributes) {
+                    let name = format!("{}{}", key::OF_CASE, attribute.key);
+                    if !names.contains(&name) && !object.keys.iter().any(|key| *key == name) {
+                        let value = json(mapping, &name, None, &attribute.value)?;
+                        object.add(name, value);
+                    }
                 }
             }
         }
@@ -113,13 +126,13 @@ impl Fields {
 
 /// The value in this form, or in that of the file.
 fn json(
-    mapping: &Mapping,
+    mapping: &ReadSettings,
     name: &str,
     form: Option<Form>,
     value: &Value,
 ) -> Result<Option<String>, RowError> {
     let text = composed(value.text.trim());
-    if text.is_empty() {
+    if mapping.is_missing(&text) {
         return Ok(None);
     }
     let form = match (form, value.kind) {
@@ -132,23 +145,24 @@ fn json(
                 .map_err(|e| RowError::new(name, format!("{} {e}", shortened(&text))));
         }
     };
-    values::json(mapping, name, &text, form, false).map(Some)
+    values::json(mapping, name, &text, form, false)
 }
 
 /// An object that is written key by key.
 #[derive(Default)]
 struct Object<'a> {
     json: Vec<u8>,
-    keys: Vec<&'a str>,
+    keys: Vec<Cow<'a, str>>,
 }
 
 impl<'a> Object<'a> {
-    fn add(&mut self, key: &'a str, value: Option<String>) {
+    fn add(&mut self, key: impl Into<Cow<'a, str>>, value: Option<String>) {
         let Some(value) = value else { return };
-        self.keys.push(key);
+        let key = key.into();
         self.json
             .push(if self.json.is_empty() { b'{' } else { b',' });
-        self.json.extend_from_slice(quoted(key).as_bytes());
+        self.json.extend_from_slice(quoted(&key).as_bytes());
+        self.keys.push(key);
         self.json.push(b':');
         self.json.extend_from_slice(value.as_bytes());
     }
@@ -160,7 +174,7 @@ impl<'a> Object<'a> {
         self.keys.sort_unstable();
         if let Some(two) = self.keys.windows(2).find(|two| two[0] == two[1]) {
             return Err(RowError::new(
-                two[0],
+                &*two[0],
                 "two attributes have this name, and one of them would be lost; choose the attributes with --data",
             ));
         }

@@ -2,23 +2,22 @@
 
 use crate::OpenError;
 use crate::open::{self, Opened};
-use encoding_rs::{Encoding, UTF_8};
+use crate::unpack::Options;
+use encoding_rs::UTF_8;
 use sojourn_paths::read::Objects;
 use std::io::{self, BufReader, Seek as _};
-use std::path::Path;
 
-/// Reads a log's objects, and returns them with the log rewound to its start. If `file` is `None`, the log cannot be
-/// reopened, so it is copied to a temporary file.
+/// Reads a log's objects, and returns them with the log rewound to its start. If the log cannot be reopened,
+/// it is copied to a temporary file.
 pub fn objects(
     mut opened: Opened,
-    file: Option<&Path>,
-    encoding: Option<&'static Encoding>,
+    reopen: Option<&dyn Fn() -> io::Result<Opened>>,
 ) -> Result<(Objects, Opened), OpenError> {
     let unreadable = |e: io::Error| OpenError::File(e.to_string());
     let read = |reader| Objects::read(reader).map_err(|e| OpenError::File(e.to_string()));
-    if let Some(path) = file {
+    if let Some(reopen) = reopen {
         let objects = read(opened.reader)?;
-        return Ok((objects, open::open(path, encoding).map_err(unreadable)?));
+        return Ok((objects, reopen().map_err(unreadable)?));
     }
     let mut copied = || -> io::Result<_> {
         let mut copy = tempfile::tempfile()?;
@@ -30,7 +29,8 @@ pub fn objects(
     let same = copy.try_clone().map_err(unreadable)?;
     let objects = read(Box::new(BufReader::new(same)))?;
     copy.rewind().map_err(unreadable)?;
-    let again = open::wrap(copy, Some(size), Some(UTF_8)).map_err(unreadable)?;
+    let again =
+        open::from_seekable(copy, size, Some(UTF_8), &Options::default()).map_err(unreadable)?;
     let notes = opened.notes;
     Ok((objects, Opened { notes, ..again }))
 }

@@ -305,7 +305,6 @@ fn columns_of_numbers_are_numbers_and_never_others() {
         ("many", None, ',', "is not a number"),
         ("12 kg", None, ',', "is not a number"),
         ("-", None, ',', "is not a number"),
-        ("NaN", None, ',', "is not a number"),
         ("89314404000000000015", None, ',', "omit :number"),
     ] {
         let found = read(cell, decimals, separator);
@@ -434,16 +433,19 @@ fn types_are_names_that_journeys_can_write() {
             Err(e) => e.message,
         });
     }
-    // the fourth would be the second
+    assert_eq!(found[..3], ["Creer_l_amende", "send_2", "Send_2"]);
     assert_eq!(
-        found[..5],
-        ["Creer_l_amende", "send_2", "Send_2", "send 2", "отправить"]
+        found[3..],
+        [
+            "send_2_76078c0432",
+            "activity_32189e2472",
+            "customer_created_0e8aec782e"
+        ]
     );
-    assert!(found[5].contains("--type-prefix shop."), "{found:?}");
     assert_eq!(
         reader.notes()[0],
         "signal types cannot contain spaces or special characters: \"Créer l'amende\" is Creer_l_amende, \"send (2)\" is \
-         send_2, \"Send 2\" is Send_2"
+         send_2, \"Send 2\" is Send_2, \"отправить\" is activity_32189e2472"
     );
 }
 

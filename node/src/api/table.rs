@@ -24,6 +24,7 @@ use super::cluster::ClusterService;
 use super::customers::CustomersService;
 use super::dashboards::DashboardsService;
 use super::dispatch::{self, rpcs};
+use super::event_logs::EventLogsService;
 use super::executions::ExecutionsService;
 use super::experiments::ExperimentsService;
 use super::exports::{self, ExportsService};
@@ -129,6 +130,10 @@ rpcs! {
         Run => DashboardsService::run, Receiver, PathsRead;
         Send => DashboardsService::send, Receiver, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
         Schedule => DashboardsService::schedule, CatalogOwner, ReportsWrite, needs Dashboards, limit SMALL_MESSAGE_BYTES;
+    }
+    eventlogs: EventLogsService {
+        Preview => EventLogsService::preview, Receiver, PathsPublish;
+        Convert => EventLogsService::convert, Receiver, PathsPublish, needs HistoryImport;
     }
     executions: ExecutionsService {
         Get => ExecutionsService::get, Receiver, ExecutionsRead;

@@ -113,7 +113,7 @@ impl LogBuilder {
     }
 
     /// Sets the titles of signal types. Queries may use them, and path definitions show them. A title is ignored if two
-    /// types have it, or if it is the name of another type.
+    /// types have it, or if another type is shown under that name.
     pub fn titles<'a>(&mut self, titles: impl IntoIterator<Item = (&'a str, &'a str)>) {
         self.activities.add_titles(titles);
     }

@@ -42,8 +42,17 @@ impl Activities {
                 numbers.push(*number);
             }
         }
+        // An activity that is shown under a title leaves its own name free for another.
+        let renamed = found.iter().filter(|(title, numbers)| {
+            numbers.len() == 1 && !self.numbers.contains_key(title.as_str())
+        });
+        let renamed: Vec<Activity> = renamed.map(|(_, numbers)| numbers[0]).collect();
         for (title, numbers) in found {
-            if let ([number], false) = (&numbers[..], self.numbers.contains_key(&*title)) {
+            let is_taken = self
+                .numbers
+                .get(&*title)
+                .is_some_and(|other| !renamed.contains(other));
+            if let ([number], false) = (&numbers[..], is_taken) {
                 self.alias(*number, &title);
             }
         }

@@ -55,6 +55,15 @@ impl Outline {
         self.format
     }
 
+    /// The names of a table's columns, in their order.
+    pub fn column_names(&self) -> Vec<&str> {
+        let mut names = vec![""; self.columns.len()];
+        for (name, at) in &self.columns {
+            names[*at] = name;
+        }
+        names
+    }
+
     /// Looks at an event. All that will be written have to be seen, unless the format is XES.
     pub fn see(&mut self, event: &Event) {
         match self.format {

@@ -140,8 +140,8 @@ function Form({
             <TextField
               label="CSV file"
               type="file"
-              accept=".csv,.tsv,.txt,text/*"
-              hint="One person per row, up to 100,000 rows and 8 MiB."
+              accept=".csv,.tsv,.txt,.xlsx,.parquet,.gz,.xz,.zip,text/*"
+              hint="Or an Excel or Parquet file. One person per row, up to 100,000 rows and 8 MiB."
               error={upload?.error ?? errors.file}
               onChange={({ target }) => {
                 const [chosen] = target.files ?? [];

@@ -174,6 +174,7 @@ function New({ rows, close }: { rows: readonly Row[]; close: () => void }) {
 }
 
 export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRoute, { page: "definitions" }> }) {
+  const canImport = useCan("paths.publish");
   const { workspace } = place;
   const read = usePathDefinitions(workspace);
   const definitions = read.data?.definitions ?? [];
@@ -255,6 +256,11 @@ export default function DefinitionsPage({ place }: { place: Extract<WorkspaceRou
       beside={rows.length > 0 && many(rows.length, "definition")}
       actions={
         <>
+          {canImport && (
+            <Link to={{ page: "log-import" }} className={buttonClass()}>
+              Import event log
+            </Link>
+          )}
           <Button needs="paths.draft" look="primary" onClick={() => setCreating(true)}>
             New definition…
           </Button>

@@ -1,0 +1,208 @@
+// Imports an event log for Path Finder. The server reads the file and proposes which columns to use.
+import { create } from "@bufbuild/protobuf";
+import { useState } from "react";
+import { usePermissions, type WorkspaceRoute } from "../../address";
+import { AsCommand, Button, Notice, Page, Panel, Quiet, TextField, TroubleBox, Waiting } from "../../components";
+import { newId } from "../../words/ids";
+import { bytes, many } from "../../words/numbers";
+import { quoted } from "../../words/shell";
+import { zoneName } from "../../words/times";
+import { call, useAnswer, useSettled } from "../../api";
+import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/event-logs";
+import style from "./log-import.module.css";
+import { MappingForm, type Shape } from "./mapping";
+import { definitionName, inOwnWords } from "./messages";
+import { FirstEvents, Rejections } from "./preview";
+import { Run } from "./run";
+import { timeout } from "./send";
+
+const mostBytes = 15 * 1024 * 1024;
+const extensions = ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
+
+interface Upload {
+  id: string;
+  name: string;
+  content?: Uint8Array;
+  error?: string;
+}
+
+async function load(file: File): Promise<Upload> {
+  const upload = { id: newId(), name: file.name };
+  if (file.size > mostBytes)
+    return { ...upload, error: `This file is ${bytes(file.size)}. Compress it, or import it from the command line.` };
+  try {
+    return { ...upload, content: new Uint8Array(await file.arrayBuffer()) };
+  } catch {
+    return { ...upload, error: "The file could not be read. Select it again." };
+  }
+}
+
+/** The command that does the same, for files that are too large or arrive regularly. */
+function command(file: string, mapping: EventLogMapping, definition: string, hasOwnFields: boolean): string {
+  const isEvents = mapping.stageColumns.length === 0 && !hasOwnFields;
+  const flags = [
+    ["sheet", mapping.sheet],
+    ["encoding", mapping.encoding],
+    ["object-type", mapping.objectType],
+    ["customer", `${mapping.identifier}=${mapping.customer}`],
+    ["type", isEvents ? mapping.activity : ""],
+    ["time", isEvents ? mapping.time : ""],
+    ["time-of-day", isEvents ? mapping.timeOfDay : ""],
+    ...mapping.stageColumns.map((stage) => ["stage-column", stage] as const),
+    ["id", hasOwnFields ? "" : mapping.id],
+    ["time-zone", mapping.timeZone],
+    ["date-order", mapping.dateOrder],
+    ["missing", mapping.missing.join(",")],
+    ["paths", definition],
+  ] as const;
+  const given = flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${quoted(value)}`);
+  return `sojourn signal import ${quoted(file)} --history ${given.join(" ")}`;
+}
+
+interface Choices {
+  mapping: EventLogMapping;
+  /** Whether the server is to choose the columns. */
+  propose: boolean;
+  /** Set once the user has chosen one. */
+  shape?: Shape;
+}
+
+function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upload; setBusy: (is: boolean) => void }) {
+  const can = usePermissions();
+  const [choices, setChoices] = useState<Choices>(() => ({
+    mapping: create(EventLogMappingSchema, { timeZone: zoneName() }),
+    propose: true,
+  }));
+  const [definition, setDefinition] = useState(() => definitionName(upload.name));
+  const [isRunning, setRunning] = useState(false);
+  const file = { workspace, file: upload.content, fileName: upload.name, definition };
+  const forServer = (mapping: EventLogMapping, shape?: Shape): EventLogMapping => ({
+    ...mapping,
+    stageColumns: shape === "events" ? [] : mapping.stageColumns,
+    missing: mapping.missing.map((value) => value.trim()).filter((value) => value !== ""),
+  });
+
+  const wanted = JSON.stringify([choices, definition]);
+  const isSettled = useSettled(wanted, 300) === wanted;
+  const request = { ...file, mapping: forServer(choices.mapping, choices.shape), propose: choices.propose };
+  const read = useAnswer(
+    ["event-log", upload.id, wanted],
+    async (signal) => ({ wanted, preview: await call(EventLogs.method.preview, request, signal, timeout) }),
+    { every: false, keep: 2, when: isSettled && !isRunning },
+  );
+  const preview = read.data?.preview;
+  const isCurrent = read.data?.wanted === wanted;
+  if (!preview)
+    return read.trouble ? (
+      <TroubleBox trouble={read.trouble} again={read.again} />
+    ) : (
+      <Waiting what="Reading the file" />
+    );
+
+  const { sheet, encoding } = isCurrent ? (preview.mapping ?? choices.mapping) : choices.mapping;
+  const mapping = choices.propose ? { ...(preview.mapping ?? choices.mapping), sheet, encoding } : choices.mapping;
+  const shape = choices.shape ?? (mapping.stageColumns.length > 0 ? "stages" : "events");
+  const change = (changed: Partial<EventLogMapping>, propose = false) =>
+    setChoices({ mapping: { ...mapping, ...changed }, propose, shape: propose ? undefined : shape });
+  const setShape = (next: Shape) => {
+    const all = preview.columns.map(({ stage }) => stage).filter((stage) => stage !== "");
+    const stageColumns = mapping.stageColumns.length > 0 ? mapping.stageColumns : all;
+    setChoices({ mapping: { ...mapping, stageColumns }, propose: false, shape: next });
+  };
+  const run = (is: boolean) => {
+    setRunning(is);
+    setBusy(is);
+  };
+  const chosen = forServer(mapping, shape);
+  if (isRunning) return <Run request={{ ...file, mapping: chosen }} back={() => run(false)} />;
+
+  const lacksStages = shape === "stages" && mapping.stageColumns.length === 0;
+  const problem = lacksStages ? "choose at least one stage" : preview.problem;
+  const lacking = ["signals.send", ...(preview.titles.length > 0 ? ["signals.define"] : [])].find((one) => !can(one));
+  const isReady = isCurrent && problem === "" && preview.definitionProblem === "" && preview.events > 0n;
+  return (
+    <>
+      {(preview.columns.length > 0 ||
+        preview.sheets.length > 1 ||
+        problem.includes("--encoding") ||
+        encoding !== "") && (
+        <Panel title="Columns">
+          <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
+        </Panel>
+      )}
+      {read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />}
+      {problem === "" ? (
+        <>
+          {preview.notes
+            .filter((note) => !note.startsWith("signal types cannot"))
+            .map((note) => (
+              <Notice key={note} tone="warn">
+                {inOwnWords(note)}
+              </Notice>
+            ))}
+          {preview.events > 0n && <FirstEvents preview={preview} />}
+          {preview.events + preview.rejected === 0n && <Notice tone="bad">The file has no events.</Notice>}
+          <Rejections preview={preview} most={5} />
+          <Panel title="Import">
+            <div className={style.stack}>
+              <div className={style.fields}>
+                <TextField
+                  label="Path definition"
+                  hint={
+                    preview.definitionExists
+                      ? "This definition exists, and the events will be added to it."
+                      : "Path Finder lists the log under this name."
+                  }
+                  error={preview.definitionProblem === "" ? undefined : inOwnWords(preview.definitionProblem)}
+                  value={definition}
+                  onChange={({ target }) => setDefinition(target.value)}
+                />
+              </div>
+              <div className={style.buttons}>
+                <Button look="primary" needs={lacking} disabled={!isReady} onClick={() => run(true)}>
+                  Import {many(Number(preview.events), "event")}
+                </Button>
+                <Quiet>
+                  Events are imported as history: journeys that use them catch up, and send nothing for the past.
+                </Quiet>
+              </div>
+            </div>
+          </Panel>
+          <AsCommand>{command(upload.name, chosen, definition, preview.format === "cloudevents")}</AsCommand>
+        </>
+      ) : (
+        <Notice tone="bad">
+          {preview.format === "" && "This file cannot be read. "}
+          {inOwnWords(problem)}
+        </Notice>
+      )}
+    </>
+  );
+}
+
+export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute, { page: "log-import" }> }) {
+  const [upload, setUpload] = useState<Upload>();
+  const [isBusy, setBusy] = useState(false);
+  return (
+    <Page title="Import an event log" named="Import an event log" beside="Analyse past events in Path Finder">
+      {/* Hidden rather than removed, so that the file input keeps its file. */}
+      <div className={style.stack} hidden={isBusy}>
+        <Panel title="File">
+          <TextField
+            label="Event log"
+            type="file"
+            accept={extensions}
+            hint="CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed. Up to 15 MiB and 500,000 events."
+            error={upload?.error}
+            onChange={({ target }) => {
+              const [chosen] = target.files ?? [];
+              if (chosen) void load(chosen).then(setUpload);
+              else setUpload(undefined);
+            }}
+          />
+        </Panel>
+      </div>
+      {upload?.content && <Import key={upload.id} workspace={place.workspace} upload={upload} setBusy={setBusy} />}
+    </Page>
+  );
+}

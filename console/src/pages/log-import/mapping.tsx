@@ -1,0 +1,151 @@
+// The form that says which columns of a file hold the customer, the activity and the time.
+import { Check, Choice, SelectField, TextField } from "../../components";
+import { TimeZoneField } from "../../components/time-zone-field";
+import type { EventLogMapping, EventLogPreview } from "../../api/event-logs";
+import style from "./log-import.module.css";
+
+export type Shape = "events" | "stages";
+
+const shapes = [
+  ["events", "One row per event"],
+  ["stages", "A date column per stage"],
+] as const;
+
+interface Props {
+  preview: EventLogPreview;
+  mapping: EventLogMapping;
+  shape: Shape;
+  setShape: (shape: Shape) => void;
+  /** `propose`: the change affects which columns there are, so the server should choose them again. */
+  change: (changed: Partial<EventLogMapping>, propose?: boolean) => void;
+}
+
+type ColumnKey = "customer" | "activity" | "time" | "timeOfDay" | "id";
+
+export function MappingForm({ preview, mapping, shape, setShape, change }: Props) {
+  const { columns, format, sheets } = preview;
+  const stages = columns.filter(({ stage }) => stage !== "");
+  const hasOwnFields = format === "cloudevents";
+  const isText = format !== "xes" && format !== "ocel";
+  const mentionsEncoding = [preview.problem, ...preview.notes].some((text) => text.includes("--encoding"));
+
+  const column = (key: ColumnKey, label: string, none?: string) => (
+    <SelectField
+      label={label}
+      hint={columns.find(({ name }) => name === mapping[key])?.samples.join(" · ")}
+      value={mapping[key]}
+      onChange={({ target }) => change({ [key]: target.value })}
+    >
+      <option value="" disabled={none === undefined}>
+        {none ?? "Choose a column"}
+      </option>
+      {columns.map(({ name }) => (
+        <option key={name} value={name}>
+          {name}
+        </option>
+      ))}
+    </SelectField>
+  );
+  const toggle = (toggled: string, isOn: boolean) => {
+    const isChosen = (stage: string) => (stage === toggled ? isOn : mapping.stageColumns.includes(stage));
+    change({ stageColumns: stages.map(({ stage }) => stage).filter(isChosen) });
+  };
+
+  return (
+    <div className={style.stack}>
+      {stages.length > 1 && (
+        <div>
+          <Choice label="Layout of the file" value={shape} options={shapes} choose={setShape} />
+        </div>
+      )}
+      <div className={style.fields}>
+        {sheets.length > 1 && (
+          <SelectField
+            label="Sheet or file"
+            value={mapping.sheet}
+            onChange={({ target }) => change({ sheet: target.value }, true)}
+          >
+            <option value="">Automatic</option>
+            {sheets.map((sheet) => (
+              <option key={sheet} value={sheet}>
+                {sheet}
+              </option>
+            ))}
+          </SelectField>
+        )}
+        {(mentionsEncoding || mapping.encoding !== "") && (
+          <TextField
+            label="Encoding"
+            hint="Such as windows-1250 or shift_jis."
+            value={mapping.encoding}
+            onChange={({ target }) => change({ encoding: target.value }, true)}
+          />
+        )}
+        {format === "ocel" && (
+          <TextField
+            label="Object type"
+            hint="Objects of this type are the customers."
+            value={mapping.objectType}
+            onChange={({ target }) => change({ objectType: target.value })}
+          />
+        )}
+        {columns.length > 0 && column("customer", "Customer")}
+        {columns.length > 0 && shape === "events" && !hasOwnFields && (
+          <>
+            {column("activity", "Activity")}
+            {column("time", "Time")}
+            {isText && column("timeOfDay", "Time of day", "In the time column")}
+          </>
+        )}
+      </div>
+      {shape === "stages" && (
+        <fieldset className={style.stages}>
+          <legend>Stages</legend>
+          {stages.map(({ name, stage, samples }) => (
+            <Check
+              key={name}
+              label={name}
+              hint={samples[0]}
+              checked={mapping.stageColumns.includes(stage)}
+              onChange={({ target }) => toggle(stage, target.checked)}
+            />
+          ))}
+        </fieldset>
+      )}
+      {columns.length > 0 && (
+        <div className={style.fields}>
+          <TextField
+            label="Identifier name"
+            hint="Use the name that your other signals use, such as email."
+            value={mapping.identifier}
+            onChange={({ target }) => change({ identifier: target.value })}
+          />
+          <TimeZoneField
+            hint="For times without an offset."
+            value={mapping.timeZone}
+            onChange={({ target }) => change({ timeZone: target.value })}
+          />
+          {isText && (
+            <SelectField
+              label="Date order"
+              hint="For dates such as 05/03/2026."
+              value={mapping.dateOrder}
+              onChange={({ target }) => change({ dateOrder: target.value })}
+            >
+              <option value="">Not set</option>
+              <option value="day">Day first</option>
+              <option value="month">Month first</option>
+            </SelectField>
+          )}
+          <TextField
+            label="Missing values"
+            hint="Separated by commas, such as NULL,(not set)."
+            value={mapping.missing.join(",")}
+            onChange={({ target }) => change({ missing: target.value === "" ? [] : target.value.split(",") })}
+          />
+          {!hasOwnFields && column("id", shape === "stages" ? "Row ID" : "Event ID", "Derive from the content")}
+        </div>
+      )}
+    </div>
+  );
+}

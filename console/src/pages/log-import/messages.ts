@@ -1,0 +1,25 @@
+// The file reader's messages name command-line flags. On this page, they should name its fields.
+import { sentence } from "../../words/states";
+
+const advice: [RegExp, string][] = [
+  [/use --date-order day or --date-order month/, "choose the date order"],
+  [/use --date-order (day|month)/, "set the date order to $1 first"],
+  [/check --date-order.*/, "check the date order"],
+  [/use --missing '(.*)'$/, "enter “$1” under Missing values"],
+  [/ with --(sheet|entry)$/, " under Sheet or file"],
+  [/ with --object-type$/, " under Object type"],
+  [/ with --encoding/, " under Encoding"],
+  [/, unless you add a prefix such as --type-prefix shop\./, ""],
+  [/, or choose the columns with --data/, ""],
+  [/--time-zone/, "the time zone"],
+];
+
+export const inOwnWords = (message: string) =>
+  sentence(advice.reduce((text, [flag, field]) => text.replace(flag, field), message));
+
+/** A name for the path definition, from the name of the file. */
+export function definitionName(file: string): string {
+  const stem = file.replace(/\..*/, "").normalize("NFD").replaceAll(/\p{M}/gu, "").toLowerCase();
+  const name = stem.replaceAll(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+/, "");
+  return name.slice(0, 32).replace(/_$/, "") || "imported";
+}

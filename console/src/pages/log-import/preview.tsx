@@ -1,0 +1,61 @@
+// The first events of a file, and the rows that cannot be imported.
+import { type Column, Panel, Quiet, Table } from "../../components";
+import { many, number } from "../../words/numbers";
+import type { EventLogPreview, EventLogRejection } from "../../api/event-logs";
+import { inOwnWords } from "./messages";
+
+interface Event {
+  index: number;
+  customer: string;
+  activity: string;
+  time: string;
+}
+
+const eventColumns: Column<Event>[] = [
+  { key: "customer", title: "Customer", main: true, render: ({ customer }) => customer },
+  { key: "activity", title: "Activity", render: ({ activity }) => activity },
+  { key: "time", title: "Time", render: ({ time }) => time },
+];
+
+export function FirstEvents({ preview }: { preview: EventLogPreview }) {
+  const titles = new Map(preview.titles.map(({ type, title }) => [type, title]));
+  // The month is spelled out, so that a wrong date order is easy to see.
+  const timeZone = preview.mapping?.timeZone || "UTC";
+  const times = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium", timeZone });
+  const events = preview.firstEvents.map(({ identifiers, type, time }, index) => ({
+    index,
+    customer: identifiers[0]?.value ?? "",
+    activity: titles.get(type) ?? type,
+    time: times.format(Number(time) / 1000),
+  }));
+  const counts = [
+    many(Number(preview.events), "event"),
+    many(Number(preview.customers), "customer"),
+    many(preview.types.length, "activity", "activities"),
+  ];
+  return (
+    <Panel title="First events" beside={<Quiet>{counts.join(" · ")}</Quiet>} flush>
+      <Table caption="First events" columns={eventColumns} rows={events} keyOf={({ index }) => String(index)} />
+    </Panel>
+  );
+}
+
+const rejectionColumns: Column<EventLogRejection & { index: number }>[] = [
+  { key: "line", title: "Line", number: true, render: ({ line }) => number(line) },
+  { key: "reason", title: "Reason", main: true, render: ({ reason }) => inOwnWords(reason) },
+];
+
+export function Rejections({ preview, most = Infinity }: { preview: EventLogPreview; most?: number }) {
+  const rows = preview.rejections.slice(0, most).map((row, index) => ({ ...row, index }));
+  if (rows.length === 0) return null;
+  const total = Number(preview.rejected);
+  return (
+    <Panel
+      title={`${many(total, "row")} left out`}
+      beside={total > rows.length && <Quiet>Showing the first {rows.length}</Quiet>}
+      flush
+    >
+      <Table caption="Rows left out" columns={rejectionColumns} rows={rows} keyOf={({ index }) => String(index)} />
+    </Panel>
+  );
+}

@@ -1,0 +1,127 @@
+// Runs an import, and shows its progress and its result.
+import { useEffect, useEffectEvent, useRef, useState } from "react";
+import { Link } from "../../address";
+import { Button, buttonClass, Notice, Panel, TroubleBox } from "../../components";
+import type { ApiError } from "../../words/api-error";
+import { many, number } from "../../words/numbers";
+import { refreshAll, toApiError } from "../../api";
+import type { EventLogPreview } from "../../api/event-logs";
+import style from "./log-import.module.css";
+import { Rejections } from "./preview";
+import { convert, type LogRequest, prepare, send, type Totals } from "./send";
+
+interface State {
+  phase: "running" | "stopped" | "finished";
+  totals: Totals;
+  preview?: EventLogPreview;
+  /** The batches that are still to be sent, once the file has been converted. */
+  batches?: Uint8Array[];
+  trouble?: ApiError;
+}
+
+const initial: State = { phase: "running", totals: { imported: 0, duplicates: 0, refused: 0 } };
+
+function useImport(request: LogRequest) {
+  const [state, setState] = useState(initial);
+  const running = useRef<AbortController>(undefined);
+
+  const run = async () => {
+    running.current?.abort();
+    const controller = new AbortController();
+    running.current = controller;
+    const { signal } = controller;
+    let { totals, preview, batches } = state;
+    const update = (phase: State["phase"], trouble?: ApiError) => {
+      if (running.current === controller) setState({ phase, totals, preview, batches, trouble });
+    };
+    update("running");
+    let trouble: ApiError | undefined;
+    try {
+      if (!preview || !batches) ({ preview, batches } = await convert(request, signal));
+      await prepare(request.workspace, preview);
+      for (let [batch] = batches; batch && !signal.aborted; [batch] = batches) {
+        update("running");
+        totals = await send(request.workspace, batch, totals);
+        batches = batches.slice(1);
+      }
+    } catch (error) {
+      if (!signal.aborted) trouble = toApiError(error);
+    }
+    update(batches?.length === 0 ? "finished" : "stopped", trouble);
+    void refreshAll();
+  };
+
+  const start = useEffectEvent(run);
+  useEffect(() => {
+    void start();
+    return () => running.current?.abort();
+  }, []);
+  useEffect(() => {
+    if (state.phase !== "running") return undefined;
+    const leaving = new AbortController();
+    window.addEventListener("beforeunload", (event) => event.preventDefault(), { signal: leaving.signal });
+    return () => leaving.abort();
+  }, [state.phase]);
+  return { ...state, run, stop: () => running.current?.abort() };
+}
+
+export function Run({ request, back }: { request: LogRequest; back: () => void }) {
+  const { phase, totals, preview, trouble, run, stop } = useImport(request);
+  const total = Number(preview?.events ?? 0);
+  const done = totals.imported + totals.duplicates + totals.refused;
+
+  if (phase === "running") {
+    return (
+      <Panel title="Importing">
+        <div className={style.stack}>
+          <progress aria-label="Importing" max={total || 1} value={preview && done} />
+          <p>
+            {preview ? `${number(done)} of ${many(total, "event")}.` : "Reading the file."} Keep this page open until
+            the import finishes.
+          </p>
+          <div className={style.buttons}>
+            <Button onClick={stop}>Stop</Button>
+          </div>
+        </div>
+      </Panel>
+    );
+  }
+
+  return (
+    <>
+      <Panel title={phase === "finished" ? "Import finished" : "Import stopped"}>
+        <div className={style.stack}>
+          <p className={style.headline} role="status">
+            {many(totals.imported, "event")} imported.
+            {totals.duplicates > 0 && ` ${number(totals.duplicates)} skipped as already imported.`}
+          </p>
+          {totals.refused > 0 && (
+            <Notice tone="warn">
+              The server refused {many(totals.refused, "event")}. The first reason was: {totals.reason}
+            </Notice>
+          )}
+          {trouble && <TroubleBox trouble={trouble} />}
+          {phase === "stopped" && preview && (
+            <Notice tone="warn">
+              {many(total - done, "event")} still to import. Continue now, or upload the file again within a week;
+              nothing is imported twice.
+            </Notice>
+          )}
+          <div className={style.buttons}>
+            <Button onClick={back}>Back</Button>
+            {phase === "stopped" ? (
+              <Button look="primary" onClick={() => void run()}>
+                Continue
+              </Button>
+            ) : (
+              <Link to={{ page: "paths", of: request.definition }} className={buttonClass({ look: "primary" })}>
+                Open in Path Finder
+              </Link>
+            )}
+          </div>
+        </div>
+      </Panel>
+      {preview && <Rejections preview={preview} />}
+    </>
+  );
+}

@@ -1,0 +1,85 @@
+// Imports a file: the server converts it, and the browser saves the titles, publishes the definition and sends the signals.
+import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { myName } from "../../words/me";
+import { call, type Signal, Signals, stream, toApiError } from "../../api";
+import {
+  ConvertEventLogResponseSchema,
+  type EventLogPreview,
+  type EventLogRequestSchema,
+  EventLogs,
+} from "../../api/event-logs";
+import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
+
+export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
+
+export interface Totals {
+  imported: number;
+  duplicates: number;
+  refused: number;
+  /** Why the first refused signal was refused. */
+  reason?: string;
+}
+
+export const timeout = 60_000;
+const attempts = 5;
+
+/** Returns the batches encoded, which takes a fraction of the memory. */
+export async function convert(request: LogRequest, signal: AbortSignal) {
+  let preview: EventLogPreview | undefined;
+  let count = 0;
+  const batches: Uint8Array[] = [];
+  for await (const response of stream(EventLogs.method.convert, request, signal)) {
+    preview ??= response.preview;
+    count += response.signals.length;
+    if (response.signals.length > 0) batches.push(toBinary(ConvertEventLogResponseSchema, response));
+  }
+  const problem = preview?.problem || preview?.definitionProblem;
+  if (problem) throw new ConnectError(problem, Code.FailedPrecondition);
+  if (!preview || count !== Number(preview.events))
+    throw new ConnectError("the server stopped before it had read the whole file", Code.Unavailable);
+  return { preview, batches };
+}
+
+/** Signals are recorded only for the types of an active definition, so this must come first. */
+export async function prepare(workspace: string, { titles, definitionText }: EventLogPreview) {
+  const actor = myName();
+  if (titles.length > 0)
+    await call(Signals.method.putTitles, { workspace, titles, onlyNew: true, actor }, undefined, timeout);
+  await call(Paths.method.publishDefinition, { workspace, text: definitionText, actor }, undefined, timeout);
+}
+
+/** Sends one batch and adds its results to `totals`. Signals have IDs, so repeating them is safe. */
+export async function send(workspace: string, batch: Uint8Array, totals: Totals): Promise<Totals> {
+  const sum = { ...totals };
+  let waiting = fromBinary(ConvertEventLogResponseSchema, batch).signals;
+  for (let attempt = 1; waiting.length > 0; attempt += 1) {
+    try {
+      const { results } = await call(Signals.method.sendBatch, { workspace, signals: waiting }, undefined, timeout);
+      const undecided: Signal[] = [];
+      let error = new ConnectError("the outcome is unknown", Code.Unavailable);
+      for (const [index, signal] of waiting.entries()) {
+        const result = results[index]?.result;
+        if (result?.case === "receipt") {
+          // After a lost response, a duplicate is the work of the earlier attempt.
+          sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
+        } else if (result?.case === "error" && result.value.code === Code.InvalidArgument) {
+          sum.refused += 1;
+          sum.reason ??= result.value.message;
+        } else {
+          if (result?.case === "error") error = new ConnectError(result.value.message, result.value.code);
+          undecided.push(signal);
+        }
+      }
+      waiting = undecided;
+      if (waiting.length > 0) throw error;
+    } catch (error) {
+      const isBusy = ConnectError.from(error).code === Code.ResourceExhausted;
+      if (attempt === attempts || !(isBusy || toApiError(error).passing)) throw error;
+      await new Promise((resume) => {
+        setTimeout(resume, 500 * attempt);
+      });
+    }
+  }
+  return sum;
+}

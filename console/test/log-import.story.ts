@@ -1,0 +1,64 @@
+// Uploading an event log, correcting its columns, and opening it in Path Finder.
+import { gzipSync } from "node:zlib";
+import { afterEach, expect, inject, test } from "vitest";
+import { sharedBrowser } from "./browser";
+import { everybodyLeaves, User } from "./user";
+import { run } from "./world";
+
+const browser = await sharedBrowser();
+afterEach(everybodyLeaves);
+
+async function upload(workspace: string, name: string, buffer: Buffer) {
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${workspace}/paths/import`);
+  await user.page.getByLabel("Event log").setInputFiles({ name, mimeType: "application/octet-stream", buffer });
+  return user;
+}
+
+const field = (user: User, label: string) => user.page.getByLabel(label, { exact: true });
+
+test("a log is previewed, corrected, imported once and opened in Path Finder", async () => {
+  const rows = Array.from({ length: 400 }, (_, n) => [
+    `u${n};open;Заказ;01/03/2026 09:00`,
+    `u${n};open;${n % 4 === 0 ? "Pro+" : "Pro"};02/03/2026 09:00`,
+  ]);
+  const file = gzipSync(["User;Status;Plan;Time", ...rows.flat(), "NULL;open;Pro;02/03/2026 09:00"].join("\n"));
+  const user = await upload(`upload-${run}`, "Plans 2026.csv.gz", file);
+  await user.sees("801 rows left out");
+  expect(await field(user, "Customer").inputValue()).toBe("User");
+  await field(user, "Date order").selectOption("Day first");
+  await field(user, "Activity").selectOption("Plan");
+  await user.sees("enter “NULL” under Missing values");
+  await field(user, "Missing values").fill("NULL");
+  await user.sees("800 events · 400 customers · 3 activities");
+  await user.page.getByRole("row", { name: "u0 Заказ 1 Mar 2026, 09:00:00" }).waitFor();
+  expect(await user.barriers()).toEqual([]);
+
+  await user.click(user.button("Import 800 events"));
+  await user.sees("800 events imported.");
+  await user.sees("1 row left out");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Back"));
+  await user.click(user.button("Import 800 events"));
+  await user.sees("0 events imported. 800 skipped as already imported.");
+
+  await user.click(user.link("Open in Path Finder"));
+  await user.sees("Pro+");
+  await user.sees("Заказ");
+  expect(user.page.url()).toContain("of=plans_2026");
+  expect(user.errors).toEqual([]);
+});
+
+test("a table with a date column per stage is recognised, and an unreadable file is explained", async () => {
+  const deals = "Record ID,Owner,Date entered New,Date entered Won\n1,Kim,2026-03-01,2026-03-20\n2,Kim,2026-03-02,\n";
+  const user = await upload(`upload-deals-${run}`, "deals.csv", Buffer.from(deals));
+  await user.sees("3 events · 2 customers · 2 activities");
+  await user.page.getByRole("checkbox", { name: /Date entered Won/ }).uncheck();
+  await user.sees("2 events · 2 customers · 1 activity");
+  expect(await user.barriers()).toEqual([]);
+
+  const buffer = Buffer.from([0xd0, 0xcf, 0x11, 0xe0, 0xa1, 0xb1]);
+  await user.page.getByLabel("Event log").setInputFiles({ name: "old.xls", mimeType: "application/x", buffer });
+  await user.sees("save it as .xlsx");
+  expect(user.errors).toEqual([]);
+});

@@ -1,0 +1,357 @@
+//! Reads JSON records of any shape. The mapping names their fields, including nested ones, as it names a table's columns.
+
+pub(super) mod path;
+
+use super::events::Events;
+use super::header::{FORMS, Form};
+use super::ids::RowIds;
+use super::names::{self, Types};
+use super::notes::Notes;
+use super::unpack::{Stream, listed};
+use super::values::{self, composed};
+use super::{OpenError, ReadSettings, Row, RowError, cloudevents, json};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+use sojourn_sdk::Signal;
+use sojourn_sdk::internal::kind_of;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The source of records whose mapping names none.
+const SOURCE: &str = "import";
+/// How deep in a wrapper such as `{"data": {"events": […]}}` the records may be.
+const WRAPPER_DEPTH: usize = 3;
+
+/// A record, or why the text is not one.
+type Record = Result<Value, String>;
+
+/// The objects of a file. An object that only wraps a list of records, as API responses do, yields those records.
+pub(super) struct Records {
+    events: Events,
+    /// A field that every record has, if one is known.
+    field: Option<String>,
+    unwrapped: VecDeque<Box<RawValue>>,
+}
+
+impl Records {
+    pub fn new(reader: Stream, field: Option<String>) -> Records {
+        Records {
+            events: Events::new(reader),
+            field,
+            unwrapped: VecDeque::new(),
+        }
+    }
+
+    pub fn next_record(&mut self) -> Result<Option<Record>, String> {
+        if self.unwrapped.is_empty() {
+            if !self.events.advance()? {
+                return Ok(None);
+            }
+            let text = self.events.text();
+            let record = parse(text);
+            if record.as_ref().is_ok_and(|record| self.has_field(record)) {
+                return Ok(Some(record));
+            }
+            match self.wrapped(text, WRAPPER_DEPTH) {
+                Some(records) => self.unwrapped = records,
+                None => return Ok(Some(record)),
+            }
+        }
+        Ok(self
+            .unwrapped
+            .pop_front()
+            .map(|text| parse(text.get().as_bytes())))
+    }
+
+    fn has_field(&self, record: &Value) -> bool {
+        self.field
+            .as_ref()
+            .is_some_and(|field| path::get(record, field).is_some())
+    }
+
+    /// The list of records inside an object, if there is one.
+    fn wrapped(&self, text: &[u8], depth: usize) -> Option<VecDeque<Box<RawValue>>> {
+        let members: BTreeMap<String, &RawValue> = serde_json::from_slice(text).ok()?;
+        members.into_values().map(RawValue::get).find_map(|member| {
+            if member.starts_with('{') && depth > 1 {
+                return self.wrapped(member.as_bytes(), depth - 1);
+            }
+            let items: VecDeque<Box<RawValue>> = serde_json::from_str(member).ok()?;
+            let mut first = items
+                .iter()
+                .take(100)
+                .filter_map(|item| parse(item.get().as_bytes()).ok());
+            let are_records = match self.field {
+                Some(_) => first.any(|record| self.has_field(&record)),
+                // Without a mapping, records are a list that fills the object and is not one of key-value pairs.
+                None => {
+                    member.len() * 4 > self.events.text().len() * 3
+                        && first
+                            .next()
+                            .is_some_and(|record| record.get("key").is_none())
+                }
+            };
+            are_records.then_some(items)
+        })
+    }
+}
+
+fn parse(text: &[u8]) -> Record {
+    match json::parse(&cloudevents::composed(Cow::Borrowed(text))) {
+        Ok(record) if record.is_object() => Ok(record),
+        Ok(other) => Err(format!(
+            "the record is {}, expected an object",
+            kind_of(&other)
+        )),
+        Err(why) => Err(format!("the record is {why}")),
+    }
+}
+
+pub(super) fn is_cloud_event(record: &Record) -> bool {
+    record
+        .as_ref()
+        .is_ok_and(|record| record.get("specversion").is_some())
+}
+
+pub(super) struct RecordRows {
+    records: Records,
+    /// Read in advance, to check that the file does not hold CloudEvents.
+    first: Option<Record>,
+    settings: ReadSettings,
+    pub(super) types: Types,
+    /// Used if no field has the ID.
+    ids: Option<RowIds>,
+    number: u64,
+}
+
+impl RecordRows {
+    pub fn new(
+        reader: Stream,
+        settings: &ReadSettings,
+        notes: Notes,
+    ) -> Result<RecordRows, OpenError> {
+        let customer = settings
+            .customer
+            .first()
+            .map(|identifier| identifier.value.clone());
+        let mut records = Records::new(reader, settings.kind.clone().or(customer));
+        let first = records.next_record().map_err(OpenError::File)?;
+        if first.as_ref().is_none_or(is_cloud_event) {
+            cloudevents::check_mapping(settings).map_err(OpenError::Mapping)?;
+        }
+        let mut fields = Vec::new();
+        if let Some(Ok(first)) = &first {
+            path::leaves(first, "", &mut |path, _| fields.push(path.to_owned()));
+            if settings
+                .columns()
+                .any(|field| path::get(first, field).is_none())
+            {
+                notes.add(&format!(
+                    "the first record lacks a mapped field; its fields are {}",
+                    listed(&fields)
+                ));
+            }
+        }
+        if settings.customer.is_empty() {
+            return Err(OpenError::Mapping(format!(
+                "the customer is not mapped; add --customer NAME=FIELD (the fields are {})",
+                listed(&fields)
+            )));
+        }
+        if settings.separator.is_some() || settings.escape.is_some() {
+            let text = "--separator and --escape apply only to csv";
+            return Err(OpenError::Mapping(text.to_owned()));
+        }
+        Ok(RecordRows {
+            records,
+            first,
+            types: Types::new(notes, settings),
+            ids: (settings.id.is_none() && !settings.without_ids).then(|| RowIds::new(&[])),
+            settings: settings.clone(),
+            number: 0,
+        })
+    }
+
+    /// Whether nothing tells a record from an equal one in another file.
+    pub fn are_alike(&self) -> bool {
+        self.settings.id.is_none() && self.settings.time.is_none()
+    }
+
+    pub fn next_row(&mut self) -> Result<Option<Row>, String> {
+        let record = match self.first.take() {
+            Some(first) => Some(first),
+            None => self.records.next_record()?,
+        };
+        let Some(record) = record else {
+            return Ok(None);
+        };
+        self.number += 1;
+        let record = record.map_err(|why| RowError::new("", why));
+        Ok(Some(Row {
+            number: self.number,
+            line: self.records.events.line(),
+            signal: record.and_then(|record| self.signal(record)),
+        }))
+    }
+
+    fn signal(&mut self, record: Value) -> Result<Signal, RowError> {
+        let settings = &self.settings;
+        let text = |field: &str| text(settings, &record, field);
+        let id = match (&settings.id, &mut self.ids) {
+            (Some(field), _) => names::signal_id(text(field)?),
+            (None, Some(ids)) => ids.next(std::iter::once(record.to_string().as_bytes())),
+            (None, None) => String::new(),
+        };
+        let kind = match &settings.kind {
+            Some(field) => self
+                .types
+                .name(format!("{}{}", settings.prefix, text(field)?)),
+            None => settings.constant.clone().unwrap_or_default(),
+        };
+        let mut signal =
+            Signal::with_id(kind, id).source(settings.source.as_deref().unwrap_or(SOURCE));
+        if settings.activities_only {
+            return Ok(signal);
+        }
+        signal.wire.identifiers = crate::identifiers::filled(
+            settings
+                .customer
+                .iter()
+                .map(|i| (i.name.as_str(), i.value.as_str())),
+            |field| present(settings, &record, field).is_none(),
+            text,
+        )?;
+        if let Some(field) = &settings.time {
+            let mut time = text(field)?;
+            if let Some(field) = &settings.time_of_day {
+                time = format!("{time} {}", text(field)?);
+            }
+            signal = signal.time(settings.time(field, &time)?);
+        }
+        let attributes = attributes(settings, &record)?;
+        if !attributes.is_empty() {
+            signal.wire.attributes = Value::Object(attributes).to_string().into();
+        }
+        let data = data(settings, record)?;
+        if !data.is_empty() {
+            signal = signal.data_bytes(Value::Object(data).to_string());
+        }
+        Ok(signal)
+    }
+}
+
+/// A field's value, unless it is null, blank or one of the missing values.
+fn present<'a>(settings: &ReadSettings, record: &'a Value, field: &str) -> Option<&'a Value> {
+    path::get(record, field).filter(|value| {
+        !value
+            .as_str()
+            .is_some_and(|text| settings.is_missing(text.trim()))
+    })
+}
+
+/// The text of a string, number or boolean.
+pub(super) fn scalar(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(composed(text.trim()).into_owned()),
+        // pandas writes whole numbers as 7.0 when their column has gaps.
+        Value::Number(number) => Some(number.to_string().trim_end_matches(".0").to_owned()),
+        Value::Bool(value) => Some(value.to_string()),
+        _ => None,
+    }
+}
+
+fn text(settings: &ReadSettings, record: &Value, field: &str) -> Result<String, RowError> {
+    let value = present(settings, record, field);
+    let value = value.ok_or_else(|| RowError::new(field, "it is missing or empty"))?;
+    scalar(value).ok_or_else(|| {
+        RowError::new(
+            field,
+            format!("it is {}, expected a string or a number", kind_of(value)),
+        )
+    })
+}
+
+/// Splits `amount:number` into the field and its type.
+fn typed(name: &str) -> (&str, Option<Form>) {
+    let found = FORMS
+        .iter()
+        .find_map(|(ending, form)| Some((name.strip_suffix(ending)?, Some(*form))));
+    found.unwrap_or((name, None))
+}
+
+fn convert(
+    settings: &ReadSettings,
+    record: &Value,
+    field: &str,
+    form: Option<Form>,
+) -> Result<Option<Value>, RowError> {
+    let Some(value) = present(settings, record, field) else {
+        return Ok(None);
+    };
+    let form = match (form, value) {
+        (None, _) | (Some(Form::Number), Value::Number(_)) => return Ok(Some(value.clone())),
+        (Some(Form::Json), value) if !value.is_string() => return Ok(Some(value.clone())),
+        (Some(form), _) => form,
+    };
+    let text = scalar(value).unwrap_or_else(|| value.to_string());
+    let json = values::json(settings, field, &text, form, false)?;
+    Ok(json.and_then(|json| serde_json::from_str(&json).ok()))
+}
+
+/// Attributes are named after the last part of their paths.
+fn attributes(settings: &ReadSettings, record: &Value) -> Result<Map<String, Value>, RowError> {
+    let mut attributes = Map::new();
+    for (field, form) in settings.attributes.iter().map(|name| typed(name)) {
+        if let (Some(value), Some(name)) = (
+            convert(settings, record, field, form)?,
+            path::keys(record, field).pop(),
+        ) && attributes.insert(name, value).is_some()
+        {
+            return Err(RowError::new(
+                field,
+                "another attribute has the same name; omit one from --attributes",
+            ));
+        }
+    }
+    Ok(attributes)
+}
+
+/// Data keeps the record's nesting. By default, it has every field that is not mapped to something else.
+fn data(settings: &ReadSettings, mut record: Value) -> Result<Map<String, Value>, RowError> {
+    let listed = settings
+        .data
+        .iter()
+        .flatten()
+        .filter(|name| !settings.data_json.contains(name));
+    let json = settings
+        .data_json
+        .iter()
+        .map(|name| (name.as_str(), Some(Form::Json)));
+    let mut chosen = Vec::new();
+    for (field, form) in listed.map(|name| typed(name)).chain(json) {
+        if let Some(value) = convert(settings, &record, field, form)? {
+            chosen.push((field, path::keys(&record, field), value));
+        }
+    }
+    let mut data = Map::new();
+    if settings.data.is_none() {
+        let attributes = settings.attributes.iter().map(|name| typed(name).0);
+        let json = settings.data_json.iter().map(String::as_str);
+        for field in settings.columns().chain(attributes).chain(json) {
+            path::remove(&mut record, field);
+        }
+        if let Value::Object(rest) = record {
+            data = rest;
+            data.retain(|_, value| !value.is_null());
+        }
+    }
+    for (field, keys, value) in chosen {
+        if !path::insert(&mut data, &keys, value) {
+            return Err(RowError::new(
+                field,
+                "it overlaps with another field of --data; omit one of them",
+            ));
+        }
+    }
+    Ok(data)
+}

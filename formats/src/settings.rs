@@ -1,0 +1,293 @@
+//! The full set of options for reading a file, and the opening of files with them.
+
+use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
+use super::names::TypeNames;
+use super::open::{self, Opened};
+use super::records::{self, Records};
+use super::unpack::{self, Options};
+use super::{OpenError, Reader};
+use bytes::Bytes;
+use sha2::Digest as _;
+use std::collections::HashSet;
+use std::io::{self, BufRead as _};
+use std::path::{Path, PathBuf};
+
+/// The most sheets that are searched for the mapped columns.
+pub(super) const SHEETS_TRIED: usize = 20;
+
+/// Everything that determines how a file is read. It dereferences to its [`Mapping`].
+///
+/// ```
+/// let (file, mut settings) = sojourn_formats::ReadSettings::parse_toml(r#"
+///     customer = ["deal=Record ID"]
+///     stage_columns = ["Date entered *"]
+/// "#)?;
+/// settings.mapping = sojourn_formats::Mapping::from_file(file)?;
+/// assert_eq!(settings.stage_columns, ["Date entered *"]);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ReadSettings {
+    /// Which column becomes which part of a signal.
+    pub mapping: Mapping,
+    /// The sheet of a workbook, or the file in a ZIP archive.
+    pub sheet: Option<String>,
+    /// For a table with a date column per stage: `COLUMN`, `ACTIVITY=COLUMN`, or a pattern whose `*` matches the activity.
+    pub stage_columns: Vec<String>,
+    /// Values that count as empty, such as `NULL`.
+    pub missing: Vec<String>,
+    /// The most bytes that a compressed file may expand to, in addition to the limit relative to its size.
+    pub max_bytes: Option<u64>,
+    /// The signal types of activity names. Files that are read with the same settings share them.
+    pub type_names: TypeNames,
+    /// Whether the attributes of an event log's cases become signal data, with the prefix `case:`.
+    pub case_attributes: bool,
+    /// Whether rows are read only as far as their activity.
+    pub(crate) activities_only: bool,
+}
+
+impl From<Mapping> for ReadSettings {
+    fn from(mapping: Mapping) -> ReadSettings {
+        ReadSettings {
+            mapping,
+            ..ReadSettings::default()
+        }
+    }
+}
+
+impl std::ops::Deref for ReadSettings {
+    type Target = Mapping;
+
+    fn deref(&self) -> &Mapping {
+        &self.mapping
+    }
+}
+
+impl std::ops::DerefMut for ReadSettings {
+    fn deref_mut(&mut self) -> &mut Mapping {
+        &mut self.mapping
+    }
+}
+
+/// The keys of a mapping file that [`MappingFile`] does not have.
+#[derive(serde::Deserialize)]
+struct MoreKeys {
+    sheet: Option<String>,
+    #[serde(default)]
+    stage_columns: Vec<String>,
+    #[serde(default)]
+    missing: Vec<String>,
+}
+
+impl ReadSettings {
+    /// Parses a mapping file into its mapping, which is not validated yet, and its other settings.
+    ///
+    /// # Errors
+    /// The text is not TOML, or has an unknown key or a value of the wrong type.
+    pub fn parse_toml(text: &str) -> Result<(MappingFile, ReadSettings), String> {
+        let wrong = |e: toml::de::Error| e.to_string().trim_end().to_owned();
+        let MoreKeys {
+            sheet,
+            stage_columns,
+            missing,
+        } = toml::from_str(text).map_err(wrong)?;
+        let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
+        let keys = table.len();
+        table.retain(|key, _| !matches!(key, "sheet" | "stage_columns" | "missing"));
+        // Errors in the text have line numbers, which those in a table lack.
+        let file = match table.len() == keys {
+            true => toml::from_str(text),
+            false => table.try_into(),
+        };
+        let settings = ReadSettings {
+            sheet,
+            stage_columns,
+            missing,
+            ..ReadSettings::default()
+        };
+        Ok((file.map_err(wrong)?, settings))
+    }
+
+    /// Opens a file; `-` is the standard input.
+    ///
+    /// # Errors
+    /// As [`Reader::open`].
+    pub fn open(&self, path: &Path) -> Result<Reader, OpenError> {
+        let file = Some(path).filter(|path| path.is_file());
+        if file.is_none() {
+            // Fail before waiting for the standard input.
+            self.format_of(path).map_err(OpenError::Mapping)?;
+        }
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let open = |options: &Options| open::open_with(path, self.encoding, options);
+        self.read(&name, file.is_some(), &open)
+            .map_err(|e| e.of(path))
+    }
+
+    /// Reads a file that is in memory. Its name may tell its format.
+    ///
+    /// # Errors
+    /// As [`Reader::open`].
+    pub fn open_bytes(&self, name: &str, bytes: Bytes) -> Result<Reader, OpenError> {
+        self.read(name, true, &|options| {
+            open::from_bytes(bytes.clone(), self.encoding, options)
+        })
+    }
+
+    fn read(
+        &self,
+        name: &str,
+        can_reopen: bool,
+        open: &dyn Fn(&Options) -> io::Result<Opened>,
+    ) -> Result<Reader, OpenError> {
+        let mut options = self.options();
+        let mut opened = open(&options).map_err(|e| OpenError::File(e.to_string()))?;
+        let format = self
+            .detect(name, &mut opened)
+            .ok_or_else(|| OpenError::Mapping(UNKNOWN_FORMAT.to_owned()))?;
+        let sheets = std::mem::take(&mut opened.contents.sheets);
+        let again = || open(&options);
+        let again: Option<&dyn Fn() -> io::Result<Opened>> =
+            if can_reopen { Some(&again) } else { None };
+        let first = Reader::of(opened, format, self, name, again);
+        if first.is_ok() || self.sheet.is_some() || !can_reopen {
+            return first;
+        }
+        // The first sheet is often a cover or a summary.
+        for sheet in sheets.iter().take(SHEETS_TRIED).skip(1) {
+            options.sheet = Some(sheet.clone());
+            let opened = open(&options).map_err(|e| OpenError::File(e.to_string()))?;
+            opened.notes.add(&unpack::sheet_note(sheet, &sheets));
+            if let Ok(reader) = Reader::of(opened, format, self, name, None) {
+                return Ok(reader);
+            }
+        }
+        first
+    }
+
+    pub(crate) fn options(&self) -> Options {
+        Options {
+            sheet: self.sheet.clone(),
+            decimal_comma: self.decimal_comma == Some(true),
+            max_bytes: self.max_bytes,
+        }
+    }
+
+    /// The format of a file: as the mapping says, or else by its name and how it starts.
+    ///
+    /// # Errors
+    /// The format cannot be told.
+    pub fn format_of(&self, path: &Path) -> Result<Format, String> {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let by_name = self
+            .format
+            .or_else(|| format_by_extension(&unpack::bare_name(&name)));
+        // Anything other than a regular file can be read only once.
+        let format = match path
+            .is_file()
+            .then(|| open::open_with(path, self.encoding, &self.options()))
+        {
+            Some(Ok(mut opened)) => self.detect(&name, &mut opened),
+            // Opening the file reports the error.
+            Some(Err(_)) => by_name.or(Some(Format::Csv)),
+            None => by_name,
+        };
+        format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT}", path.display()))
+    }
+
+    pub(crate) fn detect(&self, name: &str, opened: &mut Opened) -> Option<Format> {
+        if opened.contents.is_table {
+            return Some(Format::Csv);
+        }
+        if self.format.is_some() {
+            return self.format;
+        }
+        let name = unpack::bare_name(opened.contents.entry.as_deref().unwrap_or(name));
+        let is_generic = name.ends_with(".json") || name.ends_with(".xml");
+        if is_generic
+            && opened
+                .reader
+                .fill_buf()
+                .is_ok_and(sojourn_paths::read::is_ocel)
+        {
+            return Some(Format::Ocel);
+        }
+        format_by_extension(&name)
+    }
+
+    /// Whether a JSON file starts with a CloudEvent. A file that cannot be read twice is assumed to.
+    #[doc(hidden)]
+    pub fn holds_cloud_events(&self, path: &Path) -> bool {
+        let opened = path
+            .is_file()
+            .then(|| open::open_with(path, self.encoding, &self.options()));
+        let Some(Ok(opened)) = opened else {
+            return true;
+        };
+        let first = Records::new(opened.reader, Some("specversion".to_owned())).next_record();
+        first
+            .ok()
+            .flatten()
+            .as_ref()
+            .is_none_or(records::is_cloud_event)
+    }
+
+    /// Assigns types to the activities of these files in advance, so that the order of rows does not decide which of
+    /// `Pro` and `Pro+` gets the type `Pro`. Errors are left for the actual reading to report.
+    pub fn survey(&self, files: &[PathBuf]) {
+        self.type_names.assign_all(self.activities(files));
+    }
+
+    /// The distinct activities in the regular files among `files`, in the order in which they first appear.
+    pub fn activities(&self, files: &[PathBuf]) -> Vec<String> {
+        let files = files.iter().filter(|path| path.is_file());
+        let settings = self.for_survey();
+        self.activities_in(files.filter_map(|path| settings.open(path).ok()))
+    }
+
+    pub(crate) fn for_survey(&self) -> ReadSettings {
+        let mut settings = self.clone();
+        settings.activities_only = true;
+        settings.without_ids = true;
+        settings
+    }
+
+    pub(crate) fn activities_in(&self, readers: impl Iterator<Item = Reader>) -> Vec<String> {
+        if self.keep_types || self.constant.is_some() {
+            return Vec::new();
+        }
+        let (mut seen, mut activities) = (HashSet::new(), Vec::new());
+        for mut reader in readers {
+            while let Ok(Some(row)) = reader.next_row() {
+                if let Ok(signal) = row.signal
+                    && !seen.contains(signal.kind())
+                {
+                    seen.insert(signal.kind().to_owned());
+                    activities.push(signal.wire.r#type);
+                }
+            }
+        }
+        activities
+    }
+
+    pub(crate) fn is_missing(&self, text: &str) -> bool {
+        text.is_empty() || self.missing.iter().any(|missing| missing == text)
+    }
+
+    /// The settings in one line, to recognise them again.
+    pub fn fingerprint(&self) -> String {
+        let mapping = self.mapping.fingerprint();
+        if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
+            return mapping;
+        }
+        let text = format!(
+            "{mapping}|{:?}|{:?}|{:?}",
+            self.sheet, self.stage_columns, self.missing
+        );
+        hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
+    }
+}
+
+const UNKNOWN_FORMAT: &str =
+    "cannot tell the format from the file name; add --format csv, json, cloudevents, xes or ocel";

@@ -1,0 +1,63 @@
+//! Finds the columns of a table that has a date column for each stage, as CRMs export deals.
+
+use super::header::find;
+
+/// A column of dates, and the activity that happened on them.
+pub(super) struct Stage {
+    pub column: usize,
+    pub activity: String,
+}
+
+/// Resolves `COLUMN`, `ACTIVITY=COLUMN` and patterns such as `Date entered *`. The first mention of a column counts.
+pub(super) fn resolve(names: &[String], wanted: &[String]) -> Result<Vec<Stage>, String> {
+    let mut stages: Vec<Stage> = Vec::new();
+    for text in wanted {
+        for stage in matching(names, text)? {
+            if !stages.iter().any(|known| known.column == stage.column) {
+                stages.push(stage);
+            }
+        }
+    }
+    Ok(stages)
+}
+
+fn matching(names: &[String], text: &str) -> Result<Vec<Stage>, String> {
+    const KEY: &str = "stage-column";
+    let stage = |column, activity: &str| Stage {
+        column,
+        activity: activity.trim().to_owned(),
+    };
+    let missing = match find(names, KEY, text) {
+        Ok(column) => return Ok(vec![stage(column, text)]),
+        Err(missing) => missing,
+    };
+    if let Some((activity, name)) = text
+        .split_once('=')
+        .filter(|(activity, _)| !activity.trim().is_empty())
+    {
+        return Ok(vec![stage(find(names, KEY, name)?, activity)]);
+    }
+    let Some((before, after)) = text.split_once('*') else {
+        return Err(missing);
+    };
+    let found = names.iter().enumerate();
+    let found =
+        found.filter_map(|(column, name)| Some(stage(column, between(name, before, after)?)));
+    let found: Vec<Stage> = found.collect();
+    if found.is_empty() {
+        return Err(format!(
+            "--{KEY} {text:?} matches no column; the columns are {}",
+            names.join(", ")
+        ));
+    }
+    Ok(found)
+}
+
+/// The part of `name` between a prefix and a suffix, without quotes around it.
+pub(super) fn between<'a>(name: &'a str, before: &str, after: &str) -> Option<&'a str> {
+    let (start, rest) = name.split_at_checked(before.len())?;
+    let (middle, end) = rest.split_at_checked(rest.len().checked_sub(after.len())?)?;
+    let fits =
+        start.to_lowercase() == before.to_lowercase() && end.to_lowercase() == after.to_lowercase();
+    Some(middle.trim_matches([' ', '"'])).filter(|middle| fits && !middle.is_empty())
+}

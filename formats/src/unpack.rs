@@ -1,0 +1,251 @@
+//! Unwraps compressed files and archives, and converts workbooks and Parquet files to CSV, so that every reader works on
+//! a stream of text. Formats are recognised by their first bytes, whatever the file is called.
+
+mod archive;
+mod parquet;
+mod pipe;
+mod source;
+mod table;
+mod workbook;
+
+pub(super) use source::Source;
+pub(super) use workbook::sheet_note;
+
+use super::header::Form;
+use super::notes::Notes;
+use std::io::{self, BufRead, BufReader, Read};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// Bytes read at once.
+pub(super) const BUFFER: usize = 256 << 10;
+/// How many archives and compressions may be nested.
+const LAYERS: usize = 3;
+/// A file may expand to this many bytes, plus [`EXPANSION`] times its size. Gzip alone cannot exceed that.
+const FREE_BYTES: u64 = 64 << 20;
+const EXPANSION: u64 = 2_000;
+/// The most bytes that an upload may expand to.
+const UPLOAD_BYTES: u64 = 256 << 20;
+/// The memory that an xz decoder may use, in KiB. `xz -9` needs 65 MiB.
+const XZ_MEMORY_KIB: u32 = 129 << 10;
+
+const GZIP: &[u8] = b"\x1f\x8b";
+const XZ: &[u8] = b"\xfd7zXZ\0";
+const ZIP: [&[u8]; 2] = [b"PK\x03\x04", b"PK\x05\x06"];
+/// The last byte starts a page header or the footer, which sets the file apart from text that starts with `PAR1`.
+const PARQUET: &[u8] = b"PAR1\x15";
+const UNSUPPORTED: [(&[u8], &str); 5] = [
+    (
+        b"\xd0\xcf\x11\xe0",
+        "it is an Excel 97-2003 (.xls) or password-protected workbook; save it as .xlsx without a password, or as CSV",
+    ),
+    (
+        b"\x28\xb5\x2f\xfd",
+        "it is compressed with Zstandard, which is not supported; decompress it first",
+    ),
+    (
+        b"BZh91AY",
+        "it is compressed with bzip2, which is not supported; decompress it first",
+    ),
+    (
+        b"7z\xbc\xaf\x27\x1c",
+        "it is a 7-Zip archive, which is not supported; extract it first",
+    ),
+    (
+        b"Rar!\x1a\x07",
+        "it is a RAR archive, which is not supported; extract it first",
+    ),
+];
+
+pub(super) type Stream = Box<dyn BufRead + Send>;
+
+/// The caller's choices for opening a file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Options {
+    /// A workbook's sheet, or a file in an archive.
+    pub sheet: Option<String>,
+    /// Write a workbook's numbers with a decimal comma, like the text in its other cells.
+    pub decimal_comma: bool,
+    /// The most bytes that the file may expand to, whatever its size.
+    pub max_bytes: Option<u64>,
+}
+
+impl Options {
+    /// The options for a file that someone has sent to a server.
+    pub fn upload() -> Options {
+        Options {
+            max_bytes: Some(UPLOAD_BYTES),
+            ..Options::default()
+        }
+    }
+}
+
+/// What unpacking has found out about a file.
+#[derive(Default)]
+pub(super) struct Contents {
+    /// The name of the file that was taken from an archive.
+    pub entry: Option<String>,
+    /// Whether the text is CSV that was converted from a workbook or Parquet.
+    pub is_table: bool,
+    /// The column types of a Parquet file. They are set before its first byte is returned.
+    pub forms: Arc<OnceLock<Vec<Form>>>,
+    /// A workbook's visible sheets.
+    pub sheets: Vec<String>,
+}
+
+pub(super) struct Unpacker {
+    pub options: Options,
+    pub limit: Limit,
+    pub notes: Notes,
+    pub contents: Contents,
+}
+
+/// How far a file may expand.
+#[derive(Clone)]
+pub(super) struct Limit {
+    pub read: Arc<AtomicU64>,
+    pub size: Option<u64>,
+    pub max_bytes: Option<u64>,
+}
+
+impl Limit {
+    /// Checks a number of expanded bytes against an allowance of `ratio` times the file's size.
+    fn check(&self, bytes: u64, ratio: u64) -> io::Result<()> {
+        if let Some(max) = self.max_bytes.filter(|max| bytes > *max) {
+            return Err(invalid(format!(
+                "it expands to more than {} MiB; split it",
+                max >> 20
+            )));
+        }
+        let size = self
+            .size
+            .unwrap_or_else(|| self.read.load(Ordering::Relaxed));
+        if bytes > size.saturating_mul(ratio).saturating_add(FREE_BYTES) {
+            return Err(invalid(format!(
+                "it expands to more than {ratio} times its size; if you trust it, extract it or save it as CSV first"
+            )));
+        }
+        Ok(())
+    }
+
+    fn apply(&self, raw: impl Read + Send + 'static) -> Stream {
+        let limit = self.clone();
+        Box::new(BufReader::with_capacity(
+            BUFFER,
+            Limited {
+                raw,
+                limit,
+                count: 0,
+            },
+        ))
+    }
+}
+
+struct Limited<R> {
+    raw: R,
+    limit: Limit,
+    count: u64,
+}
+
+impl<R: Read> Read for Limited<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.raw.read(buffer)?;
+        self.count += count as u64;
+        self.limit.check(self.count, EXPANSION)?;
+        Ok(count)
+    }
+}
+
+impl Unpacker {
+    /// The innermost text of `stream`. `source` gives random access to the same bytes, where that is possible.
+    pub fn unpack(&mut self, mut stream: Stream, mut source: Option<Source>) -> io::Result<Stream> {
+        for _ in 0..=LAYERS {
+            let start = stream.fill_buf()?;
+            if let Some((_, why)) = UNSUPPORTED
+                .iter()
+                .find(|(magic, _)| start.starts_with(magic))
+            {
+                return Err(invalid(*why));
+            }
+            let (is_gzip, is_xz) = (start.starts_with(GZIP), start.starts_with(XZ));
+            let is_zip = ZIP.iter().any(|magic| start.starts_with(magic));
+            let is_parquet = start.starts_with(PARQUET);
+            let source = source.take();
+            stream = if is_gzip {
+                self.limit
+                    .apply(flate2::bufread::MultiGzDecoder::new(stream))
+            } else if is_xz {
+                self.limit.apply(pipe::spawn("xz file", move |out| {
+                    let mut xz = lzma_rust2::XzReader::new_mem_limit(stream, true, XZ_MEMORY_KIB);
+                    io::copy(&mut xz, out)
+                        .map(drop)
+                        .map_err(|e| damaged("xz file", e))
+                })?)
+            } else if is_zip {
+                let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
+                archive::open(source, self)?
+            } else if is_parquet {
+                let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
+                self.contents.is_table = true;
+                self.limit
+                    .apply(parquet::open(source, self.contents.forms.clone())?)
+            } else {
+                return Ok(stream);
+            };
+            if self.contents.is_table {
+                return Ok(stream);
+            }
+        }
+        Err(invalid(format!(
+            "it has more than {LAYERS} layers of compression; extract it first"
+        )))
+    }
+}
+
+/// The sheets of a workbook, or the data files in a ZIP archive. Other files have none.
+pub(super) fn parts(source: Source, limit: &Limit) -> Vec<String> {
+    archive::parts(source, limit).unwrap_or_default()
+}
+
+/// A file name in lower case, without the extension of its compression.
+pub(super) fn bare_name(name: &str) -> String {
+    let name = name.to_lowercase();
+    let bare = [".gz", ".xz", ".zip"]
+        .iter()
+        .find_map(|end| name.strip_suffix(end));
+    bare.unwrap_or(&name).to_owned()
+}
+
+/// Finds a name exactly, or else ignoring case.
+fn named<'a>(names: &'a [String], wanted: &str) -> Option<&'a String> {
+    let exact = names.iter().find(|name| *name == wanted);
+    exact.or_else(|| {
+        names
+            .iter()
+            .find(|name| name.to_lowercase() == wanted.to_lowercase())
+    })
+}
+
+/// The first few names, for a message.
+pub(super) fn listed(names: &[String]) -> String {
+    const SHOWN: usize = 20;
+    let shown: Vec<String> = names
+        .iter()
+        .take(SHOWN)
+        .map(|name| format!("{name:?}"))
+        .collect();
+    match names.len().saturating_sub(SHOWN) {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
+fn invalid(message: impl Into<String>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, message.into())
+}
+
+fn damaged(what: &str, cause: impl std::fmt::Display) -> io::Error {
+    invalid(format!(
+        "the {what} cannot be read ({cause}); check that it is complete, or export it again"
+    ))
+}

@@ -1,0 +1,127 @@
+//! Reads ZIP archives, and recognises the workbooks among them.
+
+use super::{
+    GZIP, Limit, Source, Stream, Unpacker, bare_name, damaged, invalid, listed, named, pipe,
+    workbook,
+};
+use crate::mapping::{Format, format_by_extension};
+use std::io::{self, BufRead as _, BufReader};
+use zip::ZipArchive;
+
+pub(super) type Archive = ZipArchive<Source>;
+
+const WHAT: &str = "ZIP archive";
+/// The most files in an archive.
+const ENTRIES: usize = 100_000;
+
+pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream> {
+    let (mut archive, names) = index(&source)?;
+    if is_workbook(&names) {
+        return workbook::open(source, unpacker);
+    }
+    if named(&names, "xl/workbook.bin").is_some() || named(&names, "content.xml").is_some() {
+        return Err(invalid(
+            "it is an OpenDocument (.ods) or binary (.xlsb) workbook; save it as .xlsx or CSV",
+        ));
+    }
+    let chosen = choose(&names, &mut unpacker.options.sheet)?;
+    unpacker.contents.entry = chosen.first().cloned();
+    Ok(unpacker.limit.apply(pipe::spawn(WHAT, move |out| {
+        for name in &chosen {
+            let wrong = |cause: &dyn std::fmt::Display| damaged(WHAT, format!("{name}: {cause}"));
+            let index = names
+                .iter()
+                .position(|other| other == name)
+                .unwrap_or_default();
+            if archive
+                .by_index_raw(index)
+                .map_err(|e| wrong(&e))?
+                .encrypted()
+            {
+                return Err(invalid(
+                    "the archive is password-protected; extract it first",
+                ));
+            }
+            let mut entry = BufReader::new(archive.by_index(index).map_err(|e| wrong(&e))?);
+            let is_part = chosen.len() > 1;
+            let copied = if is_part && entry.fill_buf()?.starts_with(GZIP) {
+                io::copy(&mut flate2::bufread::MultiGzDecoder::new(entry), out)
+            } else {
+                io::copy(&mut entry, out)
+            };
+            copied.map_err(|e| wrong(&e))?;
+            if is_part {
+                out.write_all(b"\n")?;
+            }
+        }
+        Ok(())
+    })?))
+}
+
+pub(super) fn parts(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
+    let (_, names) = index(&source)?;
+    match is_workbook(&names) {
+        true => workbook::sheets(source, limit),
+        false => Ok(data_files(&names)),
+    }
+}
+
+/// The archive and the names of its entries, in the order of their indexes.
+pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
+    let archive =
+        ZipArchive::new(source.clone()).map_err(|e| damaged("workbook or ZIP archive", e))?;
+    if archive.len() > ENTRIES {
+        return Err(invalid(format!(
+            "the archive has more than {ENTRIES} files; extract it first"
+        )));
+    }
+    let name = |index| {
+        archive
+            .name_for_index(index)
+            .and_then(Result::ok)
+            .unwrap_or_default()
+            .replace('\\', "/")
+    };
+    let names = (0..archive.len()).map(name).collect();
+    Ok((archive, names))
+}
+
+fn is_workbook(names: &[String]) -> bool {
+    named(names, "xl/workbook.xml").is_some()
+}
+
+/// The files with a known extension or, if there are none, all files. Folders and hidden files are left out.
+fn data_files(names: &[String]) -> Vec<String> {
+    let is_visible = |name: &&String| {
+        let file = name.rsplit('/').next().unwrap_or_default();
+        !file.is_empty() && !file.starts_with('.') && !name.starts_with("__MACOSX/")
+    };
+    let mut files: Vec<String> = names.iter().filter(is_visible).cloned().collect();
+    let is_known = |name: &String| format_by_extension(&bare_name(name)).is_some();
+    if files.iter().any(is_known) {
+        files.retain(is_known);
+    }
+    files.sort();
+    files
+}
+
+/// The entries to read, one after the other. `wanted` is cleared if it names one; otherwise it may still name a sheet.
+fn choose(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<String>> {
+    if let Some(name) = wanted.as_deref().and_then(|wanted| named(names, wanted)) {
+        *wanted = None;
+        return Ok(vec![name.clone()]);
+    }
+    let files = data_files(names);
+    // Analytics tools export one JSON file for each hour or day.
+    let is_json =
+        |name: &String| format_by_extension(&bare_name(name)) == Some(Format::Cloudevents);
+    match files.len() {
+        0 => Err(invalid("the archive is empty")),
+        1 => Ok(files),
+        _ if wanted.is_none() && files.iter().all(is_json) => Ok(files),
+        _ => Err(invalid(format!(
+            "the archive has several files ({}); choose one with --entry",
+            listed(&files)
+        ))),
+    }
+}

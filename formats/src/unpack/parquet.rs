@@ -1,0 +1,187 @@
+//! Converts a Parquet file to CSV, holding one page of each column in memory. The fields of a struct become columns such
+//! as `device.category`, and lists and maps become JSON.
+
+mod checked;
+
+use super::pipe::{self, Pipe};
+use super::{Source, damaged, table};
+use crate::header::Form;
+use checked::Checked;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use parquet::basic::{ConvertedType, LogicalType, Repetition, TimeUnit, Type as Physical};
+use parquet::file::reader::FileReader as _;
+use parquet::file::serialized_reader::SerializedFileReader;
+use parquet::record::{Field, Row};
+use parquet::schema::types::Type;
+use serde_json::Value;
+use std::io::{self, Write};
+use std::sync::{Arc, OnceLock};
+
+const WHAT: &str = "Parquet file";
+/// The row numbers that pandas adds, which differ from one export to the next.
+const PANDAS_INDEX: &str = "__index_level_0__";
+
+/// Sets `forms` to the type of each column before the header is returned.
+pub(super) fn open(source: Source, forms: Arc<OnceLock<Vec<Form>>>) -> io::Result<Pipe> {
+    pipe::spawn(WHAT, move |out| convert(source, &forms, out))
+}
+
+fn convert(source: Source, forms: &OnceLock<Vec<Form>>, out: &mut dyn Write) -> io::Result<()> {
+    let source = Checked::new(source).map_err(|e| damaged(WHAT, e))?;
+    let file = SerializedFileReader::new(source).map_err(|e| damaged(WHAT, e))?;
+    let schema = file.metadata().file_metadata().schema();
+    let mut columns = Vec::new();
+    describe(schema, "", &mut columns);
+    let (mut cells, types): (Vec<String>, Vec<Form>) = columns.into_iter().unzip();
+    forms.get_or_init(|| types);
+    table::write_row(out, &cells, 0)?;
+    for row in file.get_row_iter(None).map_err(|e| damaged(WHAT, e))? {
+        cells.clear();
+        flatten(
+            schema,
+            Some(&row.map_err(|e| damaged(WHAT, e))?),
+            &mut cells,
+        );
+        table::write_row(out, &cells, 0)?;
+    }
+    Ok(())
+}
+
+fn is_repeated(column: &Type) -> bool {
+    let info = column.get_basic_info();
+    info.has_repetition() && info.repetition() == Repetition::REPEATED
+}
+
+fn is_struct(column: &Type) -> bool {
+    column.is_group()
+        && !is_repeated(column)
+        && column.get_basic_info().converted_type() == ConvertedType::NONE
+}
+
+fn describe(group: &Type, prefix: &str, columns: &mut Vec<(String, Form)>) {
+    for column in group
+        .get_fields()
+        .iter()
+        .filter(|c| c.name() != PANDAS_INDEX)
+    {
+        let name = format!("{prefix}{}", column.name());
+        if is_struct(column) {
+            describe(column, &format!("{name}."), columns);
+        } else {
+            columns.push((name, form(column)));
+        }
+    }
+}
+
+/// Numbers and booleans are written as JSON, so that they keep their types in signal data.
+fn form(column: &Type) -> Form {
+    if column.is_group() || is_repeated(column) {
+        return Form::Json;
+    }
+    let info = column.get_basic_info();
+    match (
+        info.logical_type_ref(),
+        info.converted_type(),
+        column.get_physical_type(),
+    ) {
+        (Some(LogicalType::Timestamp(time)), ..) if !time.is_adjusted_to_u_t_c => Form::Text,
+        (Some(LogicalType::Timestamp(_)), ..)
+        | (_, ConvertedType::TIMESTAMP_MILLIS | ConvertedType::TIMESTAMP_MICROS, _)
+        | (.., Physical::INT96) => Form::Time,
+        (Some(LogicalType::Time(_)), ..)
+        | (_, ConvertedType::DATE | ConvertedType::TIME_MILLIS | ConvertedType::TIME_MICROS, _) => {
+            Form::Text
+        }
+        (_, ConvertedType::DECIMAL | ConvertedType::JSON, _) => Form::Json,
+        (.., Physical::BYTE_ARRAY | Physical::FIXED_LEN_BYTE_ARRAY) => Form::Text,
+        _ => Form::Json,
+    }
+}
+
+/// Appends a cell for each column that [`describe`] finds. `row` is `None` for a null struct.
+fn flatten(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
+    let mut fields = row.into_iter().flat_map(Row::get_column_iter);
+    for column in group.get_fields() {
+        let field = fields.next().map_or(&Field::Null, |(_, field)| field);
+        match field {
+            _ if column.name() == PANDAS_INDEX => {}
+            Field::Group(row) if is_struct(column) => flatten(column, Some(row), cells),
+            _ if is_struct(column) => flatten(column, None, cells),
+            _ => cells.push(text(field, column.get_basic_info().logical_type_ref())),
+        }
+    }
+}
+
+fn text(field: &Field, logical: Option<&LogicalType>) -> String {
+    let is_local =
+        matches!(logical, Some(LogicalType::Timestamp(time)) if !time.is_adjusted_to_u_t_c);
+    let at = |count: i64, nanos: i128| Timestamp::from_nanosecond(i128::from(count) * nanos).ok();
+    let civil = |count, nanos| at(count, nanos).map(|time| TimeZone::UTC.to_datetime(time));
+    let timestamp = |count, nanos| match is_local {
+        true => civil(count, nanos).map(|local| local.to_string()),
+        false => at(count, nanos).map(|time| time.to_string()),
+    };
+    let clock = |count, nanos| civil(count, nanos).map(|local| local.time().to_string());
+    let nanos_in = |unit: &TimeUnit| match unit {
+        TimeUnit::MILLIS => 1_000_000,
+        TimeUnit::MICROS => 1_000,
+        TimeUnit::NANOS => 1,
+    };
+    let text = match (field, logical) {
+        (Field::Null, _) => None,
+        (Field::Str(text), _) => Some(text.clone()),
+        (Field::Float(value), _) => value.is_finite().then(|| value.to_string()),
+        (Field::Double(value), _) => value.is_finite().then(|| value.to_string()),
+        (Field::Decimal(_), _) => Some(field.to_string().trim_end_matches('.').to_owned()),
+        (Field::TimestampMillis(count), _) => timestamp(*count, 1_000_000),
+        (Field::TimestampMicros(count), _) => timestamp(*count, 1_000),
+        (Field::Long(count), Some(LogicalType::Timestamp(time))) => {
+            timestamp(*count, nanos_in(&time.unit))
+        }
+        (Field::Date(days), _) => {
+            civil(i64::from(*days), 86_400_000_000_000).map(|day| day.date().to_string())
+        }
+        (Field::TimeMillis(count), _) => clock(i64::from(*count), 1_000_000),
+        (Field::TimeMicros(count), _) => clock(*count, 1_000),
+        (Field::Long(count), Some(LogicalType::Time(time))) => clock(*count, nanos_in(&time.unit)),
+        (Field::Bytes(bytes), Some(LogicalType::Uuid)) if bytes.len() == 16 => {
+            let groups = [0..4, 4..6, 6..8, 8..10, 10..16];
+            Some(
+                groups
+                    .map(|group| hex::encode(&bytes.data()[group]))
+                    .join("-"),
+            )
+        }
+        (Field::Bytes(bytes), _) => {
+            let text = std::str::from_utf8(bytes.data());
+            Some(text.map_or_else(|_| hex::encode(bytes.data()), str::to_owned))
+        }
+        (Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_), _) => {
+            Some(json(field).to_string())
+        }
+        _ => Some(field.to_string()),
+    };
+    text.unwrap_or_default()
+}
+
+fn json(field: &Field) -> Value {
+    match field {
+        Field::Null => Value::Null,
+        Field::Group(row) => row
+            .get_column_iter()
+            .map(|(name, field)| (name.clone(), json(field)))
+            .collect(),
+        Field::ListInternal(list) => list.elements().iter().map(json).collect(),
+        Field::MapInternal(map) => map
+            .entries()
+            .iter()
+            .map(|(key, value)| (text(key, None), json(value)))
+            .collect(),
+        Field::Str(_) | Field::Bytes(_) => text(field, None).into(),
+        _ => {
+            let text = text(field, None);
+            serde_json::from_str(&text).unwrap_or(Value::String(text))
+        }
+    }
+}

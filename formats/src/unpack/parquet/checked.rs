@@ -1,0 +1,115 @@
+//! Checks the sizes that a Parquet file declares, because the library allocates whatever they say. They are the first
+//! fields of Thrift structs in the compact encoding: a byte for the field and its type, then a varint.
+
+use crate::unpack::Source;
+use bytes::Bytes;
+use parquet::errors::{ParquetError, Result};
+use parquet::file::reader::{ChunkReader, Length};
+use std::io::{BufReader, Read as _};
+
+/// The most bytes of a page after decompression. Writers aim for 1 MiB, and DuckDB for up to 100 MB.
+const PAGE_BYTES: u64 = 128 << 20;
+/// The most values in a page. Each entry of a dictionary takes 32 bytes of memory.
+const PAGE_VALUES: u64 = 8 << 20;
+/// The most columns and groups in a schema, which also bounds its depth.
+const SCHEMA_ELEMENTS: u64 = 4_096;
+/// The footer's length and the magic number.
+const TRAILER: u64 = 8;
+
+const I32: u8 = 5;
+const STRUCT: u8 = 12;
+
+pub(super) struct Checked(Source);
+
+impl Checked {
+    pub fn new(source: Source) -> Result<Checked> {
+        let file = Checked(source);
+        let end = file.len().saturating_sub(TRAILER);
+        let [a, b, c, d, b'P', b'A', b'R', b'1'] = file.peek(end)?[..] else {
+            return Err(refused("its footer is missing or encrypted"));
+        };
+        let footer = file.peek(end.saturating_sub(u32::from_le_bytes([a, b, c, d]).into()))?;
+        // The version comes first, then the schema: a list whose length is in its header or follows it.
+        let elements = match &footer[..] {
+            [0x15, _, 0x19, 0xfc, rest @ ..] => varint(&mut rest.iter().copied()),
+            [0x15, _, 0x19, header, ..] => u64::from(header >> 4),
+            _ => return Err(refused("its footer is not valid")),
+        };
+        if elements > SCHEMA_ELEMENTS {
+            return Err(refused("it has more than 4,096 columns"));
+        }
+        Ok(file)
+    }
+
+    fn peek(&self, start: u64) -> Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.0
+            .uncounted()
+            .at(start)
+            .take(40)
+            .read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+}
+
+/// A page header has a type, two sizes, perhaps a checksum, and then a struct that starts with the number of values.
+fn check_page(header: &[u8]) -> Result<()> {
+    let mut bytes = header.iter().copied();
+    let mut numbers = Vec::new();
+    while let Some(field) = bytes.next() {
+        match field & 0x0f {
+            // Signed numbers have their sign in the lowest bit.
+            I32 if field >> 4 > 0 => numbers.push(varint(&mut bytes) / 2),
+            STRUCT if numbers.len() >= 3 && bytes.next() == Some(0x15) => {
+                if numbers[1] > PAGE_BYTES || varint(&mut bytes) / 2 > PAGE_VALUES {
+                    return Err(refused(
+                        "a page is larger than 128 MiB or has more than 8 million values",
+                    ));
+                }
+                return Ok(());
+            }
+            _ => break,
+        }
+    }
+    Ok(())
+}
+
+fn varint(bytes: &mut impl Iterator<Item = u8>) -> u64 {
+    let mut value = 0;
+    for (shift, byte) in (0..64).step_by(7).zip(bytes) {
+        value |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            break;
+        }
+    }
+    value
+}
+
+fn refused(why: &str) -> ParquetError {
+    ParquetError::General(why.to_owned())
+}
+
+impl Length for Checked {
+    fn len(&self) -> u64 {
+        self.0.size()
+    }
+}
+
+impl ChunkReader for Checked {
+    type T = BufReader<Source>;
+
+    /// The library calls this before it reads a page header, and for some other positions.
+    fn get_read(&self, start: u64) -> Result<Self::T> {
+        check_page(&self.peek(start)?)?;
+        Ok(BufReader::new(self.0.uncounted().at(start)))
+    }
+
+    fn get_bytes(&self, start: u64, length: usize) -> Result<Bytes> {
+        if start.saturating_add(length as u64) > self.len() {
+            return Err(refused("it ends too early"));
+        }
+        let mut bytes = vec![0; length];
+        self.0.at(start).read_exact(&mut bytes)?;
+        Ok(bytes.into())
+    }
+}

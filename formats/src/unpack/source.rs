@@ -1,0 +1,87 @@
+//! Random access to a file's bytes, for formats whose index is at their end.
+
+use std::io::{self, Read, Seek, SeekFrom};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+trait Seekable: Read + Seek + Send {}
+
+impl<T: Read + Seek + Send> Seekable for T {}
+
+/// A handle to shared bytes. Each clone has its own position.
+#[derive(Clone)]
+pub(crate) struct Source {
+    bytes: Arc<Mutex<dyn Seekable>>,
+    size: u64,
+    position: u64,
+    /// Counts the bytes read, for progress bars.
+    read: Arc<AtomicU64>,
+}
+
+impl Source {
+    pub fn new(
+        bytes: impl Read + Seek + Send + 'static,
+        size: u64,
+        read: Arc<AtomicU64>,
+    ) -> Source {
+        Source {
+            bytes: Arc::new(Mutex::new(bytes)),
+            size,
+            position: 0,
+            read,
+        }
+    }
+
+    /// Copies a stream to a temporary file.
+    pub fn copy_of(mut stream: impl Read) -> io::Result<Source> {
+        let mut file = tempfile::tempfile()?;
+        let size = io::copy(&mut stream, &mut file)?;
+        Ok(Source::new(file, size, Arc::default()))
+    }
+
+    pub fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// A handle that starts at `position`.
+    pub fn at(&self, position: u64) -> Source {
+        Source {
+            position,
+            ..self.clone()
+        }
+    }
+
+    /// A handle whose reads do not count as progress.
+    pub fn uncounted(&self) -> Source {
+        Source {
+            read: Arc::default(),
+            ..self.clone()
+        }
+    }
+}
+
+impl Read for Source {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let mut bytes = self.bytes.lock().unwrap_or_else(PoisonError::into_inner);
+        bytes.seek(SeekFrom::Start(self.position))?;
+        let count = bytes.read(buffer)?;
+        self.position += count as u64;
+        // Indexes and headers are read more than once.
+        let left = self.size.saturating_sub(self.read.load(Ordering::Relaxed));
+        self.read
+            .fetch_add(left.min(count as u64), Ordering::Relaxed);
+        Ok(count)
+    }
+}
+
+impl Seek for Source {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let position = match to {
+            SeekFrom::Start(position) => Some(position),
+            SeekFrom::End(offset) => self.size.checked_add_signed(offset),
+            SeekFrom::Current(offset) => self.position.checked_add_signed(offset),
+        };
+        self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
+        Ok(self.position)
+    }
+}

@@ -1,0 +1,163 @@
+//! Event logs that are uploaded to a server: lists their columns, proposes a mapping, and reads them with it.
+
+mod columns;
+mod propose;
+
+use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
+use super::unpack::{self, Limit, Options, Source};
+use super::{ReadSettings, Reader, TypeNames, open};
+use bytes::Bytes;
+use columns::Layout;
+use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview};
+use std::io::Cursor;
+use std::sync::Arc;
+
+/// Values shown for each column.
+const SAMPLES: usize = 3;
+
+/// An uploaded event log in any format that [`Reader`] reads.
+#[doc(hidden)]
+pub struct LogUpload {
+    name: String,
+    bytes: Bytes,
+}
+
+impl LogUpload {
+    /// A file whose name has no known extension is read as CSV.
+    pub fn new(name: &str, bytes: Bytes) -> LogUpload {
+        LogUpload {
+            name: name.to_owned(),
+            bytes,
+        }
+    }
+
+    /// Fills in a preview's format, sheets, columns and mapping, and opens the file with that mapping.
+    ///
+    /// # Errors
+    /// The file cannot be read, or the mapping is incomplete or does not fit it.
+    pub fn open(
+        &self,
+        mapping: EventLogMapping,
+        propose: bool,
+        type_names: TypeNames,
+        preview: &mut EventLogPreview,
+    ) -> Result<Reader, String> {
+        let size = self.bytes.len() as u64;
+        let limit = Limit {
+            read: Arc::default(),
+            size: Some(size),
+            max_bytes: Options::upload().max_bytes,
+        };
+        preview.sheets = unpack::parts(
+            Source::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
+            &limit,
+        );
+        let mapping = preview.mapping.insert(mapping);
+        let mut layout = self.layout(mapping);
+        if propose && mapping.sheet.is_empty() {
+            // The first sheet is often a cover or a summary.
+            let has_dates =
+                |layout: &Result<Layout, String>| layout.as_ref().is_ok_and(Layout::has_dates);
+            for sheet in preview.sheets.iter().take(super::settings::SHEETS_TRIED) {
+                if has_dates(&layout) {
+                    break;
+                }
+                let other = EventLogMapping {
+                    sheet: sheet.clone(),
+                    ..mapping.clone()
+                };
+                let found = self.layout(&other);
+                if has_dates(&found) {
+                    (*mapping, layout) = (other, found);
+                }
+            }
+        }
+        let layout = layout?;
+        layout.name().clone_into(&mut preview.format);
+        let stages = propose::stages(&layout);
+        for (column, stage) in layout.columns.iter().zip(&stages) {
+            let samples = column.values.iter().take(SAMPLES);
+            preview.columns.push(EventLogColumn {
+                name: column.name.clone(),
+                samples: samples
+                    .map(|value| super::audience::sample(value))
+                    .collect(),
+                stage: stage.clone().unwrap_or_default(),
+            });
+        }
+        if propose {
+            propose::mapping(&layout, &stages, mapping);
+        }
+        let mut settings = settings(mapping, &layout)?;
+        settings.type_names = type_names;
+        let open = |settings: &ReadSettings| settings.open_bytes(&self.name, self.bytes.clone());
+        let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
+        settings.type_names.assign_all(activities);
+        open(&settings).map_err(|error| error.to_string())
+    }
+
+    fn layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {
+        let settings = base_settings(mapping, MappingFile::default())?;
+        let opened = open::from_bytes(self.bytes.clone(), settings.encoding, &settings.options());
+        let mut opened = opened.map_err(|error| error.to_string())?;
+        let by_name = || format_by_extension(&unpack::bare_name(&self.name));
+        let format = settings.detect(&self.name, &mut opened).or_else(by_name);
+        Layout::read(opened.reader, format.unwrap_or(Format::Csv))
+    }
+}
+
+fn given(text: &str) -> Option<String> {
+    Some(text.to_owned()).filter(|text| !text.is_empty())
+}
+
+/// The settings that do not depend on the columns.
+fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<ReadSettings, String> {
+    file.encoding = given(&mapping.encoding);
+    file.time_zone = given(&mapping.time_zone);
+    file.date_order = match mapping.date_order.as_str() {
+        "" => None,
+        "day" => Some(DateOrder::Day),
+        "month" => Some(DateOrder::Month),
+        _ => return Err("the date order must be day or month".to_owned()),
+    };
+    let mut settings = ReadSettings::from(Mapping::from_file(file)?);
+    settings.sheet = given(&mapping.sheet);
+    settings.missing.clone_from(&mapping.missing);
+    settings.max_bytes = Options::upload().max_bytes;
+    Ok(settings)
+}
+
+fn settings(mapping: &EventLogMapping, layout: &Layout) -> Result<ReadSettings, String> {
+    let mut file = MappingFile {
+        format: Some(layout.format),
+        ..MappingFile::default()
+    };
+    let has_stages = !mapping.stage_columns.is_empty();
+    let needs_columns = !has_stages && !layout.is_cloud_events;
+    for (chosen, what) in [
+        (!mapping.customer.is_empty(), "identifies the customer"),
+        (
+            !needs_columns || !mapping.activity.is_empty(),
+            "names the activity",
+        ),
+        (!needs_columns || !mapping.time.is_empty(), "holds the time"),
+    ] {
+        if !chosen {
+            return Err(format!("choose the column that {what}"));
+        }
+    }
+    sojourn_journey::signal::Identifier::new(&mapping.identifier, "x")?;
+    file.customer = vec![format!("{}={}", mapping.identifier, mapping.customer)];
+    if needs_columns {
+        file.r#type = given(&mapping.activity);
+        file.time = given(&mapping.time);
+        file.time_of_day = given(&mapping.time_of_day);
+    }
+    if !layout.is_cloud_events {
+        file.id = given(&mapping.id);
+    }
+    file.object_type = given(&mapping.object_type);
+    let mut settings = base_settings(mapping, file)?;
+    settings.stage_columns.clone_from(&mapping.stage_columns);
+    Ok(settings)
+}

@@ -1,0 +1,227 @@
+//! Proposes which columns hold the customer, the activity and the time, from their headings and values.
+
+use super::columns::{Column, Layout};
+use crate::audience::snake_case;
+use crate::mapping::{DateOrder, Format};
+use crate::stages::between;
+use crate::values::{fold, squash};
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::v1::EventLogMapping;
+use std::collections::HashSet;
+
+/// Usual headings, the most telling first, in lower case and without punctuation.
+const CUSTOMER: [&str; 23] = [
+    "caseconceptname",
+    "caseid",
+    "case",
+    "subject",
+    "customerid",
+    "userid",
+    "distinctid",
+    "userpseudoid",
+    "recordid",
+    "dealid",
+    "opportunityid",
+    "contactid",
+    "leadid",
+    "orderid",
+    "ticketid",
+    "applicationid",
+    "accountid",
+    "customer",
+    "user",
+    "email",
+    "deal",
+    "order",
+    "ticket",
+];
+const ACTIVITY: [&str; 10] = [
+    "conceptname",
+    "activity",
+    "activityname",
+    "eventname",
+    "eventtype",
+    "event",
+    "step",
+    "action",
+    "stage",
+    "tostage",
+];
+/// Headings that may name the activity, unless the table has a date column per stage.
+const MAYBE_ACTIVITY: [&str; 5] = ["newvalue", "status", "state", "type", "what"];
+const TIME: [&str; 10] = [
+    "timetimestamp",
+    "timestamp",
+    "eventtime",
+    "eventtimestamp",
+    "time",
+    "datetime",
+    "occurredat",
+    "when",
+    "date",
+    "day",
+];
+const ID: [&str; 3] = ["eventid", "messageid", "insertid"];
+/// What CRMs write before and after the name of a stage in the heading of its date column.
+const STAGE_HEADINGS: [(&str, &str); 6] = [
+    ("Date entered", ""),
+    ("hs_date_entered_", ""),
+    ("", " date"),
+    ("", "_date"),
+    ("", " at"),
+    ("", "_at"),
+];
+/// Columns whose dates are not the start of a stage.
+const NOT_STAGES: [&str; 5] = ["exited", "modified", "updated", "last", "birth"];
+
+/// For each column of a table that holds dates, its entry for `stage_columns`.
+pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
+    let stage = |column: &Column| {
+        let name = &column.name;
+        let activity = STAGE_HEADINGS
+            .iter()
+            .find_map(|(before, after)| between(name, before, after));
+        match activity.filter(|activity| !activity.contains('=')) {
+            Some(activity) => format!("{activity}={name}"),
+            None => name.clone(),
+        }
+    };
+    let is_stage = |column: &Column| {
+        layout.format == Format::Csv && column.holds_dates() && !is_identifier(column)
+    };
+    layout
+        .columns
+        .iter()
+        .map(|column| is_stage(column).then(|| stage(column)))
+        .collect()
+}
+
+/// Ten-digit IDs would pass for Unix times.
+fn is_identifier(column: &Column) -> bool {
+    snake_case(&column.name).rsplit('_').next() == Some("id")
+}
+
+pub(super) fn mapping(layout: &Layout, stages: &[Option<String>], mapping: &mut EventLogMapping) {
+    let columns: Vec<&Column> = layout.columns.iter().collect();
+    let (dates, others): (Vec<&Column>, Vec<&Column>) = columns
+        .iter()
+        .partition(|column| column.holds_dates() && !is_identifier(column));
+    let name =
+        |column: Option<&Column>| column.map(|column| column.name.clone()).unwrap_or_default();
+
+    let id = headed(&others, &ID);
+    let activity = headed(&others, &ACTIVITY);
+    let is_free = |column: &&Column| {
+        ![id, activity]
+            .iter()
+            .flatten()
+            .any(|used| used.name == column.name)
+    };
+    let free: Vec<&Column> = others.iter().copied().filter(is_free).collect();
+    let by_name = || free.iter().copied().find(|column| is_identifier(column));
+    let customer = headed(&free, &CUSTOMER)
+        .or_else(by_name)
+        .or(free.first().copied());
+    mapping.customer = name(customer);
+    mapping.identifier = identifier(&mapping.customer);
+    mapping.id = name(id);
+
+    let is_stage = |stage: &&String| {
+        !NOT_STAGES
+            .iter()
+            .any(|word| stage.to_lowercase().contains(word))
+    };
+    let mut stages: Vec<String> = stages.iter().flatten().filter(is_stage).cloned().collect();
+    let is_entry = |stage: &String| stage.to_lowercase().contains("entered");
+    if stages.iter().filter(|stage| is_entry(stage)).count() > 1 {
+        stages.retain(is_entry);
+    }
+    // A table with a date column per stage has one row for each customer.
+    let is_wide =
+        stages.len() > 1 && customer.is_some_and(|column| distinct(column) == column.values.len());
+    (mapping.activity, mapping.time, mapping.time_of_day) = Default::default();
+    mapping.stage_columns.clear();
+    if is_wide && (activity.is_none() || stages.len() > 2) {
+        mapping.stage_columns = stages;
+    } else {
+        let rest: Vec<&Column> = free
+            .iter()
+            .copied()
+            .filter(|c| c.name != mapping.customer && !is_clock(c))
+            .collect();
+        let by_values = || {
+            rest.iter()
+                .copied()
+                .filter(|c| distinct(c) > 1)
+                .min_by_key(|c| distinct(c))
+        };
+        mapping.activity = name(
+            activity
+                .or_else(|| headed(&rest, &MAYBE_ACTIVITY))
+                .or_else(by_values),
+        );
+        let time = headed(&dates, &TIME)
+            .or(dates.first().copied())
+            .or_else(|| headed(&columns, &TIME));
+        mapping.time = name(time);
+        let is_date_only = |value: &String| !value.contains(':') && value.contains(['-', '/', '.']);
+        if time.is_some_and(|column| {
+            !column.values.is_empty() && column.values.iter().all(is_date_only)
+        }) {
+            mapping.time_of_day = name(others.iter().copied().find(|column| is_clock(column)));
+        }
+    }
+
+    // An order is proposed only if some date rules the other one out.
+    let times = |order| {
+        dates
+            .iter()
+            .map(|column| column.times(Some(order)))
+            .sum::<usize>()
+    };
+    let order = match times(DateOrder::Day).cmp(&times(DateOrder::Month)) {
+        std::cmp::Ordering::Greater => "day",
+        std::cmp::Ordering::Less => "month",
+        std::cmp::Ordering::Equal => "",
+    };
+    order.clone_into(&mut mapping.date_order);
+}
+
+/// The column with the first of these headings. Of a JSON path, only the last part counts.
+fn headed<'a>(columns: &[&'a Column], headings: &[&str]) -> Option<&'a Column> {
+    let heading =
+        |column: &Column| squash(&fold(column.name.rsplit('.').next().unwrap_or_default()));
+    headings.iter().find_map(|wanted| {
+        let matching = columns
+            .iter()
+            .copied()
+            .filter(|column| heading(column) == *wanted);
+        matching.min_by_key(|column| column.name.matches('.').count())
+    })
+}
+
+fn distinct(column: &Column) -> usize {
+    column.values.iter().collect::<HashSet<_>>().len()
+}
+
+fn is_clock(column: &Column) -> bool {
+    let is_clock = |value: &String| {
+        value.len() <= 12
+            && value
+                .split_once(':')
+                .is_some_and(|(h, _)| h.parse::<u8>().is_ok())
+    };
+    !column.values.is_empty() && column.values.iter().all(is_clock)
+}
+
+/// The identifier's name, which is the heading where that is a valid name.
+fn identifier(heading: &str) -> String {
+    let name = snake_case(heading.rsplit('.').next().unwrap_or_default());
+    match name.as_str() {
+        "e_mail" | "email_address" => "email".to_owned(),
+        _ if name == "case_concept_name" || Identifier::new(&name, "x").is_err() => {
+            "case".to_owned()
+        }
+        _ => name,
+    }
+}

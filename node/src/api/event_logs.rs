@@ -1,0 +1,257 @@
+//! The EventLogs service, which reads uploaded event logs with the reader of `signal import`.
+
+use crate::api::common::fields::workspace;
+use crate::api::dispatch::service;
+use crate::api::executions::reading;
+use crate::api::paths::definitions;
+use crate::catalogue::sync;
+use crate::forward::context::CallContext;
+use crate::{errors, limits};
+use futures::StreamExt as _;
+use futures::stream::BoxStream;
+use prost::Message as _;
+use sojourn_engine::actors::Input;
+use sojourn_formats::{LogUpload, Reader, Row, Spool, Spooled, TypeNames, import_definition};
+use sojourn_proto::v1;
+use std::collections::{BTreeSet, HashSet};
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tonic::Status;
+
+/// The events and the rejected rows that a preview lists.
+const FIRST_EVENTS: usize = 10;
+const REJECTIONS: usize = 100;
+/// The characters of a message that a preview shows. Messages quote cells, which may be huge.
+const MESSAGE_CHARACTERS: usize = 1_000;
+/// A batch ends at this many signals or bytes, so that it is acknowledged quickly.
+const BATCH_SIGNALS: usize = 500;
+const BATCH_BYTES: usize = 1 << 20;
+/// How long a conversion waits for its client to take the next batch.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+service!(EventLogsService);
+
+/// A request with what the workspace knows that affects it.
+struct Job {
+    request: v1::EventLogRequest,
+    type_names: TypeNames,
+    /// The text of the named definition, if it exists.
+    published: Option<String>,
+    _turn: OwnedSemaphorePermit,
+}
+
+impl EventLogsService {
+    pub(crate) async fn preview(
+        &self,
+        call: CallContext,
+        request: v1::EventLogRequest,
+    ) -> Result<v1::EventLogPreview, Status> {
+        let job = self.job(&call, request).await?;
+        reading(move || Ok(job.read(None))).await
+    }
+
+    pub(crate) async fn convert(
+        &self,
+        call: CallContext,
+        request: v1::EventLogRequest,
+    ) -> Result<BoxStream<'static, Result<v1::ConvertEventLogResponse, Status>>, Status> {
+        let job = self.job(&call, request).await?;
+        let (sender, receiver) = mpsc::channel(1);
+        let runtime = tokio::runtime::Handle::current();
+        tokio::task::spawn_blocking(move || {
+            let send = |response| {
+                runtime
+                    .block_on(sender.send_timeout(response, PATIENCE))
+                    .is_ok()
+            };
+            if let Err(error) = job.convert(&|response| send(Ok(response))) {
+                send(Err(Status::resource_exhausted(error.to_string())));
+            }
+        });
+        let closing = self.api.closing.clone().cancelled_owned();
+        let responses = tokio_stream::wrappers::ReceiverStream::new(receiver);
+        Ok(responses.take_until(closing).boxed())
+    }
+
+    async fn job(&self, call: &CallContext, request: v1::EventLogRequest) -> Result<Job, Status> {
+        let api = &self.api;
+        let space = workspace(&request.workspace)?;
+        if request.file.len() > limits::EVENT_LOG_BYTES {
+            let text = "it is larger than 15 MiB: compress it, or use `sojourn signal import`";
+            return Err(errors::invalid_field("file", text));
+        }
+        sync::refresh(&api.membership).await;
+        let titles = super::signals::titles::list(api, space).titles.into_iter();
+        let in_use = api.shards.catalogue.types(space).types.into_iter();
+        let type_names = TypeNames::of_workspace(
+            titles.map(|t| (t.r#type, t.title)),
+            in_use.map(|t| t.r#type),
+        );
+        let published = definitions::get(api, space, &request.definition).ok();
+        let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
+        let Ok(Ok(turn)) = turn else {
+            return Err(errors::overloaded(
+                "overloaded_trials",
+                Duration::from_secs(1),
+            ));
+        };
+        Ok(Job {
+            request,
+            type_names,
+            published: published.map(|definition| definition.text),
+            _turn: turn,
+        })
+    }
+}
+
+impl Job {
+    /// Reads the whole file, and puts its valid rows in `spool`.
+    fn read(&self, spool: Option<&mut Spool>) -> v1::EventLogPreview {
+        let request = &self.request;
+        let mut preview = v1::EventLogPreview::default();
+        let upload = LogUpload::new(&request.file_name, request.file.clone());
+        let mapping = request.mapping.clone().unwrap_or_default();
+        let reader = upload.open(
+            mapping,
+            request.propose,
+            self.type_names.clone(),
+            &mut preview,
+        );
+        let layout = preview.clone();
+        match reader.and_then(|reader| self.summarise(reader, spool, &mut preview)) {
+            Ok(()) => preview,
+            Err(problem) => v1::EventLogPreview {
+                problem: shortened(&problem),
+                ..layout
+            },
+        }
+    }
+
+    fn summarise(
+        &self,
+        mut reader: Reader,
+        mut spool: Option<&mut Spool>,
+        preview: &mut v1::EventLogPreview,
+    ) -> Result<(), String> {
+        let (mut customers, mut types) = (HashSet::new(), BTreeSet::new());
+        while let Some(row) = reader.next_row()? {
+            if preview.events + preview.rejected == limits::EVENT_LOG_ROWS {
+                return Err("it has more than 500,000 rows: use `sojourn signal import`".to_owned());
+            }
+            let (customer, signal) = match self.check(&row) {
+                Ok(checked) => checked,
+                Err(reason) => {
+                    preview.rejected += 1;
+                    if preview.rejections.len() < REJECTIONS {
+                        let reason = shortened(&reason);
+                        preview.rejections.push(v1::EventLogRejection {
+                            line: row.line,
+                            reason,
+                        });
+                    }
+                    continue;
+                }
+            };
+            preview.events += 1;
+            customers.insert(customer);
+            if !types.contains(&signal.r#type) {
+                if types.len() == limits::TITLES {
+                    return Err(
+                        "it has more than 4,096 activities: check that the right column names them"
+                            .to_owned(),
+                    );
+                }
+                types.insert(signal.r#type.clone());
+            }
+            if preview.first_events.len() < FIRST_EVENTS {
+                preview.first_events.push(v1::Signal {
+                    data: Default::default(),
+                    ..signal.clone()
+                });
+            }
+            if let Some(spool) = &mut spool {
+                spool.push(0, &row).map_err(|error| error.to_string())?;
+            }
+        }
+        preview.customers = customers.len() as u64;
+        preview.notes = reader.notes().iter().map(|note| shortened(note)).collect();
+        let titles = reader.titles().filter(|(kind, _)| types.contains(*kind));
+        preview.titles = titles
+            .map(|(kind, title)| v1::TypeTitle {
+                r#type: kind.to_owned(),
+                title: title.to_owned(),
+            })
+            .collect();
+        preview.definition_exists = self.published.is_some();
+        if !types.is_empty() {
+            match import_definition(&self.request.definition, self.published.as_deref(), &types) {
+                Ok(text) => {
+                    preview.definition_text =
+                        text.or_else(|| self.published.clone()).unwrap_or_default()
+                }
+                Err(problem) => preview.definition_problem = shortened(&problem),
+            }
+        }
+        preview.types = types.into_iter().collect();
+        Ok(())
+    }
+
+    /// A row's signal and the hash of its customer, if sending it will not be refused. A refused last row would leave the
+    /// customer's history unfinished.
+    fn check<'r>(&self, row: &'r Row) -> Result<(u64, &'r v1::Signal), String> {
+        let signal = &row.signal.as_ref().map_err(ToString::to_string)?.wire;
+        if signal.time.is_none() {
+            return Err("it has no time".to_owned());
+        }
+        let checked = Input::signal(&self.request.workspace, signal.clone());
+        let (customer, _) =
+            checked.map_err(|wrong| errors::invalid(&wrong).message().to_owned())?;
+        Ok((customer.hash, signal))
+    }
+
+    /// Passes the responses to `send`, until that returns `false`.
+    fn convert(&self, send: &dyn Fn(v1::ConvertEventLogResponse) -> bool) -> std::io::Result<()> {
+        let mut spool = Spool::new(true).by_customer();
+        let preview = self.read(Some(&mut spool));
+        let is_readable = preview.problem.is_empty();
+        if !send(v1::ConvertEventLogResponse {
+            preview: Some(preview),
+            signals: Vec::new(),
+        }) || !is_readable
+        {
+            return Ok(());
+        }
+        let mut rows = spool.rows()?;
+        let mut next = next_signal(&mut rows)?;
+        let (mut signals, mut bytes) = (Vec::new(), 0);
+        while let Some((customer, mut signal)) = next {
+            next = next_signal(&mut rows)?;
+            signal.set_history(match &next {
+                Some((following, _)) if *following == customer => v1::History::More,
+                _ => v1::History::Last,
+            });
+            bytes += signal.encoded_len();
+            signals.push(signal);
+            if signals.len() == BATCH_SIGNALS || bytes >= BATCH_BYTES || next.is_none() {
+                bytes = 0;
+                if !send(v1::ConvertEventLogResponse {
+                    preview: None,
+                    signals: std::mem::take(&mut signals),
+                }) {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn next_signal(rows: &mut Spooled) -> std::io::Result<Option<(u64, v1::Signal)>> {
+    Ok(rows
+        .next_row()?
+        .and_then(|next| Some((next.customer, next.row.signal.ok()?.wire))))
+}
+
+fn shortened(message: &str) -> String {
+    message.chars().take(MESSAGE_CHARACTERS).collect()
+}
