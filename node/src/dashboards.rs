@@ -66,7 +66,7 @@ pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard
 }
 
 /// Computes every card with one call to Path Finder. A card that fails carries its own error. `period` and `zone`
-/// override the dashboard's unless they are empty.
+/// override the dashboard's unless they are empty. Periods such as `yesterday` count from `now`.
 ///
 /// # Errors
 /// The period or time zone is invalid, or Path Finder is unavailable.
@@ -76,13 +76,13 @@ pub(crate) async fn run(
     workspace: &str,
     dashboard: Dashboard,
     (period, zone): (&str, &str),
+    now: Timestamp,
 ) -> Result<v1::RunDashboardResponse, Status> {
     let zone_name = match zone {
         "" => time_zone(api, workspace, &dashboard),
         name => name.to_owned(),
     };
     let zone = calendar::zone(&zone_name).map_err(|why| errors::invalid_field("time_zone", why))?;
-    let now = now();
     let period = match period {
         "" => dashboard.period.as_deref().unwrap_or("all"),
         period => period,

@@ -346,7 +346,8 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         ensure!(String::from_utf8_lossy(&sent.stderr).contains(missing));
     }
 
-    // A guest that an administrator added may stay, but a member who leaves gets no more reports.
+    // A guest that an administrator added may stay, but a member who leaves gets no more reports, even if an
+    // administrator saves the schedule again.
     let far = DashboardSchedule {
         at: (Timestamp::now() + SignedDuration::from_hours(2))
             .strftime("%H:%M")
@@ -359,6 +360,9 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
         .schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "")
         .await?;
     admin.remove_person("default", lee, false).await?;
+    admin
+        .schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "")
+        .await?;
     delivered(&admin, "empty", |one| {
         one.sent || one.error.contains("no longer")
     })

@@ -81,7 +81,11 @@ pub(super) fn advance(
         }
     }
 
-    let resolved = record.alerts.iter();
+    let is_pending = |n: &AlertNotification| n.state() == NotificationState::Pending;
+    let resolved = record
+        .alerts
+        .iter()
+        .filter(|a| !a.notifications.iter().any(is_pending));
     let mut resolved: Vec<_> = resolved
         .filter_map(|a| Some((a.resolved_at?, a.id)))
         .collect();

@@ -159,7 +159,15 @@ impl DashboardsService {
         };
         let dashboard = dashboards::parse(text).await?;
         let overrides = (request.period.as_str(), request.time_zone.as_str());
-        dashboards::run(&self.api, &call, space, dashboard, overrides).await
+        dashboards::run(
+            &self.api,
+            &call,
+            space,
+            dashboard,
+            overrides,
+            dashboards::now(),
+        )
+        .await
     }
 
     pub(super) async fn send(
@@ -174,7 +182,14 @@ impl DashboardsService {
         let approved = schedule.map(|one| one.guests).unwrap_or_default();
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
         let overrides = (request.period.as_str(), request.time_zone.as_str());
-        let rendered = Box::pin(delivery::render(api, &call, (space, name), overrides)).await?;
+        let rendered = Box::pin(delivery::render(
+            api,
+            &call,
+            (space, name),
+            overrides,
+            dashboards::now(),
+        ))
+        .await?;
         let (message, now) = (&rendered.message, dashboards::now());
         let send = |to: String| async move {
             let id = format!("dashboard {space} {name} {now} {to}");
@@ -207,9 +222,12 @@ impl DashboardsService {
             let timing = Timing::new(asked, dashboards::time_zone(api, space, &dashboard))?;
             let to = recipients::validate(&asked.to)?;
             let previous = stored_schedule(&api.catalog.state(), space, name);
-            let approved = previous.map(|one| one.guests).unwrap_or_default();
+            let approved = previous.as_ref().map_or(&[][..], |one| &one.guests);
             let access = api.catalog.access();
-            let guests = recipients::authorize(&access, &call.caller, space, &to, &approved)?;
+            // A member who has lost access must not become a guest just because the schedule is saved again.
+            let was_member = |to: &String| previous.as_ref().is_some_and(|one| one.has_member(to));
+            let others: Vec<String> = to.iter().filter(|to| !was_member(to)).cloned().collect();
+            let guests = recipients::authorize(&access, &call.caller, space, &others, approved)?;
             wanted = Some((to, guests, timing));
         }
         let prepare = |state: &CatalogState| {

@@ -30,7 +30,7 @@ pub(crate) struct Rendered {
     is_complete: bool,
 }
 
-/// Computes a saved dashboard and renders it. `overrides` are a period and a time zone, which may be empty.
+/// Renders a saved dashboard for the time `at`. `overrides` are a period and a time zone, which may be empty.
 ///
 /// # Errors
 /// The dashboard does not exist or cannot be computed.
@@ -39,9 +39,10 @@ pub(crate) async fn render(
     call: &CallContext,
     (workspace, name): (&str, &str),
     overrides: (&str, &str),
+    at: jiff::Timestamp,
 ) -> Result<Rendered, Status> {
     let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
-    let result = super::run(api, call, workspace, dashboard, overrides).await?;
+    let result = super::run(api, call, workspace, dashboard, overrides, at).await?;
     let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
     Ok(Rendered {
         message: email::message(&result, &link),
@@ -97,7 +98,9 @@ impl Job {
         };
         let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
-        let message = match Box::pin(render(&self.api, &call, dashboard, ("", ""))).await {
+        let message = match Box::pin(render(&self.api, &call, dashboard, ("", ""), report.due_at))
+            .await
+        {
             Ok(rendered) if rendered.is_complete || report.attempts > PATIENT_ATTEMPTS => {
                 Ok(rendered.message)
             }

@@ -124,6 +124,12 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
+    /// Whether an address was added as a reader rather than as a guest.
+    pub fn has_member(&self, address: &str) -> bool {
+        let is_in = |list: &[String]| list.iter().any(|one| one.eq_ignore_ascii_case(address));
+        is_in(&self.to) && !is_in(&self.guests)
+    }
+
     /// A schedule that replaces `previous`. A period whose report has gone out does not get a second one.
     pub fn new(
         to: Vec<String>,
