@@ -25,7 +25,7 @@ pub const REPORT_BYTES: usize = 15 << 20;
 pub const REPORTS_PER_REQUEST: usize = 50;
 /// Path reports that a node computes at once. Each may copy the paths that it selects.
 pub const REPORTS_AT_ONCE: usize = 2;
-/// The memory for cached paths. The dataset in use is kept even if it is larger.
+/// The memory for cached paths. Datasets in use are kept even if they need more.
 pub const CACHED_PATH_BYTES: usize = 1 << 30;
 /// Cached datasets per node.
 pub const CACHED_DATASETS: usize = 64;

@@ -14,7 +14,7 @@ use sojourn_paths::{Definition, Step, packed, place};
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::{self, SignalKeys};
 use std::borrow::Cow;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 /// The conditions and expressions of a request, compiled.
 #[derive(Default)]
@@ -158,4 +158,20 @@ pub(super) fn mark(
     customer.changes = changes;
     customer.trace = packed(steps, asked.with_start()).into();
     Ok(())
+}
+
+/// Removes the changes that give a variable the value that it already has.
+pub(super) fn drop_repeats(changes: &mut Vec<v1::VariableChange>) {
+    let mut kept: Vec<v1::VariableChange> = Vec::with_capacity(changes.len());
+    let mut latest: BTreeMap<u32, usize> = BTreeMap::new();
+    for change in changes.drain(..) {
+        if latest
+            .get(&change.variable)
+            .is_none_or(|at| kept[*at].value != change.value)
+        {
+            latest.insert(change.variable, kept.len());
+            kept.push(change);
+        }
+    }
+    *changes = kept;
 }

@@ -6,7 +6,7 @@
 
 use super::customer::{HEAD, Slot, chain_of_packed};
 use super::read::{ReadError, Replica};
-use super::read_marked::{Asked, mark};
+use super::read_marked::{Asked, drop_repeats, mark};
 use super::read_stages::{StagePaths, stages};
 use super::remembered::Names;
 use crate::convert::Unreadable;
@@ -17,7 +17,7 @@ use prost::Message;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_paths::{Step, packed, steps, steps_with};
 use sojourn_proto::{stored, v1};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Instant;
@@ -66,6 +66,10 @@ pub fn traces(
         page.replaced.append(&mut batch.changed);
         (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
         for taken in std::mem::take(&mut batch.slots) {
+            if until.is_some() && bytes >= TRACE_PAGE_BYTES {
+                (page.cursor, page.last) = (Some(taken.before), false);
+                break;
+            }
             match reader.read(&taken, batch.applied) {
                 Ok(record) if record.is_empty() => {}
                 Ok(record) => {
@@ -148,6 +152,8 @@ struct Taken {
     slot: Slot,
     /// Evicted customers that have not reached the history store yet.
     waiting: Option<Arc<[u8]>>,
+    /// Where to continue if the page is full before this slot.
+    before: v1::TraceCursor,
 }
 
 /// Everything that was read for one hash.
@@ -188,7 +194,9 @@ impl<R: Replica> Reader<'_, R> {
         let mut state = self.replica.state().lock();
         let journal = state.journals.open(workspace);
         let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
-            let changed: Vec<u64> = journal.after(c.changes)?.take(BATCH).collect();
+            let changed: Vec<(u64, u64)> = (c.changes..)
+                .zip(journal.after(c.changes)?.take(BATCH))
+                .collect();
             let changes = c.changes + changed.len() as u64;
             Some((v1::TraceCursor { changes, ..c }, changed))
         });
@@ -200,24 +208,29 @@ impl<R: Replica> Reader<'_, R> {
         };
         let (mut cursor, mut changed) = resumed.unwrap_or((start, Vec::new()));
         let has_all_changes = cursor.changes == journal.end();
-        changed.retain(|hash| cursor.next.is_none_or(|next| *hash < next));
-        changed.sort_unstable();
-        changed.dedup();
-        let take = |(&hash, slot): (&u64, &Slot)| Taken {
+        let mut seen = HashSet::new();
+        changed
+            .retain(|(_, hash)| cursor.next.is_none_or(|next| *hash < next) && seen.insert(*hash));
+        let take = |hash: u64, slot: &Slot, before| Taken {
             hash,
             slot: slot.clone(),
             waiting: match slot {
                 Slot::Evicted(_) => state.waiting.evicted_of(hash),
                 Slot::Awake(_) | Slot::Packed(_) => None,
             },
+            before,
         };
-        let present = changed
-            .iter()
-            .filter_map(|hash| Some((hash, state.buckets.get(hash)?)));
-        let mut slots: Vec<Taken> = present.map(take).collect();
+        let present = changed.iter().filter_map(|&(changes, hash)| {
+            let before = v1::TraceCursor { changes, ..cursor };
+            Some(take(hash, state.buckets.get(&hash)?, before))
+        });
+        let mut slots: Vec<Taken> = present.collect();
         if let Some(next) = cursor.next {
             let mut unread = state.buckets.iter_from(Bound::Included(next));
-            slots.extend(unread.by_ref().take(BATCH).map(take));
+            slots.extend(unread.by_ref().take(BATCH).map(|(&hash, slot)| {
+                let next = Some(hash);
+                take(hash, slot, v1::TraceCursor { next, ..cursor })
+            }));
             cursor.next = unread.next().map(|(hash, _)| *hash);
         }
         // Types are only ever appended, but a restart may mean a different state.
@@ -232,7 +245,7 @@ impl<R: Replica> Reader<'_, R> {
             cursor,
             restarted,
             is_last: has_all_changes && cursor.next.is_none(),
-            changed,
+            changed: changed.into_iter().map(|(_, hash)| hash).collect(),
             slots,
         }
     }
@@ -274,6 +287,10 @@ impl<R: Replica> Reader<'_, R> {
             if asked.with_start() || steps(&customer.trace).any(is_asked) {
                 let of = (self.request.workspace.as_str(), asked);
                 mark(self.replica, of, applied, &mut self.names, customer)?;
+                // When records are joined, another one may change a value between two repeats.
+                if !self.with_links {
+                    drop_repeats(&mut customer.changes);
+                }
             } else {
                 let renumbered = steps(&customer.trace).map(|step| Step {
                     activity: name(&step).map_or(0, |kind| self.names.number(kind)),

@@ -34,6 +34,7 @@ fn forget(api: &ApiContext, erasure: &Erasure) {
         shard.context.forget_sample(workspace);
     }
     api.deliveries.erase(workspace);
+    api.paths.forget(workspace);
     if let Some(inbox) = api
         .actions
         .relay_for(workspace)

@@ -98,15 +98,23 @@ impl PathCache {
             .any(|(_, other)| Arc::ptr_eq(other, dataset))
     }
 
-    /// Drops the least recently used datasets other than `keep` until the rest fit the memory limit.
-    pub(super) fn trim(&self, keep: &Arc<Dataset>) {
-        let mut bytes = keep.bytes();
-        self.datasets.lock().retain(|(_, dataset)| {
-            Arc::ptr_eq(dataset, keep) || {
-                bytes += dataset.bytes();
-                bytes <= limits::CACHED_PATH_BYTES
-            }
+    /// Drops the least recently used datasets until the rest fit the memory limit. Those in use stay, because a dashboard
+    /// whose datasets evicted each other would never finish.
+    pub(super) fn trim(&self) {
+        let mut bytes = 0;
+        self.datasets.lock().retain(|(used_at, dataset)| {
+            bytes += dataset.bytes();
+            bytes <= limits::CACHED_PATH_BYTES
+                || used_at.elapsed() < limits::DEADLINE_MAX
+                || dataset.is_refreshing()
         });
+    }
+
+    /// Drops a workspace's datasets, which may hold the values of an erased customer.
+    pub(crate) fn forget(&self, workspace: &str) {
+        self.datasets
+            .lock()
+            .retain(|(_, dataset)| dataset.request.workspace != workspace);
     }
 
     /// Runs a computation in the background once a permit is free.

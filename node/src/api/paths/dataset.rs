@@ -51,6 +51,8 @@ pub(super) struct Current {
     pub positions: Vec<v1::Position>,
     pub missing_shards: Vec<u32>,
     pub dropped: u64,
+    /// Whether all owners sent the changes of variables. Earlier releases send only the newest values.
+    pub has_changes: bool,
 }
 
 impl Dataset {
@@ -85,6 +87,11 @@ impl Dataset {
     pub fn bytes(&self) -> usize {
         let summary = self.summary.lock();
         summary.snapshot.bytes() + summary.pieces_bytes
+    }
+
+    /// Whether a refresh is in progress.
+    pub fn is_refreshing(&self) -> bool {
+        self.state.try_lock().is_err()
     }
 
     /// Brings the dataset up to date. If that takes longer than the call may, it continues in the background.
@@ -148,6 +155,7 @@ impl Dataset {
                 .all(|shard| shard.page.as_ref().is_none_or(|page| page.last));
             let positions = pages.iter().filter_map(|shard| shard.position).collect();
             let dropped = pages.iter().map(|shard| shard.dropped).sum();
+            let has_changes = pages.iter().all(|shard| shard.page.is_some());
             let mut paging = state.paging.clone();
             for shard in &pages {
                 match shard.page.as_ref().and_then(|page| page.cursor) {
@@ -167,13 +175,14 @@ impl Dataset {
             }
             state.paging = paging;
             *self.summary.lock() = state.summary(count);
-            api.paths.trim(self);
+            api.paths.trim();
             if is_exact {
                 return Ok(Current {
                     snapshot: without(&state.snapshot, &missing_shards, count).await?,
                     positions,
                     missing_shards,
                     dropped,
+                    has_changes,
                 });
             }
         }

@@ -122,6 +122,10 @@ async fn answer(
     Prepared { traces, question }: Prepared,
     current: Current,
 ) -> Result<v1::PathReportResponse, Status> {
+    if question.query.measure.is_some() && !current.has_changes {
+        let text = "a node runs an earlier version, which cannot sum variables; try again after the upgrade";
+        return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
+    }
     let snapshot = current.snapshot;
     let report = match snapshot.known(&question) {
         Some(report) => report?,

@@ -100,8 +100,8 @@ fn page(
         .then_some(until);
     let found = traces(shard, &shard.context.stage_paths, &request, until);
     let mut shards = vec![found.map_err(|error| unreadable(&error))?];
-    // Nodes of earlier releases don't page, and expect values rather than their changes.
-    if request.paging.is_none() {
+    // Nodes of earlier releases expect values rather than their changes, and clients need no more unless traces are joined.
+    if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {
         values::resolve(&mut shards, variables(&request).len());
     }
     Ok(v1::TracesResponse {
