@@ -186,7 +186,7 @@ fn read(
     output: &mut Output,
 ) -> Result<(Spooled, Option<i64>), CliError> {
     let sorted = || {
-        let spool = Spool::new(!args.file_order);
+        let spool = Spool::new(!args.file_order).with_stage_columns(&mapping.stage_columns);
         if together { spool } else { spool.by_customer() }
     };
     // Linked rows can be grouped only after all of them have been read.

@@ -82,3 +82,6 @@ pub(super) fn check_digits(text: &str) -> Result<(), String> {
     }
     Ok(())
 }
+
+/// 2^53. From here on, a double cannot hold every whole number.
+pub(super) const LOSSY_DOUBLE: f64 = 9_007_199_254_740_992.0;

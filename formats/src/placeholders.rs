@@ -5,7 +5,7 @@ use sojourn_sdk::Signal;
 use std::collections::BTreeMap;
 
 /// `NA` and `Nil` are not listed, because they can be real names.
-const PLACEHOLDERS: [&str; 11] = [
+const PLACEHOLDERS: [&str; 14] = [
     "null",
     "(null)",
     "<null>",
@@ -17,6 +17,9 @@ const PLACEHOLDERS: [&str; 11] = [
     "anonymous",
     "n/a",
     "nan",
+    "#n/a",
+    "#ref!",
+    "#value!",
 ];
 
 pub(super) struct Placeholders {

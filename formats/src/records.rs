@@ -2,6 +2,7 @@
 
 pub(super) mod path;
 
+use super::cells::LOSSY_DOUBLE;
 use super::events::Events;
 use super::header::{FORMS, Form};
 use super::ids::RowIds;
@@ -219,7 +220,18 @@ impl RecordRows {
                 .iter()
                 .map(|i| (i.name.as_str(), i.value.as_str())),
             |field| present(settings, &record, field).is_none(),
-            text,
+            |field| match present(settings, &record, field) {
+                Some(number)
+                    if number.is_f64()
+                        && number.as_f64().is_some_and(|n| n.abs() >= LOSSY_DOUBLE) =>
+                {
+                    Err(RowError::new(
+                        field,
+                        "it is a floating-point number that has lost digits; export it as text",
+                    ))
+                }
+                _ => text(field),
+            },
         )?;
         if let Some(field) = &settings.time {
             let mut time = text(field)?;

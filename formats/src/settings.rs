@@ -260,6 +260,9 @@ impl ReadSettings {
         let (mut seen, mut activities) = (HashSet::new(), Vec::new());
         for mut reader in readers {
             while let Ok(Some(row)) = reader.next_row() {
+                if self.max_bytes.is_some() && seen.len() > UPLOAD_ACTIVITIES {
+                    break;
+                }
                 if let Ok(signal) = row.signal
                     && !seen.contains(signal.kind())
                 {
@@ -288,6 +291,9 @@ impl ReadSettings {
         hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
     }
 }
+
+/// The survey of an upload stops after this many activities, which is more than a server accepts.
+const UPLOAD_ACTIVITIES: usize = 8_192;
 
 const UNKNOWN_FORMAT: &str =
     "cannot tell the format from the file name; add --format csv, json, cloudevents, xes or ocel";

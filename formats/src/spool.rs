@@ -86,6 +86,14 @@ impl Spool {
         self
     }
 
+    /// Never reverses equal times if the rows come from a table with stage columns, where the columns give their order.
+    pub fn with_stage_columns(mut self, columns: &[String]) -> Spool {
+        if !columns.is_empty() {
+            self.turned = Some(false);
+        }
+        self
+    }
+
     /// Treats connected rows as those of one customer.
     pub fn linked(mut self, people: Option<Arc<People>>) -> Spool {
         self.course = Course::of(people.clone());

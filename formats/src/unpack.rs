@@ -187,8 +187,11 @@ impl Unpacker {
             } else if is_parquet {
                 let source = source.map_or_else(|| Source::copy_of(stream), Ok)?;
                 self.contents.is_table = true;
-                self.limit
-                    .apply(parquet::open(source, self.contents.forms.clone())?)
+                self.limit.apply(parquet::open(
+                    source,
+                    self.contents.forms.clone(),
+                    self.limit.max_bytes,
+                )?)
             } else {
                 return Ok(stream);
             };

@@ -223,6 +223,27 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stage_columns_keep_their_order_when_the_newest_row_comes_first() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (cli, dir) = (server.commands(), TempDir::new()?);
+    let rows = "user,ordered,paid\n1,2026-03-03,2026-03-03\n1,2026-03-02,2026-03-02\n1,2026-03-01,2026-03-01\n";
+    let file = write(&dir, "orders.csv", rows)?;
+    let flags = "--customer user=user --stage-column ordered --stage-column paid --time-zone UTC";
+    let flags: Vec<&str> = flags.split(' ').collect();
+    import(&cli, "default", &file, &flags).await?;
+    let report = ["path", "report", "--report", "start_activities"];
+    let of_file = [&report[..], &[file.as_str()], &flags].concat();
+    for args in [&report[..], &of_file] {
+        let starts = cli.json(args).await?;
+        ensure!(
+            starts == serde_json::json!({ "ordered": 1 }),
+            "{args:?}: {starts}"
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_later_export_of_deals_adds_only_the_stages_reached_since() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (cli, dir) = (server.commands(), TempDir::new()?);

@@ -205,7 +205,7 @@ impl Batch {
             let course = (!self.seen).then(Course::default);
             return Ok(Source::File(reader, course));
         }
-        let mut spool = Spool::new(self.by_time);
+        let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
         if linked.is_some() {
             // The groups are complete only once standard input has been read, so the rows are sorted afterwards.
             spool = Spool::new(false);
@@ -243,7 +243,9 @@ impl Batch {
         if let Some(linked) = linked {
             linked.resolve().await?;
             people = Some(linked.people.clone());
-            let mut sorted = Spool::new(self.by_time).linked(people.clone());
+            let mut sorted = Spool::new(self.by_time)
+                .with_stage_columns(&mapping.stage_columns)
+                .linked(people.clone());
             if self.history {
                 sorted = sorted.by_customer();
             }

@@ -80,7 +80,9 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         cases: (outline.format() != Format::Csv).then(HashMap::new),
     };
     let mut left_out = read::LeftOut::default();
-    let mut spool = Spool::new(true).by_customer();
+    let mut spool = Spool::new(true)
+        .with_stage_columns(&mapping.stage_columns)
+        .by_customer();
     while let Some(row) = events.reader.next_row().map_err(|e| failed(&e))? {
         match row
             .signal

@@ -204,7 +204,10 @@ pub(super) fn log(
                 .map(|(kind, title)| (kind.to_owned(), title.to_owned())),
         );
     }
-    if course.is_newest_first() && course.ties() > 0 {
+    let has_stage_columns = inputs
+        .iter()
+        .any(|(_, mapping)| !mapping.stage_columns.is_empty());
+    if course.is_newest_first() && course.ties() > 0 && !has_stage_columns {
         if files.iter().all(|path| path.is_file()) {
             output.talk("the newest rows come first, so events with equal times are read from the bottom up");
             loaded = start();

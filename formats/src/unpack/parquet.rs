@@ -5,6 +5,7 @@ mod checked;
 
 use super::pipe::{self, Pipe};
 use super::{Source, damaged, table};
+use crate::cells::LOSSY_DOUBLE;
 use crate::header::Form;
 use checked::Checked;
 use jiff::Timestamp;
@@ -22,14 +23,36 @@ const WHAT: &str = "Parquet file";
 /// The row numbers that pandas adds, which differ from one export to the next.
 const PANDAS_INDEX: &str = "__index_level_0__";
 
-/// Sets `forms` to the type of each column before the header is returned.
-pub(super) fn open(source: Source, forms: Arc<OnceLock<Vec<Form>>>) -> io::Result<Pipe> {
-    pipe::spawn(WHAT, move |out| convert(source, &forms, out))
+/// Sets `forms` to the type of each column before the header is returned. `max_bytes` bounds the memory for an
+/// upload.
+pub(super) fn open(
+    source: Source,
+    forms: Arc<OnceLock<Vec<Form>>>,
+    max_bytes: Option<u64>,
+) -> io::Result<Pipe> {
+    pipe::spawn(WHAT, move |out| convert(source, &forms, max_bytes, out))
 }
 
-fn convert(source: Source, forms: &OnceLock<Vec<Form>>, out: &mut dyn Write) -> io::Result<()> {
-    let source = Checked::new(source).map_err(|e| damaged(WHAT, e))?;
+fn convert(
+    source: Source,
+    forms: &OnceLock<Vec<Form>>,
+    max_bytes: Option<u64>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let source = Checked::new(source, max_bytes).map_err(|e| damaged(WHAT, e))?;
     let file = SerializedFileReader::new(source).map_err(|e| damaged(WHAT, e))?;
+    // The library builds a whole list before returning its row, and a tiny file can describe a huge one.
+    let leaves = file.metadata().file_metadata().schema_descr().columns();
+    if let Some(list) = leaves
+        .iter()
+        .find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0)
+    {
+        let name = list.path().parts().first().map_or("", String::as_str);
+        let text = format!(
+            "its column {name:?} holds lists or maps, which cannot be uploaded; use `sojourn signal import`"
+        );
+        return Err(io::Error::new(io::ErrorKind::InvalidData, text));
+    }
     let schema = file.metadata().file_metadata().schema();
     let mut columns = Vec::new();
     describe(schema, "", &mut columns);
@@ -131,6 +154,10 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
     let text = match (field, logical) {
         (Field::Null, _) => None,
         (Field::Str(text), _) => Some(text.clone()),
+        // Whole numbers this large have lost digits. In scientific notation, they are refused as identifiers.
+        (Field::Double(value), _) if value.is_finite() && value.abs() >= LOSSY_DOUBLE => {
+            Some(format!("{value:E}").replace('E', "E+"))
+        }
         (Field::Float(value), _) => value.is_finite().then(|| value.to_string()),
         (Field::Double(value), _) => value.is_finite().then(|| value.to_string()),
         (Field::Decimal(_), _) => Some(field.to_string().trim_end_matches('.').to_owned()),

@@ -145,7 +145,8 @@ fn convert(
 
 fn text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
     match value {
-        DataRef::Empty => String::new(),
+        // An error such as #N/A is a missing value, not text.
+        DataRef::Empty | DataRef::Error(_) => String::new(),
         DataRef::Int(number) => number.to_string(),
         DataRef::Float(value) if comma => number(*value).replace('.', ","),
         DataRef::Float(value) => number(*value),
@@ -157,7 +158,6 @@ fn text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
         DataRef::DateTime(time) => {
             date_time(time, is_1904).unwrap_or_else(|| number(time.as_f64()))
         }
-        DataRef::Error(error) => error.to_string(),
     }
 }
 

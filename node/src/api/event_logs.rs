@@ -211,7 +211,10 @@ impl Job {
 
     /// Passes the responses to `send`, until that returns `false`.
     fn convert(&self, send: &dyn Fn(v1::ConvertEventLogResponse) -> bool) -> std::io::Result<()> {
-        let mut spool = Spool::new(true).by_customer();
+        let mapping = self.request.mapping.clone().unwrap_or_default();
+        let mut spool = Spool::new(true)
+            .with_stage_columns(&mapping.stage_columns)
+            .by_customer();
         let preview = self.read(Some(&mut spool));
         let is_readable = preview.problem.is_empty();
         if !send(v1::ConvertEventLogResponse {

@@ -62,7 +62,7 @@ fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<(Value, Range<i64>)>,
         return Ok(ranges.map(|range| (entry(&range), range)).collect());
     }
     let calendar = Calendar::new(asked.period, &zone);
-    let end = calendar.period(scope.as_of) + 1;
+    let end = calendar.period(scope.as_of.min(scope.query.during.resolve(&zone).end - 1)) + 1;
     let periods = (end - asked.periods as i64..end).map(|period| {
         let range = calendar.start(period)..calendar.start(period + 1);
         (period_entry(&calendar, period), range)

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::reader::{ChunkReader, Length};
 use std::io::{BufReader, Read as _};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The most bytes of a page after decompression. Writers aim for 1 MiB, and DuckDB for up to 100 MB.
 const PAGE_BYTES: u64 = 128 << 20;
@@ -19,11 +20,20 @@ const TRAILER: u64 = 8;
 const I32: u8 = 5;
 const STRUCT: u8 = 12;
 
-pub(super) struct Checked(Source);
+pub(super) struct Checked {
+    source: Source,
+    /// The limit on the memory that all pages take together, and what those read so far take.
+    max_bytes: Option<u64>,
+    page_bytes: AtomicU64,
+}
 
 impl Checked {
-    pub fn new(source: Source) -> Result<Checked> {
-        let file = Checked(source);
+    pub fn new(source: Source, max_bytes: Option<u64>) -> Result<Checked> {
+        let file = Checked {
+            source,
+            max_bytes,
+            page_bytes: AtomicU64::new(0),
+        };
         let end = file.len().saturating_sub(TRAILER);
         let [a, b, c, d, b'P', b'A', b'R', b'1'] = file.peek(end)?[..] else {
             return Err(refused("its footer is missing or encrypted"));
@@ -43,7 +53,7 @@ impl Checked {
 
     fn peek(&self, start: u64) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
-        self.0
+        self.source
             .uncounted()
             .at(start)
             .take(40)
@@ -53,7 +63,8 @@ impl Checked {
 }
 
 /// A page header has a type, two sizes, perhaps a checksum, and then a struct that starts with the number of values.
-fn check_page(header: &[u8]) -> Result<()> {
+/// Returns the size after decompression.
+fn check_page(header: &[u8]) -> Result<u64> {
     let mut bytes = header.iter().copied();
     let mut numbers = Vec::new();
     while let Some(field) = bytes.next() {
@@ -66,12 +77,12 @@ fn check_page(header: &[u8]) -> Result<()> {
                         "a page is larger than 128 MiB or has more than 8 million values",
                     ));
                 }
-                return Ok(());
+                return Ok(numbers[1]);
             }
             _ => break,
         }
     }
-    Ok(())
+    Ok(0)
 }
 
 fn varint(bytes: &mut impl Iterator<Item = u8>) -> u64 {
@@ -91,7 +102,7 @@ fn refused(why: &str) -> ParquetError {
 
 impl Length for Checked {
     fn len(&self) -> u64 {
-        self.0.size()
+        self.source.size()
     }
 }
 
@@ -100,8 +111,14 @@ impl ChunkReader for Checked {
 
     /// The library calls this before it reads a page header, and for some other positions.
     fn get_read(&self, start: u64) -> Result<Self::T> {
-        check_page(&self.peek(start)?)?;
-        Ok(BufReader::new(self.0.uncounted().at(start)))
+        let size = check_page(&self.peek(start)?)?;
+        let total = self.page_bytes.fetch_add(size, Ordering::Relaxed) + size;
+        if self.max_bytes.is_some_and(|max| total > max) {
+            return Err(refused(
+                "it expands beyond the limit for uploads; use `sojourn signal import`",
+            ));
+        }
+        Ok(BufReader::new(self.source.uncounted().at(start)))
     }
 
     fn get_bytes(&self, start: u64, length: usize) -> Result<Bytes> {
@@ -109,7 +126,7 @@ impl ChunkReader for Checked {
             return Err(refused("it ends too early"));
         }
         let mut bytes = vec![0; length];
-        self.0.at(start).read_exact(&mut bytes)?;
+        self.source.at(start).read_exact(&mut bytes)?;
         Ok(bytes.into())
     }
 }
