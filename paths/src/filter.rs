@@ -62,6 +62,8 @@ pub struct Filter {
     pub converted: Option<bool>,
     /// When it first reached a goal.
     pub converted_at: Option<Span>,
+    /// The measure had a number when it first reached a goal.
+    pub converted_with_value: bool,
     /// When it ended, according to the query's `ends`.
     pub exited: Option<Span>,
     /// Whether it has yet to end.

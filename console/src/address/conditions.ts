@@ -29,6 +29,7 @@ export interface Condition {
   credited?: { channel?: string | null; model?: string };
   converted?: boolean;
   converted_at?: TimeRange;
+  converted_with_value?: boolean;
   exited?: TimeRange;
   open?: boolean;
   touching?: TimeRange;

@@ -147,6 +147,7 @@ impl Filter {
         matches!(metric, Some(Metric::Converted | Metric::Conversion))
             || self.converted.is_some()
             || self.converted_at.is_some()
+            || self.converted_with_value
             || self.credited.is_some()
     }
 
@@ -183,6 +184,17 @@ impl Filter {
                 goals
                     .first(case.activities)
                     .is_some_and(|at| times.contains(&case.times[at]))
+            }));
+        }
+        if self.converted_with_value {
+            let goals = scope.goals().ok_or(NEEDS_GOALS)?;
+            let measure = scope.measure()?;
+            let measure = measure.ok_or(ReportError::Filter(
+                "`converted_with_value` needs `measure`",
+            ))?;
+            all.push(Box::new(move |case| {
+                let goal = goals.first(case.activities);
+                goal.is_some_and(|at| measure.amount_at(case, at).is_some())
             }));
         }
         if let Some(span) = self.exited {

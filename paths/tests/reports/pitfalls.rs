@@ -307,6 +307,13 @@ fn a_sum_over_certain_activities_adds_every_order_to_its_own_period() {
         json!({ "goals": "paid", "measure": "amount", "attribution": {} }),
     );
     assert_eq!(found["value"]["total"], 10.0, "{found}");
+    let filter = json!({ "converted_with_value": true });
+    let found = make(
+        "cases",
+        &log,
+        json!({ "goals": "paid", "measure": "amount", "filter": filter }),
+    );
+    assert_eq!(found["total"], 1);
 }
 
 #[test]

@@ -5,7 +5,16 @@ import { END, type Names } from "./names";
 import { Step } from "./steps";
 
 /** The keys that `CellWords` describes. */
-export const cellKeys = ["cell", "credited", "converted", "converted_at", "exited", "open", "touching"];
+export const cellKeys = [
+  "cell",
+  "credited",
+  "converted",
+  "converted_at",
+  "converted_with_value",
+  "exited",
+  "open",
+  "touching",
+];
 
 /** A time range in words. */
 export function Time({ span = {} }: { span?: { from?: string; to?: string } }) {
@@ -85,6 +94,7 @@ export function CellWords({ condition, names }: { condition: Condition; names: N
       {cell && `${cellWords(cell, names)} `}
       {credited && `${creditWords(credited, names)} `}
       {converted !== undefined && (converted ? "converted " : "not converted ")}
+      {condition.converted_with_value && "with an amount "}
       {open !== undefined && (open ? "still open " : "ended ")}
       {ranges.map(
         ([words, span]) =>

@@ -17,9 +17,9 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
     let row =
         |heading: CardHeading, conversions: CardCell, condition: &Value, value: Option<f64>| {
             let mut cells = vec![conversions];
-            if let Some(variable) = &plan.card.variable {
+            if plan.card.variable.is_some() {
                 let mut condition = condition.clone();
-                condition["vars"] = json!({ variable: {} });
+                condition["converted_with_value"] = true.into();
                 let value = value.unwrap_or_default();
                 let records = records(None, &condition).filter(|_| value != 0.0);
                 cells.push(cell(Some(value), CardUnit::Number, records));
