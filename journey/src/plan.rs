@@ -378,8 +378,7 @@ impl Planning<'_> {
         }
         if self.active >= limits::ACTIVE_EXECUTIONS {
             let reason = format!(
-                "capped: the customer {} has {} active executions, at most {} are allowed",
-                customer.key,
+                "capped: the customer has {} active executions, at most {} are allowed",
                 self.active,
                 limits::ACTIVE_EXECUTIONS
             );
