@@ -117,8 +117,8 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             for number in 0..40 {
                 let person = rng.random_range(0..12 + 4 * round);
                 let identifiers = match rng.random_range(0..8) {
-                    0 => format!("crm={person} visitor=v{person}"),
-                    1..4 => format!("crm={person}"),
+                    0 => format!("crm=c{person} visitor=v{person}"),
+                    1..4 => format!("crm=c{person}"),
                     _ => format!("visitor=v{person}"),
                 };
                 let kind = ["web.visit", "web.visit", "shop.paid"][rng.random_range(0..3)];
