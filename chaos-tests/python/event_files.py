@@ -36,7 +36,7 @@ def run(*args: str | Path, stdin: bytes = b"", code: int = 0) -> subprocess.Comp
 
 
 def events(name: str, flags: Sequence[str] = COLUMNS, stdin: bytes = b"") -> Any:
-    return json.loads(run("path", "report", name, *flags, "--report", "journeys", stdin=stdin).stdout)
+    return json.loads(run("path", "report", name, *flags, "--report", "journeys,dfg,summary", stdin=stdin).stdout)
 
 
 def refused(name: str, content: bytes, expected: str) -> None:
@@ -92,7 +92,7 @@ table = [("user", "step", "time"), *ROWS]
 flat = [{"user": user, "step": step, "time": str(time)} for user, step, time in ROWS]
 (FOLDER / "log.csv").write_bytes(csv)
 expected = events("log.csv")
-assert sum(map(len, expected.values())) == len(ROWS), expected
+assert expected["summary"]["events"] == len(ROWS), expected
 
 files = {
     "log.csv.xz": lzma.compress(csv),
@@ -106,6 +106,7 @@ files = {
     "nanos.parquet": parquet(pa.timestamp("ns", "UTC"), compression="zstd", data_page_version="2.0"),
     "spark.parquet": parquet(pa.timestamp("ns"), use_deprecated_int96_timestamps=True, compression="gzip"),
     "log.jsonl": lines(flat),
+    "wrapped.json": json.dumps({"events": flat}).encode(),
     "response.json": json.dumps({"next": None, "data": {"events": flat}}, indent=2).encode(),
 }
 for name, content in files.items():

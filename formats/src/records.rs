@@ -137,7 +137,7 @@ impl RecordRows {
             .map(|identifier| identifier.value.clone());
         let mut records = Records::new(reader, settings.kind.clone().or(customer));
         let first = records.next_record().map_err(OpenError::File)?;
-        if first.as_ref().is_none_or(is_cloud_event) {
+        if first.as_ref().is_some_and(is_cloud_event) {
             cloudevents::check_mapping(settings).map_err(OpenError::Mapping)?;
         }
         let mut fields = Vec::new();

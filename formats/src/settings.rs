@@ -205,12 +205,7 @@ impl ReadSettings {
         }
         let name = unpack::bare_name(opened.contents.entry.as_deref().unwrap_or(name));
         let is_generic = name.ends_with(".json") || name.ends_with(".xml");
-        if is_generic
-            && opened
-                .reader
-                .fill_buf()
-                .is_ok_and(sojourn_paths::read::is_ocel)
-        {
+        if is_generic && opened.reader.fill_buf().is_ok_and(is_ocel) {
             return Some(Format::Ocel);
         }
         format_by_extension(&name)
@@ -294,6 +289,20 @@ impl ReadSettings {
 
 /// The survey of an upload stops after this many activities, which is more than a server accepts.
 const UPLOAD_ACTIVITIES: usize = 8_192;
+
+/// Many APIs wrap their records in `{"events": […]}` too, so JSON must also have a key that is particular to OCEL.
+fn is_ocel(start: &[u8]) -> bool {
+    const KEYS: [&str; 5] = [
+        "\"objects\"",
+        "\"objectTypes\"",
+        "\"eventTypes\"",
+        "\"relationships\"",
+        "\"ocel:",
+    ];
+    let text = String::from_utf8_lossy(start);
+    sojourn_paths::read::is_ocel(start)
+        && (text.trim_start().starts_with('<') || KEYS.iter().any(|key| text.contains(*key)))
+}
 
 const UNKNOWN_FORMAT: &str =
     "cannot tell the format from the file name; add --format csv, json, cloudevents, xes or ocel";

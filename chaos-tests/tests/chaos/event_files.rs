@@ -78,7 +78,7 @@ async fn every_format_gives_the_same_events() -> Result<()> {
     let input =
         json!({ "sojourn": binary::sojourn()?.display().to_string(), "folder": dir.path() });
     let checked = run_script(script, input).await?;
-    ensure!(checked["files"] == 13, "{checked}");
+    ensure!(checked["files"] == 14, "{checked}");
     Ok(())
 }
 

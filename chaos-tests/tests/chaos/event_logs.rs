@@ -280,7 +280,7 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_name_that_cannot_be_kept_costs_no_other_row_or_title() -> Result<()> {
+async fn names_in_other_scripts_and_overlong_names_are_imported_with_titles() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let dir = tempfile::tempdir()?;
     let log = dir.path().join("mixed.csv");
@@ -312,13 +312,15 @@ async fn a_name_that_cannot_be_kept_costs_no_other_row_or_title() -> Result<()> 
     ];
     let imported = server.run([&import[..], &columns].concat()).await?;
     let summary = sojourn_chaos_tests::cli::json(&imported)?;
-    ensure!(summary["rows"] == 4 && summary["failed"] == 1, "{summary}");
+    ensure!(summary["rows"] == 4 && summary["failed"] == 0, "{summary}");
     let client = server.client()?;
     let answer = client.path_report("activities", "", Paths::All).await?;
     let found: Value = serde_json::from_str(&answer.report)?;
     let once = json!({ "cases": 1, "events": 1 });
+    let shortened = format!("{}… (df07628ccb)", &long[..384]);
     ensure!(
-        found == json!({ "Take Order": once, "Pay": once, "Send bill": once }),
+        found
+            == json!({ "Take Order": once, "отправить": once, shortened: once, "Send bill": once }),
         "{found}"
     );
     Ok(())
