@@ -24,7 +24,7 @@ pub enum BatchCommand {
     Pause(ChangeArgs),
     /// Continue a paused batch, or change the rate of a running one
     Resume(ResumeArgs),
-    /// Stop a batch for good, without undoing anything
+    /// Cancel a batch permanently, without undoing its changes
     Cancel(ChangeArgs),
     /// List a batch's executions, each with its result
     Results(ResultsArgs),

@@ -46,10 +46,10 @@ pub struct ExportArgs {
     /// Only signals of these types; a trailing * matches any ending
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',')]
     types: Vec<String>,
-    /// Only rows that start at or after this time, such as 2026-11-01, 2026-11-01T10:00:00Z or 30d
+    /// Only rows that occurred or started at or after this time, such as 2026-11-01, 2026-11-01T10:00:00Z or 30d
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Only rows that start before this time
+    /// Only rows that occurred or started before this time
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
     /// Time zone of the dates in --since and --until; exported times are always in UTC

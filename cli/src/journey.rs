@@ -38,7 +38,7 @@ pub enum JourneyCommand {
     Replay(replay::ReplayArgs),
     /// Plan a migration of running executions to another version and, with --yes, start it
     ///
-    /// Exits with code 1, without changing anything, if an occupied stage has no counterpart or maps to an end.
+    /// Exits with code 1, without changing anything, if an occupied stage has no counterpart or maps to an end or a split.
     Migrate(Box<migrate::MigrateArgs>),
     /// Make an earlier version live again, and migrate the live version's executions to it
     ///

@@ -193,7 +193,7 @@ pub enum Command {
     /// their configuration and path definitions.
     #[command(subcommand)]
     Path(path::PathCommand),
-    /// Export signals, stage visits or executions for a data warehouse or BI tool
+    /// Export signals, stage visits, executions or merges for a data warehouse or BI tool
     ///
     /// The rows describe the moment at which the export started, however long it takes. An interrupted export to a file
     /// resumes when you repeat the command. For nightly loads, add `--state FILE`. See docs/export.md.

@@ -37,9 +37,8 @@ pub struct FilterArgs {
     /// Only executions that have moved directly from FROM to TO
     #[arg(long, value_name = "FROM:TO", value_parser = stage_move)]
     pub(super) moved: Vec<v1::StageMove>,
-    /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30
-    ///
-    /// Days are in UTC, and the last one is included. Either end of a range can be omitted or be an RFC 3339 time.
+    /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30 (days are in UTC, and
+    /// the last is included); either end can be omitted or be an RFC 3339 time
     #[arg(long, value_name = "PERIOD", value_parser = period::past)]
     pub(super) started: Vec<v1::TimeRange>,
     /// Only executions that entered their current stage in this period
