@@ -450,7 +450,13 @@ fn the_format_follows_the_name_unless_given() {
         ("-", None),
     ];
     for (name, format) in cases {
-        assert_eq!(none.format_of(Path::new(name)).ok(), format, "{name}");
+        assert_eq!(
+            crate::ReadSettings::from(none.clone())
+                .format_of(Path::new(name))
+                .ok(),
+            format,
+            "{name}"
+        );
     }
 }
 

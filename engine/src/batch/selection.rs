@@ -121,13 +121,14 @@ impl Selection {
     /// Explains why the batch does not apply to an execution; `None` if it does. `visited` and `moved` are not tested,
     /// because they stay true once they are.
     pub fn excludes(&self, customer: &Customer, e: &Execution, now: Time) -> Option<&'static str> {
+        // Failed actions can be retried or skipped after their execution has ended.
+        let is_for_failures = matches!(
+            self.operation,
+            Operation::Command(ByHand::RetryFailed { .. } | ByHand::SkipFailed)
+        );
         match &self.operation {
-            Operation::Command(ByHand::RetryFailed { .. } | ByHand::SkipFailed) => {
-                if e.failed.is_empty() {
-                    return Some("it has no failed actions");
-                }
-            }
-            _ if e.is_ended() => return Some("it has ended"),
+            _ if is_for_failures && e.failed.is_empty() => return Some("it has no failed actions"),
+            _ if !is_for_failures && e.is_ended() => return Some("it has ended"),
             Operation::Command(ByHand::Migrate(migration))
                 if !migration.selects(&self.workspace, e) =>
             {

@@ -43,6 +43,8 @@ impl Journals {
         let now = Instant::now();
         self.expire(now);
         let entry = self.0.entry(workspace.to_owned());
+        // No decision depends on the ID, so simulations need not reproduce it.
+        #[allow(clippy::disallowed_methods)]
         let journal = entry.or_insert_with(|| Journal {
             id: rand::random(),
             dropped: 0,

@@ -361,7 +361,11 @@ fn names_that_leave_the_format_open_are_settled_by_what_is_in_the_file() {
     for (name, bytes, format) in cases {
         let path = folder.path().join(name);
         std::fs::write(&path, bytes).expect("a file can be written");
-        assert_eq!(Mapping::default().format_of(&path), Ok(format), "{name}");
+        assert_eq!(
+            crate::ReadSettings::from(Mapping::default()).format_of(&path),
+            Ok(format),
+            "{name}"
+        );
     }
     let mapping = mapping("time_zone = \"UTC\"");
     let mut reader = Reader::open(&folder.path().join("b.json.gz"), &mapping).expect("it opens");
