@@ -136,7 +136,7 @@ test("a file from Excel enrols its people once, after saying how many will be co
   const user = await visit(workspace, "customers");
   await user.click(user.link("Enrol from CSV"));
   await upload(user, Buffer.from("PK\x03\x04"));
-  await user.sees(/save the sheet as CSV/);
+  await user.sees(/workbook or ZIP archive cannot be read/);
   await upload(user, file);
   await user.sees("4 rows, of which 2 cannot be imported");
   await user.page.getByLabel("Name for Vorname").fill("score");

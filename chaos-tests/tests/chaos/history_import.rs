@@ -59,10 +59,15 @@ async fn start() -> Result<(Server, MailRelay, Client)> {
 
 /// Writes rows of (time, type, customer), and returns the file's path.
 fn write(folder: &Path, name: &str, rows: &[(i64, &str, impl AsRef<str>)]) -> Result<String> {
-    let mut text = "id,time,type,who\n".to_owned();
+    let mut text = "id,time,type,who,note\n".to_owned();
     for (n, (time, kind, who)) in rows.iter().enumerate() {
         let time = Timestamp::from_microsecond(*time)?;
-        text += &format!("{name}-{n},{time},{kind},{}\n", who.as_ref());
+        let note = "x".repeat(if *kind == "shop.oversized" {
+            300_000
+        } else {
+            0
+        });
+        text += &format!("{name}-{n},{time},{kind},{},{note}\n", who.as_ref());
     }
     let path = folder.join(name);
     std::fs::write(&path, text)?;
@@ -122,7 +127,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
         (old + 6 * DAY, "shop.paid", "quick"),
         (old + DAY, "shop.paid", "live"),
         (old + DAY, "email.unsubscribed", "left"),
-        (old + DAY, &"x".repeat(200), "refused"),
+        (old + DAY, "shop.oversized", "refused"),
     ];
     let signups = write(server.scratch(), "signups.csv", &signups)?;
     let later = write(server.scratch(), "later.csv", &later)?;
