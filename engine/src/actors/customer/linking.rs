@@ -60,6 +60,10 @@ impl CustomerActorState {
             if self.is_vacant {
                 // A tombstone can be replaced without this actor, which must then read it again.
                 self.unread = super::Unread::Evicted;
+            } else if self.is_outdated()? {
+                // A step that proposes nothing is never ignored, so nothing else would replace this actor.
+                self.let_executions_go();
+                self.unread = super::Unread::Evicted;
             }
             request.reply(Reply::Link(Answer::Busy));
             return Ok(());
@@ -136,6 +140,15 @@ impl CustomerActorState {
             // The next request reads the evicted record, which the next decision must bring back.
             Look::Evicted { .. } => self.returning.is_some(),
         })
+    }
+
+    /// Whether a later decision than the last one that this actor knows has been applied to its customer.
+    fn is_outdated(&self) -> Result<bool, Unreadable> {
+        let (workspace, key) = (&self.me.workspace, &self.me.key);
+        let state = self.context.state.lock();
+        let committed = state.customer(self.me.hash, workspace, key)?;
+        let known = self.known.as_ref().and_then(|known| known.last);
+        Ok(committed.is_some_and(|record| record.last > known))
     }
 
     /// Drafts the decision for a step that causes no events.
