@@ -105,6 +105,16 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
+    let ended = world::run(&Plan::of_shards(1879))?;
+    ensure!(
+        ended.verdict == Verdict::Clean,
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed 1879 --of shards --verbose"
+    );
+    Ok(())
+}
+
 fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
     let mut acknowledged = 0;
     for seed in seeds.iter().copied() {
