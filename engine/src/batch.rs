@@ -14,7 +14,7 @@ pub(crate) mod runner;
 pub mod selection;
 
 use crate::limits;
-use crate::shard::owner::Shard;
+use crate::owner::Shard;
 use prost::Message;
 use sojourn_cluster::EntryKind;
 use sojourn_proto::stored::{self, batch_step::Step};

@@ -1,8 +1,9 @@
 //! A node without its network API: it makes and applies decisions, stores them and runs actions.
 //!
-//! [`actors`] make decisions. [`shard`] holds the replicated state and its owner, [`history`] stores past decisions,
-//! and [`catalog`] stores journeys and cluster state. [`actions`] performs side effects, and [`convert`] translates
-//! between protobuf types and those of the rules. The `sojourn-node` crate builds the server around this one.
+//! [`actors`] decide each [`request`], [`shard`] holds the replicated state, and [`actions`] performs side effects.
+//! [`owner`] connects the three. [`history`] stores past decisions, [`catalog`] stores journeys and cluster state, and
+//! [`convert`] translates between protobuf types and those of the rules. The `sojourn-node` crate builds the server
+//! around this one.
 
 pub mod access;
 pub mod actions;
@@ -21,5 +22,7 @@ pub mod history;
 pub mod level;
 pub mod limits;
 pub mod linking;
+pub mod owner;
 pub mod quota;
+pub mod request;
 pub mod shard;

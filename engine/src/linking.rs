@@ -11,7 +11,7 @@ pub mod progress;
 pub mod record;
 pub mod route;
 
-use crate::actors::{CustomerKey, Input, Reply};
+use crate::request::{CustomerKey, Input, Reply};
 use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_journey::linking::Conflict;

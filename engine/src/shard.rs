@@ -1,5 +1,4 @@
-//! One shard on this node: its replicated state ([`state`]), its owner's decision-making ([`owner`]), and the messages
-//! between them.
+//! One shard on this node: its replicated [`state`], and the path of a decision from the [`proposer`] to [`apply`].
 
 // Three things keep a decision from being applied to another state than the one it was made on: it names the decision before
 // it (`apply`); its id names the leadership, term and node, in whose entries alone it counts (`machine`); and a customer's actor
@@ -11,13 +10,13 @@ pub mod buckets;
 pub mod census;
 pub mod checkpoint;
 pub mod confirm;
+pub mod context;
 pub mod customer;
 pub mod decision;
 pub mod env;
 pub mod filter;
 pub mod journal;
 pub mod machine;
-pub mod owner;
 pub mod pace;
 pub mod pending;
 pub mod proposer;
@@ -30,7 +29,7 @@ pub mod read_traces;
 pub mod receipt;
 mod remembered;
 pub mod retention;
-mod settle_ways;
+pub(crate) mod settle_ways;
 pub mod state;
 pub mod traces;
 mod verify_history;

@@ -11,7 +11,7 @@ use sojourn_engine::batch::coordinator::{self, Cluster, Update};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::linking::Pauses;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::time::Time;
 use sojourn_proto::cluster::batch_lists_server::{BatchLists, BatchListsServer};
 use sojourn_proto::rpc::{Rpc, Unary};

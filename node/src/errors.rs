@@ -1,9 +1,9 @@
 //! API errors: gRPC codes with rich details and actionable messages.
 
 use sojourn_cluster::NodeId;
-use sojourn_engine::actors::Reply;
 use sojourn_engine::catalog::ChangeError;
 use sojourn_engine::convert::signal::Violation;
+use sojourn_engine::request::Reply;
 use sojourn_proto::v1;
 use std::collections::HashMap;
 use std::time::Duration;

@@ -11,7 +11,7 @@ mod scrape;
 use crate::context::ApiContext;
 use prometheus::{IntCounterVec, Opts, Registry, TextEncoder};
 use sojourn_cluster::Host;
-use sojourn_engine::actors::Reply;
+use sojourn_engine::request::Reply;
 use sojourn_proto::v1;
 
 /// The metrics of a node.

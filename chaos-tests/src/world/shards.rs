@@ -42,7 +42,7 @@ impl World {
         Ok(all)
     }
 
-    fn owned_shard(&self, group: GroupId) -> Option<Arc<sojourn_engine::shard::owner::Shard>> {
+    fn owned_shard(&self, group: GroupId) -> Option<Arc<sojourn_engine::owner::Shard>> {
         let owner = self.nodes.get(&self.owner(group)?)?;
         Some(owner.replica(group)?.lead()?.shard.clone())
     }

@@ -7,11 +7,11 @@ use super::endpoints::Endpoints;
 use super::gate::{self, Authority};
 use super::signal::SignalSender;
 use super::{email, log, record, sandbox, signal, webhook};
-use crate::actors::{CustomerKey, ExecutionKey};
 use crate::catalog::View;
 use crate::clock;
 use crate::linking::Records;
-use crate::shard::owner::ShardContext;
+use crate::request::{CustomerKey, ExecutionKey};
+use crate::shard::context::{Remote, ShardContext};
 use futures::future::BoxFuture;
 use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::contact::message::Standing;
@@ -91,7 +91,7 @@ impl Attempt {
 }
 
 /// Carries out actions outside the node.
-pub trait ActionRunner: Send + Sync {
+pub trait ActionRunner: Remote {
     /// The queue of an endpoint, if it exists now.
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>>;
 
@@ -113,16 +113,6 @@ pub trait ActionRunner: Send + Sync {
 
     /// The turns in which the shards of this node fire timers; `None`: all at once.
     fn turns(&self) -> Option<Arc<Semaphore>> {
-        None
-    }
-
-    /// Reserves a place under an entry rule's cap, and returns whether there was one.
-    fn reserve_entry(&self, _wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
-        Box::pin(async { Err("this shard has no catalog to ask".to_owned()) })
-    }
-
-    /// The way to other records, for merges; `None` if there is none.
-    fn records(&self) -> Option<Arc<dyn Records>> {
         None
     }
 
@@ -157,6 +147,16 @@ pub struct ActionContext {
     pub offered: watch::Sender<u64>,
 }
 
+impl Remote for ActionContext {
+    fn reserve_entry(&self, wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
+        self.authority.reserve_entry(wanted)
+    }
+
+    fn records(&self) -> Option<Arc<dyn Records>> {
+        Some(self.signals.records())
+    }
+}
+
 impl ActionRunner for ActionContext {
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>> {
         if self.is_sandbox(workspace) {
@@ -181,14 +181,6 @@ impl ActionRunner for ActionContext {
 
     fn turns(&self) -> Option<Arc<Semaphore>> {
         Some(self.turns.clone())
-    }
-
-    fn reserve_entry(&self, wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
-        self.authority.reserve_entry(wanted)
-    }
-
-    fn records(&self) -> Option<Arc<dyn Records>> {
-        Some(self.signals.records())
     }
 
     fn offered(&self) {

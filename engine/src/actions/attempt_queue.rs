@@ -6,7 +6,7 @@
 
 use super::attempt::Attempt;
 use super::endpoint_limiter::Behind;
-use crate::actors::CustomerKey;
+use crate::request::CustomerKey;
 use sojourn_journey::event::Action;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -146,7 +146,7 @@ impl AttemptQueues {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::actors::ExecutionKey;
+    use crate::request::ExecutionKey;
     use sojourn_journey::signal::Identifier;
 
     fn attempt(hash: u64) -> Attempt {

@@ -2,11 +2,11 @@
 //! here, so that simultaneous ones count each other.
 
 use super::attempt::{ActionContext, Attempt};
-use crate::actors::CustomerKey;
 use crate::catalog::TextKind;
 use crate::convert::linking::packed_from;
+use crate::request::CustomerKey;
+use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
-use crate::shard::owner::ShardContext;
 use crate::shard::read::{self, ReadError};
 use parking_lot::Mutex;
 use sojourn_journey::action_kind::Destination;

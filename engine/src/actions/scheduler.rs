@@ -15,13 +15,13 @@ mod work;
 use super::attempt::{ActionRunner, Attempt};
 use super::attempt_queue::AttemptQueues;
 use super::due_queue::DueQueue;
-use super::work_board::WorkItem;
+use super::work_board::{WorkBoard, WorkItem};
 use crate::actors::active_customers::ActiveCustomers;
-use crate::actors::{CustomerKey, ExecutionKey, Input, Reply, Responder, Undelivered};
 use crate::bugs;
 use crate::quota::Daily;
+use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Responder, Undelivered};
+use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
-use crate::shard::owner::ShardContext;
 use crate::shard::state::AppliedDecision;
 use linking::Errand;
 use sojourn_journey::contact::message::Standing;
@@ -109,6 +109,7 @@ struct Scheduler {
     context: Arc<ShardContext>,
     customers: Arc<ActiveCustomers>,
     runner: Arc<dyn ActionRunner>,
+    board: Arc<WorkBoard>,
     due: DueQueue,
     sent: HashMap<u64, Sent>,
     busy: HashSet<(CustomerKey, ExecutionKey)>,
@@ -139,7 +140,7 @@ struct Scheduler {
 pub async fn run(
     context: Arc<ShardContext>,
     customers: Arc<ActiveCustomers>,
-    runner: Arc<dyn ActionRunner>,
+    (runner, board): (Arc<dyn ActionRunner>, Arc<WorkBoard>),
     mut applied: mpsc::UnboundedReceiver<AppliedDecision>,
     mut let_go: mpsc::UnboundedReceiver<LetGo>,
 ) {
@@ -154,6 +155,7 @@ pub async fn run(
         context,
         customers,
         runner,
+        board,
         due: DueQueue::default(),
         sent: HashMap::new(),
         busy: HashSet::new(),
@@ -172,7 +174,7 @@ pub async fn run(
         parked: quota::Parked::new(),
     };
     // what an earlier leadership left there
-    scheduler.context.work.clear();
+    scheduler.board.clear();
     if !bugs::has(bugs::Bug::ForgottenTimers) {
         scheduler.scan();
     }
@@ -245,7 +247,7 @@ impl Scheduler {
             state.buckets.get(&hash).and_then(|slot| slot.next_due())
         };
         // work that was settled or is owed no more leaves the board
-        let due = match self.context.work.has(hash) || self.postponed.contains(&hash) {
+        let due = match self.board.has(hash) || self.postponed.contains(&hash) {
             true => Some(self.context.env.clock.now()),
             false => due,
         };
@@ -254,7 +256,7 @@ impl Scheduler {
 
     fn until_next(&mut self) -> Duration {
         let first = self.due.first().map(|(due, _)| due);
-        let first = [first, self.context.work.next_expiry()];
+        let first = [first, self.board.next_expiry()];
         let recheck = (!self.parked.is_empty()).then(|| self.context.env.clock.now().plus(SOON));
         let Some(due) = first.into_iter().chain([recheck]).flatten().min() else {
             return SLEEP_MAX;
@@ -347,7 +349,7 @@ impl Scheduler {
                 next = [next, due].into_iter().flatten().min();
             }
         }
-        if self.context.work.sync(hash, work) {
+        if self.board.sync(hash, work) {
             self.runner.offered();
         }
         next
@@ -417,7 +419,7 @@ impl Scheduler {
                 (Standing::Wanted, None) => {
                     let counted = allowance
                         .filter(|allowance| allowance.has_daily_quota() && quota::is_counted(owed))
-                        .filter(|_| !is_work || !self.context.work.contains(&item()));
+                        .filter(|_| !is_work || !self.board.contains(&item()));
                     if counted.is_some()
                         && is_exhausted(Daily::Actions)
                         && !quota::is_congested(execution)
@@ -435,7 +437,7 @@ impl Scheduler {
                     }
                 }
                 // A worker is sending it already, so its result tells the truth.
-                _ if is_work && self.context.work.is_leased(&item()) => work.push(item()),
+                _ if is_work && self.board.is_leased(&item()) => work.push(item()),
                 (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
                 (Standing::Withdrawn(reason), _) => self.withdraw(&ours, owed, reason),
             }

@@ -3,9 +3,9 @@
 
 use super::attempt::{ActionContext, Attempt, defer};
 use super::backoff::Backoff;
-use crate::actors::{CustomerKey, Input, Reply};
 use crate::convert::signal::Violation;
 use crate::linking::Records;
+use crate::request::{CustomerKey, Input, Reply};
 use futures::future::BoxFuture;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::signal::Identifier;

@@ -4,7 +4,7 @@
 //! It holds nothing that the states could not give again, except who has a call now. After a change of owner a call may be given
 //! twice therefore; the first result counts, for the states know by its attempt whether it is still wanted.
 
-use crate::actors::{CustomerKey, ExecutionKey};
+use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
 use parking_lot::Mutex;
 use sojourn_journey::action_kind::{ActionKind, Destination};

@@ -1,9 +1,10 @@
 //! Tracks the customers whose actors are running on a shard's owner, and delivers requests to them in order.
 
 use super::shard::ShardMsg;
-use super::{CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered};
 use crate::clock::Clock;
-use crate::limits;
+use crate::request::{
+    CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
+};
 use crate::shard::confirm::Confirm;
 use crate::shard::customer::DecisionId;
 use crate::shard::proposer::Proposal;
@@ -436,10 +437,5 @@ impl ActiveCustomers {
     }
 }
 
-/// How often idle customers are looked for: much more often than [`limits::IDLE`].
+/// How often idle customers are looked for: much more often than [`crate::limits::IDLE`].
 pub const PASSIVATE_EVERY: Duration = Duration::from_secs(5);
-
-/// Since when an actor counts as idle.
-pub fn idle_since(now: Instant) -> Instant {
-    now.checked_sub(limits::IDLE).unwrap_or(now)
-}

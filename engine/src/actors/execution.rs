@@ -4,7 +4,7 @@
 //! It receives the customer as a value and calls no other actor. If it panics, the customer actor records an incident
 //! and starts a replacement from the previous state.
 
-use super::Input;
+use crate::request::Input;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;

@@ -1,12 +1,13 @@
 //! The shard actor, which starts and supervises customer actors on the owner. There is one per leadership.
 
-use super::active_customers::{ActiveCustomers, PASSIVATE_EVERY, idle_since};
+use super::active_customers::{ActiveCustomers, PASSIVATE_EVERY};
 use super::customer::{CustomerActor, Start};
-use super::{CustomerKey, Input, Reply, Responder};
 use crate::convert::Unreadable;
 use crate::limits;
+use crate::request::{CustomerKey, Input, Reply, Responder};
+use crate::shard::context::ShardContext;
 use crate::shard::customer::Slot;
-use crate::shard::owner::ShardContext;
+use crate::shard::state::idle_before;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
 use std::ops::Bound;
 use std::sync::Arc;
@@ -138,16 +139,20 @@ impl Actor for ShardActor {
                 // a quarter of slack, so that sorting by age is paid by many
                 let keep = state.keep();
                 if state.customers.count() > keep + keep / 4 {
-                    state.customers.passivate(idle_since(Instant::now()), keep);
+                    state.customers.passivate(idle_before(Instant::now()), keep);
                 }
             }
             ShardMsg::Tick => {
                 state
                     .customers
-                    .passivate(idle_since(Instant::now()), state.keep());
+                    .passivate(idle_before(Instant::now()), state.keep());
                 // packs as much as an entry would wait for, and goes on at the next tick
                 let now = Instant::now();
-                state.context.state.lock().pack_idle(idle_since(now), 4_096);
+                state
+                    .context
+                    .state
+                    .lock()
+                    .pack_idle(idle_before(now), 4_096);
                 if !state.context.view().suspended {
                     state.evict_idle();
                 }

@@ -5,7 +5,7 @@ use super::{hash_text, push_part};
 use crate::catalog::Catalog;
 use crate::clock;
 use crate::history::give::Giving;
-use crate::shard::owner::Shard;
+use crate::owner::Shard;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Export, HistoryPieces, Position};

@@ -3,8 +3,8 @@
 
 use crate::actions::attempt::Attempt;
 use crate::actions::signal;
-use crate::actors::{CustomerKey, ExecutionKey, Input};
 use crate::history::{Record, Store, id_hash};
+use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::decision::Decision;
 use crate::shard::machine::ShardMachine;
 use sojourn_cluster::ring::shard_of;

@@ -3,11 +3,11 @@
 
 use super::commit;
 use super::list::{Entry, List};
-use crate::actors::{CustomerKey, Input, Reply, Responder};
 use crate::catalog::View;
 use crate::limits;
 use crate::linking::{Answer, Pauses, Step};
-use crate::shard::owner::Shard;
+use crate::owner::Shard;
+use crate::request::{CustomerKey, Input, Reply, Responder};
 use crate::shard::read;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -211,7 +211,7 @@ async fn send(
     }))));
     let (mut moved_to, mut pauses) = (None, Pauses::up_to(LONGEST_PAUSE));
     while wait_unless_changed(shard, batch, at).await {
-        let reply = match (moved_to.clone(), shard.context.runner.records()) {
+        let reply = match (moved_to.clone(), shard.context.remote.records()) {
             (Some(record), Some(records)) => {
                 let until = Instant::now() + limits::DEADLINE;
                 records.ask(record, item.clone(), until).await

@@ -3,9 +3,9 @@
 use super::list::Entry;
 use crate::convert::event::status_from;
 use crate::convert::migration::migration_from;
+use crate::shard::context::ShardContext;
 use crate::shard::customer::Slot;
 use crate::shard::filter::Criteria;
-use crate::shard::owner::ShardContext;
 use crate::shard::read::ReadError;
 use crate::shard::read_stages::stages_of;
 use crate::shard::state::ShardState;

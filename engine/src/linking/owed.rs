@@ -2,10 +2,10 @@
 //! whose execution has moved. They end only with the leadership, and the next owner derives the first two from the state.
 
 use super::{Answer, Pauses, Records, Step, ask, input};
-use crate::actors::CustomerKey;
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_from;
 use crate::limits;
+use crate::request::CustomerKey;
 use sojourn_proto::stored;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! An owner's in-memory view of its shard's merges: whether a backup has paused them, and which ones are waiting.
 
-use crate::actors::CustomerKey;
+use crate::request::CustomerKey;
 use crate::shard::customer::DecisionId;
 use parking_lot::Mutex;
 use std::collections::HashMap;

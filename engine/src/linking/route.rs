@@ -4,11 +4,11 @@
 //! decided it.
 
 use super::{Answer, MERGING, Pauses, Records, Routing, Step, ask, input};
-use crate::actors::{CustomerKey, Input, Reply};
 use crate::bugs;
 use crate::convert::event::by_to;
 use crate::convert::linking::{cause_to, conflict_to, merge_to};
 use crate::convert::value::identifier_to;
+use crate::request::{CustomerKey, Input, Reply};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::By;
 use sojourn_journey::linking::{Conflict, LinkCause, Route, Settings, exceeds_limits};

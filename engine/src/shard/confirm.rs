@@ -3,8 +3,8 @@
 //! only after a majority has confirmed that this node is still the leader. Concurrent responses share one confirmation,
 //! and a sole voter confirms itself.
 
-use crate::actors::{Reply, Request};
 use crate::limits;
+use crate::request::{Reply, Request};
 use sojourn_cluster::{Group, ProposeError};
 use tokio::sync::mpsc;
 use tokio::time::Instant;

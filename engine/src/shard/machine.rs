@@ -193,7 +193,7 @@ impl ShardMachine {
             }
             (state.applied, state.last_entry) = (index, index);
             // a flood of new customers must not stay awake until the next tick
-            let idle = crate::actors::active_customers::idle_since(Instant::now());
+            let idle = super::state::idle_before(Instant::now());
             state.pack_idle(idle, 2 * verdicts.len());
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
             self.history_full.store(full, Ordering::Relaxed);

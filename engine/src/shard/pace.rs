@@ -3,8 +3,8 @@
 //! A slow entry means that the disk, network or CPU is saturated, so admitting more would only add latency. Like TCP,
 //! the limit uses additive increase and multiplicative decrease.
 
-use crate::actors::InFlight;
 use crate::limits::IN_FLIGHT_SHARD;
+use crate::request::InFlight;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ impl Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::actors::Permit;
+    use crate::request::Permit;
 
     #[test]
     fn a_slow_group_is_given_less_and_a_quick_one_more_again() {

@@ -5,7 +5,7 @@ use super::customer::DecisionId;
 use super::decision::Decision;
 use super::receipt;
 use super::state::Verdict;
-use crate::actors::{Reply, Request};
+use crate::request::{Reply, Request};
 use parking_lot::Mutex;
 use sojourn_cluster::id::Position;
 use sojourn_proto::stored;
@@ -335,7 +335,7 @@ impl Pending {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::actors::{CustomerKey, Input, Responder};
+    use crate::request::{CustomerKey, Input, Responder};
     use sojourn_journey::signal::Identifier;
     use tokio::sync::oneshot;
 

@@ -1,8 +1,7 @@
 //! After an upgrade, has every replica adopt the owner's counts by transition. `journey/src/tally/agreed.rs` explains why.
 
-use super::owner::ShardContext;
+use super::context::ShardContext;
 use crate::convert::tally::tally_to;
-use crate::level::ClusterLevel;
 use crate::limits;
 use prost::Message;
 use sojourn_cluster::{EntryKind, Group};
@@ -15,8 +14,8 @@ use tokio::time::Instant;
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs while this node owns the shard.
-pub(super) async fn run(context: &ShardContext, level: &ClusterLevel, group: &Group) {
-    level.wait_for(Feature::MessageCounts).await;
+pub(crate) async fn run(context: &ShardContext, group: &Group) {
+    context.level.wait_for(Feature::MessageCounts).await;
     let unsettled = || context.state.lock().counters.next_unsettled();
     while unsettled().is_some() {
         tokio::time::sleep(PAUSE).await;

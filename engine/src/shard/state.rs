@@ -20,6 +20,11 @@ use tokio::time::Instant;
 /// How many buckets of one shard stay awake at most.
 pub const AWAKE_MAX: usize = 2_048;
 
+/// A customer who was last used before the returned time counts as idle.
+pub fn idle_before(now: Instant) -> Instant {
+    now.checked_sub(crate::limits::IDLE).unwrap_or(now)
+}
+
 /// The state of one shard.
 #[derive(Default)]
 pub struct ShardState {

@@ -16,7 +16,7 @@ use crate::{errors, limits};
 use assess::{Campaign, Candidate, result};
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
 use sojourn_journey::value::Value;

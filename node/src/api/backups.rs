@@ -10,7 +10,7 @@ use crate::limits;
 use crate::membership::verify;
 use parking_lot::Mutex;
 use sojourn_engine::backup::export::{self, Pages};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{rpc, v1};

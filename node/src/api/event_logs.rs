@@ -10,7 +10,7 @@ use crate::{errors, limits};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use prost::Message as _;
-use sojourn_engine::actors::Input;
+use sojourn_engine::request::Input;
 use sojourn_formats::{LogUpload, Reader, Row, Spool, Spooled, TypeNames, import_definition};
 use sojourn_proto::v1;
 use std::collections::{BTreeSet, HashSet};

@@ -22,7 +22,7 @@ use crate::forward::context::CallContext;
 use crate::forward::to_owner::ReadFreshness;
 use commands::Order;
 use sojourn_engine::convert::api::why_to;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::{read, receipt};
 use sojourn_journey::decide::ByHand;
 use sojourn_journey::signal::Signal;

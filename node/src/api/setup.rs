@@ -3,7 +3,7 @@
 use crate::api::dispatch::service;
 use crate::errors::{self, with_reason};
 use crate::forward::context::CallContext;
-use sojourn_engine::actors::{Input, Reply};
+use sojourn_engine::request::{Input, Reply};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::RepeatedSignal;
 use sojourn_proto::stored::catalog_change::Change;

@@ -13,7 +13,7 @@ use crate::limits;
 use crate::linking::peer;
 use crate::workspaces::admit;
 use prost::Message;
-use sojourn_engine::actors::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
 use std::pin::Pin;

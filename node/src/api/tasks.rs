@@ -11,7 +11,7 @@ use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::decide::ByHand;
 use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::task::Task;
@@ -130,7 +130,7 @@ impl TasksService {
         let here = |shard: Arc<Shard>, _| {
             let (space, request) = (space.clone(), request.clone());
             reading(move || {
-                let items = shard.context.work.tasks(&space);
+                let items = shard.work.tasks(&space);
                 let queue = |item: &&WorkItem| request.queue.is_empty() || item.to == request.queue;
                 let open = items.iter().filter(queue);
                 let open = open.filter_map(|item| Some(to_proto(item, self::open(&shard, item)?)));

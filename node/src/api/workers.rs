@@ -18,10 +18,10 @@ use sojourn_engine::actions::attempt::{Attempt, retry_after};
 use sojourn_engine::actions::backoff::Backoff;
 use sojourn_engine::actions::gate;
 use sojourn_engine::actions::work_board::WorkItem;
-use sojourn_engine::actors::{Input, Reply};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
+use sojourn_engine::request::{Input, Reply};
 use sojourn_engine::shard::read;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::identifier::{ExecutionId, customer_hash};
@@ -180,7 +180,6 @@ impl WorkersService {
         let mut taken = Vec::new();
         for shard in self.owned() {
             let items = shard
-                .context
                 .work
                 .take(space, &request.names, most - taken.len(), until);
             taken.extend(
@@ -195,7 +194,7 @@ impl WorkersService {
 
     fn has_here(&self, request: &v1::TakeCallsRequest, space: &str) -> bool {
         self.owned()
-            .any(|shard| shard.context.work.has_free(space, &request.names))
+            .any(|shard| shard.work.has_free(space, &request.names))
     }
 
     async fn ask(
@@ -377,7 +376,7 @@ impl WorkersService {
         let found = find_call(&shard, space, hash, &id).await?;
         if let Some(Came::ExtendMs(ms)) = given.what {
             let until = clock::wall().plus(Span(i64::from(ms.min(LEASE_MS_MOST)) * 1_000));
-            let work = &shard.context.work;
+            let work = &shard.work;
             let kept = work.extend(hash, id.execution, id.number, id.attempt, until);
             // A call that was taken before its customer was merged has no lease here, but is not offered until it is due.
             let current = found.filter(|item| item.attempt == id.attempt && item.origin.is_some());

@@ -1,8 +1,8 @@
 //! What callers get.
 
 use crate::errors::{invalid, invalid_field, item_error, reason, status_of};
-use sojourn_engine::actors::Reply;
 use sojourn_engine::convert::signal::Violation;
+use sojourn_engine::request::Reply;
 use std::time::Duration;
 use tonic::Status;
 use tonic_types::{ErrorDetails, StatusExt};

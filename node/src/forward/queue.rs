@@ -15,7 +15,7 @@ use crate::limits;
 use crate::membership::shards::Shards;
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_engine::actors::{Back, CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
+use sojourn_engine::request::{Back, CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
 use sojourn_proto::v1;
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};

@@ -8,7 +8,7 @@ use crate::membership::topology::Owner;
 use crate::membership::{ClusterContext, auto_rebalance, changes};
 use sojourn_cluster::{NodeId, ShardId};
 use sojourn_engine::catalog::cluster::state_of;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
 use std::error::Error;

@@ -44,7 +44,7 @@ impl PeerApi {
     ) -> Result<
         (
             Arc<ClusterContext>,
-            Option<Arc<sojourn_engine::shard::owner::Shard>>,
+            Option<Arc<sojourn_engine::owner::Shard>>,
         ),
         Status,
     > {

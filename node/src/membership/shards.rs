@@ -3,7 +3,7 @@
 use crate::catalogue::Catalogue;
 use parking_lot::RwLock;
 use sojourn_cluster::ring;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use std::sync::Arc;
 
 /// The replicas on this node.

@@ -6,7 +6,7 @@ use super::shards::Shards;
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId, Role, ShardId};
 use sojourn_engine::catalog::ClusterState;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::cluster as wire;
 use std::collections::BTreeMap;
 use std::sync::Arc;

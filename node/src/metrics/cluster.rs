@@ -5,7 +5,7 @@ use crate::context::ApiContext;
 use crate::membership::status;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{GroupId, HostStats, Machine, Role, SYNC_BUCKETS_US, ShardId};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use std::sync::atomic::Ordering;
 
 pub fn collect(scrape: &mut Scrape, api: &ApiContext, stats: &HostStats) {

@@ -7,7 +7,7 @@ use crate::forward::context::CallContext;
 use crate::service::serve;
 use sojourn_cluster::NodeId;
 use sojourn_engine::erasure::RecordId;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::cluster::erasures_server::{Erasures, ErasuresServer};
 use sojourn_proto::cluster::{ErasureAnswer, ErasureRequest, erasure_request::Step};
 use sojourn_proto::rpc::{Rpc, Unary};

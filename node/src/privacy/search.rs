@@ -5,7 +5,7 @@ use crate::context::ApiContext;
 use crate::forward::context::CallContext;
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::erasure::{RecordId, tombstone};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_proto::cluster::SearchNode;
 use sojourn_proto::stored::Erasure;

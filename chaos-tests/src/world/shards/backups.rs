@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, Machine};
 use sojourn_engine::backup::{export, hash_text, import};
 use sojourn_engine::history::Store;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

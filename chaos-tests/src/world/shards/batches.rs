@@ -15,7 +15,7 @@ use sojourn_engine::batch::coordinator::{self, Cluster, Update};
 use sojourn_engine::batch::owner;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{Control, has_ended};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::{BatchAnswer, BatchRequest, CatalogBatch, batch_request::Step};

@@ -11,6 +11,7 @@ use sojourn_engine::actions::attempt::{ActionRunner, Attempt};
 use sojourn_engine::actions::endpoint_limiter::{EndpointLimiter, Ticket};
 use sojourn_engine::clock::Clock;
 use sojourn_engine::linking::Records;
+use sojourn_engine::shard::context::Remote;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::time::Span;
 use std::sync::Arc;
@@ -34,13 +35,15 @@ pub struct Endpoint {
     pub now: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
 
+impl Remote for Endpoint {
+    fn records(&self) -> Option<Arc<dyn Records>> {
+        Some(self.exchange.clone())
+    }
+}
+
 impl ActionRunner for Endpoint {
     fn limiter(&self, _workspace: &str, _name: &str) -> Option<Arc<EndpointLimiter>> {
         None
-    }
-
-    fn records(&self) -> Option<Arc<dyn Records>> {
-        Some(self.exchange.clone())
     }
 
     fn make<'a>(

@@ -1,7 +1,7 @@
 //! Wakes the executions that a change of the catalog lets continue.
 
 use super::{SCAN, Scheduler, key_of};
-use crate::actors::CustomerKey;
+use crate::request::CustomerKey;
 use crate::shard::customer::Slot;
 use sojourn_journey::execution::{Execution, Owed, Status};
 use std::collections::VecDeque;

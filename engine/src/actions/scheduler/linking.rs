@@ -3,10 +3,10 @@
 use super::{Scheduler, key_of};
 use crate::actions::contact;
 use crate::actions::work_board::WorkItem;
-use crate::actors::{CustomerKey, ExecutionKey};
 use crate::convert::linking::{merge_to, packed_to};
 use crate::linking::owed;
 use crate::linking::record::State;
+use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::activity::Occurrences;
@@ -123,7 +123,7 @@ impl Scheduler {
         for execution in &record.executions {
             for owed in &execution.owed {
                 let item = WorkItem::new(who.clone(), execution, owed);
-                let is_taken = owed.action.kind.is_work() && self.context.work.is_leased(&item);
+                let is_taken = owed.action.kind.is_work() && self.board.is_leased(&item);
                 let action = (who.clone(), key_of(execution), owed.number);
                 let is_due = owed.next.is_none_or(|next| next <= now);
                 if (is_taken && owed.action.kind.goes_to(Destination::Worker))

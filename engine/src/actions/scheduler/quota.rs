@@ -1,10 +1,10 @@
 //! Sets customers aside while their workspace is deleted or out of quota, and wakes them when it can continue.
 
 use super::Scheduler;
-use crate::actors::CustomerKey;
 use crate::catalog::View;
 pub(super) use crate::quota::is_counted;
 use crate::quota::{Allowance, Daily};
+use crate::request::CustomerKey;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::limits::{OWED_ACTIONS, OWED_BYTES};
 use sojourn_journey::time::Time;

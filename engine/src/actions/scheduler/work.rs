@@ -3,7 +3,7 @@
 use super::{Scheduler, Sent};
 use crate::actions::attempt::retry_after;
 use crate::actions::backoff::Backoff;
-use crate::actors::Input;
+use crate::request::Input;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const AT_ONCE: u32 = 3;
 impl Scheduler {
     /// Calls that were not answered in time are owed again, to the next worker that takes them.
     pub(super) fn take_back(&mut self, now: Time) {
-        for item in self.context.work.expired(now) {
+        for item in self.board.expired(now) {
             let ours = (item.customer, item.key);
             let Some(next) = self.next_of(&ours) else {
                 continue;

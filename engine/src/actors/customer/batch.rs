@@ -2,12 +2,12 @@
 
 use super::CustomerActorState;
 use super::draft::Draft;
-use crate::actors::{ExecutionKey, Input, Reply, Request, Responder};
 use crate::batch::mark::Subject;
 use crate::batch::selection::{self, Operation};
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_to;
 use crate::linking::Answer;
+use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
 use ractor::{ActorProcessingErr, ActorRef};

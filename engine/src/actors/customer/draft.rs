@@ -3,10 +3,10 @@
 
 use super::CustomerActorState;
 use super::part::PartContext;
-use crate::actors::{ExecutionKey, Input, Reply, Request};
 use crate::catalog::{JourneyView, WorkspaceView};
 use crate::convert::state::execution_to;
 use crate::quota::Daily;
+use crate::request::{ExecutionKey, Input, Reply, Request};
 use crate::shard::decision::DecisionPart;
 use crate::shard::read;
 use ractor::ActorRef;

@@ -2,11 +2,11 @@
 
 use super::draft::Draft;
 use super::{CustomerActorState, Unread};
-use crate::actors::{Input, Reply, Request};
 use crate::erasure::mentions::Mentions;
 use crate::erasure::{RecordId, tombstone};
 use crate::history::id_hash;
 use crate::linking::{Answer, Step};
+use crate::request::{Input, Reply, Request};
 use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
 use ractor::ActorProcessingErr;

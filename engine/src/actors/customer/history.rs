@@ -4,7 +4,7 @@
 //! is acknowledged only after all of them: if the owner dies first, the sender repeats it, and the duplicate finishes the job.
 
 use super::CustomerActorState;
-use crate::actors::{ExecutionKey, Input, Reply, Request, Responder};
+use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
 use ractor::{ActorProcessingErr, ActorRef};
 use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::{Execution, Timer};

@@ -4,7 +4,6 @@
 
 use super::CustomerActorState;
 use super::draft::Draft;
-use crate::actors::{ExecutionKey, Input, Reply, Request};
 use crate::catalog::WorkspaceView;
 use crate::convert::linking::{
     cause_from, conflicts_from, link_to, merge_from, merge_to, packed_from, packed_to, result_from,
@@ -15,6 +14,7 @@ use crate::limits;
 use crate::linking::record::{self, State};
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, Step};
+use crate::request::{ExecutionKey, Input, Reply, Request};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
 use crate::shard::state::Look;

@@ -3,9 +3,9 @@
 use super::CustomerActorState;
 use super::part::PartContext;
 use crate::actors::execution::MigrationTarget;
-use crate::actors::{Input, Reply};
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_to;
+use crate::request::{Input, Reply};
 use crate::shard::read::ReadError;
 use crate::shard::read_backfill;
 use sojourn_journey::compiled::Compiled;
@@ -128,7 +128,7 @@ impl CustomerActorState {
         customer: &Customer,
         execution: &Execution,
     ) -> Result<(), Reply> {
-        let (Some(origin), Some(records)) = (&execution.origin, self.context.runner.records())
+        let (Some(origin), Some(records)) = (&execution.origin, self.context.remote.records())
         else {
             return Ok(());
         };

@@ -2,9 +2,9 @@
 
 use super::{CustomerActorState, StartExecution, migration, quota};
 use crate::actors::execution::{Decide, Decided, ExecutionActor};
-use crate::actors::{ExecutionKey, Input, Reply, Request};
 use crate::catalog::WorkspaceView;
 use crate::quota::Daily;
+use crate::request::{ExecutionKey, Input, Reply, Request};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
 use ractor::{Actor, ActorRef};

@@ -2,8 +2,8 @@
 //! places under the caps of entry rules.
 
 use super::CustomerActorState;
-use crate::actors::Reply;
 use crate::catalog::WorkspaceView;
+use crate::request::Reply;
 use crate::shard::customer::{customer_of, unpack};
 use crate::shard::state::Look;
 use sojourn_journey::activity::{Activity, Occurrences};
@@ -60,7 +60,7 @@ impl CustomerActorState {
             let was_full = full.len();
             for reservation in wanted {
                 let rule = (reservation.journey.clone(), reservation.counter.clone());
-                let granted = self.context.runner.reserve_entry(reservation).await;
+                let granted = self.context.remote.reserve_entry(reservation).await;
                 if !granted.map_err(|why| no_reservation(&rule.0, &why))? {
                     full.push(rule);
                     break;

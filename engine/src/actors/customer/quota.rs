@@ -4,9 +4,9 @@
 //! Imported history is exempt.
 
 use super::CustomerActorState;
-use crate::actors::{ExecutionKey, Input, Reply};
 use crate::catalog::WorkspaceView;
 use crate::quota::{Allowance, Daily};
+use crate::request::{ExecutionKey, Input, Reply};
 use sojourn_journey::compiled::Reentry;
 use sojourn_journey::decide::{Moment, backlog_ends};
 use sojourn_journey::execution::Execution;

@@ -3,10 +3,10 @@
 
 use super::CustomerActorState;
 use super::draft::Draft;
-use crate::actors::{Input, Reply, Request};
 use crate::catalog::WorkspaceView;
 use crate::linking::record::State;
 use crate::linking::{Answer, MERGING, Routing};
+use crate::request::{Input, Reply, Request};
 use ractor::ActorProcessingErr;
 use sojourn_journey::linking::{Conflict, Settings};
 use sojourn_journey::plan::Catalog;

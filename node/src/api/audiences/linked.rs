@@ -4,7 +4,7 @@ use super::assess::{Campaign, Candidate};
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
 use crate::linking;
-use sojourn_engine::actors::CustomerKey;
+use sojourn_engine::request::CustomerKey;
 use sojourn_journey::linking::Settings;
 use tonic::Status;
 

@@ -7,7 +7,7 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use sojourn_engine::batch::selection::{Selection, Snapshot};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;

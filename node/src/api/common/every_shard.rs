@@ -3,7 +3,7 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::rpc::{Rpc, Unary};
 use std::future::Future;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use crate::context::ApiContext;
 use crate::membership::topology::Owner;
 use sojourn_cluster::NodeId;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::v1;

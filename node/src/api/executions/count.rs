@@ -6,7 +6,7 @@ use super::{reading, unreadable};
 use crate::api::common::every_shard::every_shard;
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::execution::{Execution, Status as Stands};
 use sojourn_journey::tally::{Distribution, Sketch};
 use sojourn_journey::time::Time;

@@ -12,7 +12,7 @@ use crate::limits;
 use base64::Engine;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::plan::Catalog;

@@ -2,9 +2,9 @@
 
 use super::Target;
 use crate::errors::with_reason;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::fate::Fate;

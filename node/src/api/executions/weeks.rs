@@ -10,7 +10,7 @@ use crate::limits;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::execution::Execution;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, ActivityCounts, CountByWeekResponse, PeriodCounts};

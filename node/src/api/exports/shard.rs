@@ -6,7 +6,7 @@ use crate::errors;
 use crate::forward::context::{CallContext, SHARD};
 use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::export;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::ReadError;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;

@@ -9,7 +9,7 @@ use crate::membership::topology::Owner;
 use prost::Message;
 use sojourn_cluster::NodeId;
 use sojourn_engine::convert::tally::tally_from;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::tally::Tally;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;

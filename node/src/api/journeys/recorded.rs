@@ -3,9 +3,9 @@
 use crate::limits;
 use sojourn_engine::convert::event::event_from_stored;
 use sojourn_engine::convert::signal::signal_from;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::{ActionOutcome, Event, EventKind};

@@ -8,7 +8,7 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use futures::{StreamExt, TryStreamExt};
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read_links::each_customer;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{LinkCause, Settings};

@@ -7,7 +7,7 @@ use crate::api::linking::is_on;
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read_traces::traces;
 use sojourn_proto::{rpc, v1};
 use std::sync::Arc;

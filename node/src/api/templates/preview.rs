@@ -14,7 +14,7 @@ use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::clock;
-use sojourn_engine::shard::owner::Shard;
+use sojourn_engine::owner::Shard;
 use sojourn_journey::customer::{Attribute, Customer};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::signal::Identifier;

@@ -8,7 +8,7 @@ use crate::forward::stream;
 use crate::linking::peer;
 use crate::membership::topology::{Owner, Topology};
 use sojourn_cluster::NodeId;
-use sojourn_engine::actors::{CustomerKey, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
 use sojourn_proto::v1;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;

@@ -1,166 +1,40 @@
 //! A shard's replica on this node and its leadership, which starts when the group grants ownership and ends as soon as
 //! ownership is lost.
 
-use super::confirm;
-use super::customer::DecisionId;
-use super::env::ShardEnv;
-use super::machine::ShardMachine;
-use super::pace::Pace;
-use super::pending::Pending;
-use super::proposer;
-use super::read::Replica;
-use super::read_stages::StagePaths;
-use super::state::Shared;
+mod retention;
+
 use crate::actions::attempt::ActionRunner;
 use crate::actions::scheduler::{self, LetGo};
 use crate::actions::work_board::WorkBoard;
-use crate::actors::Request;
 use crate::actors::active_customers::{ActiveCustomers, Session};
 use crate::actors::shard::{ShardActor, ShardArgs, ShardMsg};
 use crate::catalog::View;
 use crate::history::Store;
 use crate::level::ClusterLevel;
 use crate::limits;
-use crate::linking::progress::Merges;
+use crate::request::Request;
+use crate::shard::context::ShardContext;
+use crate::shard::customer::DecisionId;
+use crate::shard::machine::ShardMachine;
+use crate::shard::pace::Pace;
+use crate::shard::read::Replica;
+use crate::shard::state::Shared;
+use crate::shard::{confirm, proposer, settle_ways};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use prost::Message;
 use ractor::{Actor, ActorCell, ActorRef};
 use sojourn_cluster::{EntryKind, Group, Role};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::plan::JourneyState;
-use sojourn_journey::time::{Span, Time};
-use sojourn_proto::{stored, v1};
-use std::collections::VecDeque;
+use sojourn_proto::stored;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-/// What the actors of a shard need of it.
-pub struct ShardContext {
-    /// The shard's number.
-    pub shard: u16,
-    /// Its state.
-    pub state: Shared,
-    /// The node's history.
-    pub history: Arc<Store>,
-    /// What was proposed and waits.
-    pub pending: Arc<Pending>,
-    /// How long a repeated signal is recognised; customers idle for longer leave memory.
-    pub dedup_window: Span,
-    /// How long the history of idle customers is kept; `None`: forever.
-    pub retention: Option<Span>,
-    /// Its open calls and tasks, where it is owned.
-    pub work: WorkBoard,
-    /// The node's connection to everything outside the shard.
-    pub runner: Arc<dyn ActionRunner>,
-    /// Its merges, where it is owned.
-    pub merges: Merges,
-    /// What it uses of its machine.
-    pub env: ShardEnv,
-    /// What was read of the stages that executions went through.
-    pub stage_paths: StagePaths,
-    /// The catalog that decisions are made with.
-    view: RwLock<Arc<View>>,
-    level: ClusterLevel,
-    decides_with: watch::Sender<u64>,
-    /// Signals go into traces from now on.
-    traces: AtomicBool,
-    no_match: AtomicU64,
-    sample: Mutex<VecDeque<NoMatch>>,
-}
-
-/// A signal that concerned no execution.
-#[derive(Clone)]
-pub struct NoMatch {
-    /// The workspace.
-    pub workspace: String,
-    /// When it came.
-    pub at: Time,
-    /// As it was sent.
-    pub signal: v1::Signal,
-}
-
-/// Bytes of data and attributes up to which a sampled signal keeps them.
-const SAMPLE_BYTES: usize = 4 << 10;
-
-impl ShardContext {
-    /// The catalog that decisions are made with.
-    pub fn view(&self) -> Arc<View> {
-        self.view.read().clone()
-    }
-
-    /// The cluster's feature level.
-    pub fn level(&self) -> u32 {
-        self.level.get()
-    }
-
-    /// Whether the cluster may use a feature. Until then, nothing that depends on it may be decided.
-    pub fn has(&self, feature: Feature) -> bool {
-        self.level.has(feature)
-    }
-
-    /// Whether signals are recorded in traces. A shard that has started to record them never stops.
-    pub fn keeps_traces(&self) -> bool {
-        if self.traces.load(Ordering::Relaxed) {
-            return true;
-        }
-        let begun = self.has(Feature::Traces) || self.state.lock().traces.since() > 0;
-        self.traces.store(begun, Ordering::Relaxed);
-        begun
-    }
-
-    /// The catalog position that decisions are made with.
-    pub fn decides_with(&self) -> watch::Receiver<u64> {
-        self.decides_with.subscribe()
-    }
-
-    /// Counts a signal that concerned no execution, and keeps it among the newest of them, large data left out.
-    pub fn no_match(&self, workspace: &str, sent: &v1::Signal, at: Time) {
-        self.no_match.fetch_add(1, Ordering::Relaxed);
-        let mut kept = sent.clone();
-        if kept.data.len() + kept.attributes.len() > SAMPLE_BYTES {
-            kept.data.clear();
-            kept.attributes.clear();
-        }
-        let mut sample = self.sample.lock();
-        if sample.len() >= limits::NO_MATCH_SAMPLE {
-            sample.pop_front();
-        }
-        sample.push_back(NoMatch {
-            workspace: workspace.to_owned(),
-            at,
-            signal: kept,
-        });
-    }
-
-    /// Drops a workspace's sampled signals, after an erasure.
-    pub fn forget_sample(&self, workspace: &str) {
-        self.sample.lock().retain(|one| one.workspace != workspace);
-    }
-
-    /// The newest signals that concerned no execution, oldest first.
-    pub fn no_match_sample(&self) -> Vec<NoMatch> {
-        self.sample.lock().iter().cloned().collect()
-    }
-}
-
-impl Replica for ShardContext {
-    fn shard(&self) -> u16 {
-        self.shard
-    }
-    fn state(&self) -> &Shared {
-        &self.state
-    }
-    fn history(&self) -> &Arc<Store> {
-        &self.history
-    }
-}
 
 /// One replica of a shard.
 pub struct Shard {
@@ -174,6 +48,9 @@ pub struct Shard {
     pub customers: Arc<ActiveCustomers>,
     /// What its actors need.
     pub context: Arc<ShardContext>,
+    /// Its open calls and tasks, while this node owns it.
+    pub work: Arc<WorkBoard>,
+    runner: Arc<dyn ActionRunner>,
     catalog: watch::Receiver<Arc<View>>,
     supervisor: ActorCell,
     shards: usize,
@@ -224,31 +101,16 @@ impl Shard {
     /// A replica, not yet run.
     pub fn new(parts: Parts) -> Arc<Shard> {
         let machine = parts.machine;
-        let context = ShardContext {
-            shard: machine.shard,
-            state: machine.state.clone(),
-            history: machine.history.clone(),
-            pending: machine.pending.clone(),
-            dedup_window: machine.keep.window,
-            retention: machine.keep.ended,
-            work: WorkBoard::default(),
-            runner: parts.runner,
-            merges: Merges::default(),
-            env: machine.env.clone(),
-            view: RwLock::new(parts.catalog.borrow().clone()),
-            level: parts.level,
-            decides_with: watch::channel(0).0,
-            stage_paths: StagePaths::default(),
-            traces: AtomicBool::new(false),
-            no_match: AtomicU64::new(0),
-            sample: Mutex::default(),
-        };
+        let view = parts.catalog.borrow().clone();
+        let context = ShardContext::new(&machine, parts.runner.clone(), view, parts.level);
         Arc::new(Shard {
             number: machine.shard,
             machine,
             group: parts.group,
             customers: parts.customers,
             context: Arc::new(context),
+            work: Arc::default(),
+            runner: parts.runner,
             catalog: parts.catalog,
             supervisor: parts.supervisor,
             shards: parts.shards,
@@ -271,7 +133,7 @@ impl Shard {
 
     /// Signals that matched nothing.
     pub fn no_matches(&self) -> u64 {
-        self.context.no_match.load(Ordering::Relaxed)
+        self.context.no_matches()
     }
 
     /// The catalog to show things with: the one that decisions are made with here, or, where none are made, the newest.
@@ -405,7 +267,7 @@ impl Shard {
         let scheduler = scheduler::run(
             self.context.clone(),
             self.customers.clone(),
-            self.context.runner.clone(),
+            (self.runner.clone(), self.work.clone()),
             actions,
             reopened,
         );
@@ -428,11 +290,11 @@ impl Shard {
         parts.push(Box::pin(confirmed));
         parts.push(Box::pin(scheduler));
         parts.push(Box::pin(catalog));
-        parts.push(Box::pin(super::retention::run(
+        parts.push(Box::pin(retention::run(
             self.context.clone(),
             self.customers.clone(),
         )));
-        let settle = super::settle_ways::run(&self.context, &self.context.level, &self.group);
+        let settle = settle_ways::run(&self.context, &self.group);
         parts.push(Box::pin(settle));
         parts.push(Box::pin(crate::batch::runner::run(&self)));
         parts.push(Box::pin(restart));
@@ -505,9 +367,7 @@ impl Shard {
                 .await
                 .map_err(|e| e.to_string())?;
         }
-        let position = view.position;
-        *self.context.view.write() = view;
-        self.context.decides_with.send_replace(position);
+        self.context.decide_with(view);
         Ok(())
     }
 }

@@ -1,0 +1,75 @@
+//! Finds evicted customers whose history has passed the retention period, and asks them to expire it.
+
+use crate::actors::active_customers::ActiveCustomers;
+use crate::limits;
+use crate::linking::route::Router;
+use crate::request::{CustomerKey, Input, Responder};
+use crate::shard::context::ShardContext;
+use crate::shard::customer::{CustomerState, unpack};
+use crate::shard::retention::due;
+use sojourn_journey::customer::Run;
+use sojourn_journey::time::Span;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// After each [`limits::LEAVING`] customers: signals go first.
+const PAUSE: Duration = Duration::from_millis(250);
+/// All are looked at ten times within the retention, and at least this often.
+const ROUND_MAX: Duration = Duration::from_secs(86_400);
+
+/// Whether a record points to a customer who is still active. Its history is part of theirs, and is kept as long.
+async fn is_still_needed(context: &ShardContext, record: &CustomerState, retention: Span) -> bool {
+    let (Some(_), Some(records)) = (record.pointer(), context.remote.records()) else {
+        return false;
+    };
+    let until = Instant::now() + limits::DEADLINE;
+    let mut router = Router::new(&*records, &record.workspace, until);
+    let Ok(end) = router.resolve(&record.customer.key).await else {
+        return true;
+    };
+    let idle = context.env.clock.now().since(end.last_at);
+    idle <= retention || end.customer.runs.iter().any(Run::is_active)
+}
+
+/// Goes round while this node owns the shard.
+pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustomers>) {
+    let Some(retention) = context.retention else {
+        return std::future::pending().await;
+    };
+    let mut from = 0;
+    loop {
+        tokio::time::sleep(PAUSE).await;
+        let (history, shard) = (context.history.clone(), context.shard);
+        let read = context.env.executor.blocking(move || {
+            history
+                .evicted_from(shard, from, limits::LEAVING)
+                .map_err(|e| e.to_string())
+        });
+        let found = read.await.flatten().unwrap_or_else(|error| {
+            tracing::error!(shard, error, "customers cannot be read for their retention");
+            Vec::new()
+        });
+        for (hash, packed) in &found {
+            let bucket = unpack(packed).unwrap_or_default();
+            if let Some(customer) = due(&context, &bucket)
+                && !is_still_needed(&context, customer, retention).await
+            {
+                let who = CustomerKey {
+                    hash: *hash,
+                    workspace: customer.workspace.as_str().into(),
+                    key: customer.customer.key.clone(),
+                };
+                // one that is refused is found in the next round
+                let _ = customers.submit_inner(who, Arc::new(Input::Evict), Responder::none());
+            }
+        }
+        from = found.last().map_or(0, |(hash, _)| hash.wrapping_add(1));
+        if from == 0 {
+            tokio::time::sleep(
+                ROUND_MAX.min(Duration::from_micros(retention.0.unsigned_abs() / 10)),
+            )
+            .await;
+        }
+    }
+}

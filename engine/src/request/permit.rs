@@ -1,0 +1,96 @@
+//! Admission control: limits the requests in flight for the node, each shard and each customer.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use tokio::sync::Notify;
+
+/// Counts what is under way, and tells when there is less of it.
+#[derive(Debug, Default)]
+pub struct InFlight {
+    count: AtomicUsize,
+    /// A limit below the one that has a name; 0: none.
+    limit: AtomicUsize,
+    freed: Notify,
+}
+
+impl InFlight {
+    /// How many are under way.
+    pub fn count(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    /// Waits until something ends after this future is first polled (or `enable`d).
+    pub fn freed(&self) -> tokio::sync::futures::Notified<'_> {
+        self.freed.notified()
+    }
+
+    /// Lowers the in-flight limit below its configured value. Requests already in flight are unaffected.
+    pub fn set_limit(&self, limit: usize) {
+        self.limit.store(limit, Ordering::Relaxed);
+    }
+
+    /// How many may be under way, if that is less than the limit that has a name.
+    pub fn limit(&self) -> usize {
+        self.limit.load(Ordering::Relaxed)
+    }
+
+    fn try_take(&self, limit: usize) -> bool {
+        let limit = match self.limit() {
+            0 => limit,
+            less => less.min(limit),
+        };
+        let taken = self
+            .count
+            .fetch_update(Ordering::AcqRel, Ordering::Relaxed, |n| {
+                (n < limit).then_some(n + 1)
+            });
+        taken.is_ok()
+    }
+
+    fn release(&self) {
+        self.count.fetch_sub(1, Ordering::AcqRel);
+        self.freed.notify_waiters();
+    }
+}
+
+/// A place among what is under way: in the node, the shard, the customer.
+#[derive(Debug)]
+pub struct Permit {
+    all_in_flight: [Arc<InFlight>; 3],
+}
+
+impl Permit {
+    /// Takes a place in all three, or names the one that is full.
+    pub fn take(
+        node: &Arc<InFlight>,
+        shard: &Arc<InFlight>,
+        customer: &Arc<InFlight>,
+    ) -> Result<Permit, &'static str> {
+        use crate::limits::{IN_FLIGHT_CUSTOMER, IN_FLIGHT_NODE, IN_FLIGHT_SHARD};
+        let wanted = [
+            (node, IN_FLIGHT_NODE, "overloaded_node"),
+            (shard, IN_FLIGHT_SHARD, "overloaded_shard"),
+            (customer, IN_FLIGHT_CUSTOMER, "overloaded_customer"),
+        ];
+        for (i, (in_flight, limit, cause)) in wanted.iter().enumerate() {
+            if !in_flight.try_take(*limit) {
+                // without a word: nothing has ended, and one who waits for that would be woken by its own try, forever
+                for (taken, ..) in &wanted[..i] {
+                    taken.count.fetch_sub(1, Ordering::AcqRel);
+                }
+                return Err(cause);
+            }
+        }
+        Ok(Permit {
+            all_in_flight: wanted.map(|(in_flight, ..)| in_flight.clone()),
+        })
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        for in_flight in &self.all_in_flight {
+            in_flight.release();
+        }
+    }
+}

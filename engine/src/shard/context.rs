@@ -1,0 +1,195 @@
+//! What a shard's decisions are made with: its state, its history, the catalog and the rest of the cluster.
+
+use super::env::ShardEnv;
+use super::machine::ShardMachine;
+use super::pending::Pending;
+use super::read::Replica;
+use super::read_stages::StagePaths;
+use super::state::Shared;
+use crate::catalog::View;
+use crate::history::Store;
+use crate::level::ClusterLevel;
+use crate::limits;
+use crate::linking::Records;
+use crate::linking::progress::Merges;
+use futures::future::BoxFuture;
+use parking_lot::{Mutex, RwLock};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::time::{Span, Time};
+use sojourn_proto::stored::EntryReservation;
+use sojourn_proto::v1;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use tokio::sync::watch;
+
+/// The requests that a shard makes of the rest of the cluster.
+pub trait Remote: Send + Sync {
+    /// Reserves a place under an entry rule's cap, and returns whether there was one.
+    fn reserve_entry(&self, _wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
+        Box::pin(async { Err("this shard has no catalog to ask".to_owned()) })
+    }
+
+    /// The way to other records, for merges; `None` if there is none.
+    fn records(&self) -> Option<Arc<dyn Records>> {
+        None
+    }
+}
+
+/// What the actors of a shard need of it.
+pub struct ShardContext {
+    /// The shard's number.
+    pub shard: u16,
+    /// Its state.
+    pub state: Shared,
+    /// The node's history.
+    pub history: Arc<Store>,
+    /// What was proposed and waits.
+    pub pending: Arc<Pending>,
+    /// How long a repeated signal is recognised; customers idle for longer leave memory.
+    pub dedup_window: Span,
+    /// How long the history of idle customers is kept; `None`: forever.
+    pub retention: Option<Span>,
+    /// The node's connection to everything outside the shard.
+    pub remote: Arc<dyn Remote>,
+    /// Its merges, where it is owned.
+    pub merges: Merges,
+    /// What it uses of its machine.
+    pub env: ShardEnv,
+    /// What was read of the stages that executions went through.
+    pub stage_paths: StagePaths,
+    /// The catalog that decisions are made with.
+    view: RwLock<Arc<View>>,
+    pub(super) level: ClusterLevel,
+    decides_with: watch::Sender<u64>,
+    /// Signals go into traces from now on.
+    traces: AtomicBool,
+    no_match: AtomicU64,
+    sample: Mutex<VecDeque<NoMatch>>,
+}
+
+/// A signal that concerned no execution.
+#[derive(Clone)]
+pub struct NoMatch {
+    /// The workspace.
+    pub workspace: String,
+    /// When it came.
+    pub at: Time,
+    /// As it was sent.
+    pub signal: v1::Signal,
+}
+
+/// Bytes of data and attributes up to which a sampled signal keeps them.
+const SAMPLE_BYTES: usize = 4 << 10;
+
+impl ShardContext {
+    /// The context of a replica that makes no decisions yet.
+    pub(crate) fn new(
+        machine: &ShardMachine,
+        remote: Arc<dyn Remote>,
+        view: Arc<View>,
+        level: ClusterLevel,
+    ) -> ShardContext {
+        ShardContext {
+            shard: machine.shard,
+            state: machine.state.clone(),
+            history: machine.history.clone(),
+            pending: machine.pending.clone(),
+            dedup_window: machine.keep.window,
+            retention: machine.keep.ended,
+            remote,
+            merges: Merges::default(),
+            env: machine.env.clone(),
+            view: RwLock::new(view),
+            level,
+            decides_with: watch::channel(0).0,
+            stage_paths: StagePaths::default(),
+            traces: AtomicBool::new(false),
+            no_match: AtomicU64::new(0),
+            sample: Mutex::default(),
+        }
+    }
+
+    /// Makes all later decisions with this catalog.
+    pub(crate) fn decide_with(&self, view: Arc<View>) {
+        let position = view.position;
+        *self.view.write() = view;
+        self.decides_with.send_replace(position);
+    }
+
+    /// The number of signals that matched nothing.
+    pub fn no_matches(&self) -> u64 {
+        self.no_match.load(Ordering::Relaxed)
+    }
+
+    /// The catalog that decisions are made with.
+    pub fn view(&self) -> Arc<View> {
+        self.view.read().clone()
+    }
+
+    /// The cluster's feature level.
+    pub fn level(&self) -> u32 {
+        self.level.get()
+    }
+
+    /// Whether the cluster may use a feature. Until then, nothing that depends on it may be decided.
+    pub fn has(&self, feature: Feature) -> bool {
+        self.level.has(feature)
+    }
+
+    /// Whether signals are recorded in traces. A shard that has started to record them never stops.
+    pub fn keeps_traces(&self) -> bool {
+        if self.traces.load(Ordering::Relaxed) {
+            return true;
+        }
+        let begun = self.has(Feature::Traces) || self.state.lock().traces.since() > 0;
+        self.traces.store(begun, Ordering::Relaxed);
+        begun
+    }
+
+    /// The catalog position that decisions are made with.
+    pub fn decides_with(&self) -> watch::Receiver<u64> {
+        self.decides_with.subscribe()
+    }
+
+    /// Counts a signal that concerned no execution, and keeps it among the newest of them, large data left out.
+    pub fn no_match(&self, workspace: &str, sent: &v1::Signal, at: Time) {
+        self.no_match.fetch_add(1, Ordering::Relaxed);
+        let mut kept = sent.clone();
+        if kept.data.len() + kept.attributes.len() > SAMPLE_BYTES {
+            kept.data.clear();
+            kept.attributes.clear();
+        }
+        let mut sample = self.sample.lock();
+        if sample.len() >= limits::NO_MATCH_SAMPLE {
+            sample.pop_front();
+        }
+        sample.push_back(NoMatch {
+            workspace: workspace.to_owned(),
+            at,
+            signal: kept,
+        });
+    }
+
+    /// Drops a workspace's sampled signals, after an erasure.
+    pub fn forget_sample(&self, workspace: &str) {
+        self.sample.lock().retain(|one| one.workspace != workspace);
+    }
+
+    /// The newest signals that concerned no execution, oldest first.
+    pub fn no_match_sample(&self) -> Vec<NoMatch> {
+        self.sample.lock().iter().cloned().collect()
+    }
+}
+
+impl Replica for ShardContext {
+    fn shard(&self) -> u16 {
+        self.shard
+    }
+    fn state(&self) -> &Shared {
+        &self.state
+    }
+    fn history(&self) -> &Arc<Store> {
+        &self.history
+    }
+}
