@@ -1,7 +1,10 @@
-//! The supervision tree: [`node`] → [`shard`] → [`customer`] → [`execution`].
+//! Makes decisions on a shard's owner. The supervision tree is [`node`] → [`shard`] → [`execution`]. The
+//! [`decision_loop`] takes each request to its customer, which asks the actors of the affected executions.
 
 pub mod active_customers;
-pub mod customer;
+mod customer;
+pub mod decision_loop;
 pub mod execution;
 pub mod node;
+pub mod session;
 pub mod shard;

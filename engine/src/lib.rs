@@ -18,6 +18,7 @@ pub mod convert;
 pub mod disk;
 pub mod erasure;
 pub mod export;
+mod hashing;
 pub mod history;
 pub mod level;
 pub mod limits;

@@ -6,8 +6,10 @@ mod retention;
 use crate::actions::attempt::ActionRunner;
 use crate::actions::scheduler::{self, LetGo};
 use crate::actions::work_board::WorkBoard;
-use crate::actors::active_customers::{ActiveCustomers, Session};
-use crate::actors::shard::{ShardActor, ShardArgs, ShardMsg};
+use crate::actors::active_customers::ActiveCustomers;
+use crate::actors::decision_loop;
+use crate::actors::session::Session;
+use crate::actors::shard::{ShardActor, ShardArgs};
 use crate::catalog::View;
 use crate::history::Store;
 use crate::level::ClusterLevel;
@@ -25,7 +27,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use prost::Message;
-use ractor::{Actor, ActorCell, ActorRef};
+use ractor::{Actor, ActorCell};
 use sojourn_cluster::{EntryKind, Group, Role};
 use sojourn_journey::plan::JourneyState;
 use sojourn_proto::stored;
@@ -228,14 +230,15 @@ impl Shard {
         let (again_tx, mut again) = mpsc::unbounded_channel::<(DecisionId, Request)>();
         let (actions_tx, actions) = mpsc::unbounded_channel();
         let (reopened_tx, reopened) = mpsc::unbounded_channel();
+        let keep = (limits::AWAKE_CUSTOMERS / self.shards.max(1)).max(1);
         let args = ShardArgs {
             customers: self.customers.clone(),
             context: self.context.clone(),
-            shards: self.shards,
+            keep,
             looked: std::ops::Bound::Unbounded,
         };
         let spawned = Actor::spawn_linked(None, ShardActor, args, self.supervisor.clone()).await;
-        let (actor, actor_ended): (ActorRef<ShardMsg>, _) = match spawned {
+        let (actor, actor_ended) = match spawned {
             Ok(spawned) => spawned,
             Err(error) => {
                 tracing::error!(shard = self.number, %error, "the shard's actor cannot start");
@@ -247,8 +250,8 @@ impl Shard {
         let session = Arc::new(Session::new(
             (term, node, epoch),
             (proposals, confirm),
-            actor,
-            self.context.env.clock.clone(),
+            self.context.clone(),
+            actor.get_cell(),
         ));
         self.context.pending.decide_again_by(again_tx);
         *self.machine.actions.lock() = Some(actions_tx);
@@ -286,6 +289,11 @@ impl Shard {
         };
         // each is polled only when it was woken itself, which `select!` would not do
         let mut parts: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
+        parts.push(Box::pin(decision_loop::run(
+            self.number,
+            &self.customers,
+            keep,
+        )));
         parts.push(Box::pin(proposer));
         parts.push(Box::pin(confirmed));
         parts.push(Box::pin(scheduler));

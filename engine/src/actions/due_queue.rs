@@ -1,8 +1,9 @@
 //! The customers of a shard by the time when something of theirs is due. What is due at once goes before everything
 //! else, in the order in which it came to be.
 
+use crate::hashing::HashMap;
 use sojourn_journey::time::Time;
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 /// Due at once, as [`crate::shard::customer::due`] says it.
 const AT_ONCE: Time = Time(i64::MIN);

@@ -18,11 +18,12 @@ use super::due_queue::DueQueue;
 use super::work_board::{WorkBoard, WorkItem};
 use crate::actors::active_customers::ActiveCustomers;
 use crate::bugs;
+use crate::hashing::{HashMap, HashSet};
 use crate::quota::Daily;
 use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Responder, Undelivered};
 use crate::shard::context::ShardContext;
-use crate::shard::customer::CustomerState;
-use crate::shard::state::AppliedDecision;
+use crate::shard::customer::{CustomerState, customer_of};
+use crate::shard::state::{AppliedDecision, Look};
 use linking::Errand;
 use sojourn_journey::contact::message::Standing;
 use sojourn_journey::decide::AttemptResult;
@@ -31,7 +32,7 @@ use sojourn_journey::owed;
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::ForwardedResult;
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
@@ -157,15 +158,15 @@ pub async fn run(
         runner,
         board,
         due: DueQueue::default(),
-        sent: HashMap::new(),
-        busy: HashSet::new(),
-        left_alone: HashMap::new(),
-        attempting: HashSet::new(),
-        hurried: HashSet::new(),
-        postponed: HashSet::new(),
+        sent: HashMap::default(),
+        busy: HashSet::default(),
+        left_alone: HashMap::default(),
+        attempting: HashSet::default(),
+        hurried: HashSet::default(),
+        postponed: HashSet::default(),
         attempts: JoinSet::new(),
         errands: JoinSet::new(),
-        running: HashSet::new(),
+        running: HashSet::default(),
         queues: AttemptQueues::default(),
         replies,
         counter: 0,
@@ -322,8 +323,9 @@ impl Scheduler {
 
     /// Starts what is due in a bucket; answers when to look again (what is under way is looked at when it ends).
     fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
-        let bucket = match self.context.state.lock().here(hash) {
-            Ok(bucket) => bucket.unwrap_or_default(),
+        let bucket = match self.context.state.lock().open(hash) {
+            Ok(Look::Here(bucket)) => bucket,
+            Ok(Look::Nobody | Look::Evicted { .. }) => Arc::default(),
             Err(error) => {
                 tracing::error!(shard = self.context.shard, %error, "a customer cannot be read");
                 return None;
@@ -578,7 +580,8 @@ impl Scheduler {
     /// The number of the next event of an execution, as committed.
     fn next_of(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
         let state = self.context.state.lock();
-        let customer = state.customer(who.hash, &who.workspace, &who.key).ok()??;
+        let bucket = state.here(who.hash).ok()??;
+        let customer = customer_of(&bucket, &who.workspace, &who.key)?;
         let execution = customer.execution(&key.journey, key.instance.as_deref(), key.run)?;
         Some(execution.next)
     }

@@ -1,103 +1,41 @@
-//! Tracks the customers whose actors are running on a shard's owner, and delivers requests to them in order.
+//! The awake customers on a shard's owner, and the requests that wait for each of them.
+//!
+//! A customer handles one request at a time, in order of arrival. [`super::decision_loop`] runs these turns.
 
-use super::shard::ShardMsg;
-use crate::clock::Clock;
+use super::customer::AwakeCustomer;
+use super::session::Session;
+use crate::bugs::{self, Bug};
+use crate::hashing::HashMap;
 use crate::request::{
     CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
 };
-use crate::shard::confirm::Confirm;
 use crate::shard::customer::DecisionId;
-use crate::shard::proposer::Proposal;
 use parking_lot::Mutex;
-use ractor::{ActorId, ActorRef};
-use sojourn_journey::time::Time;
-use std::collections::HashMap;
-use std::hash::{BuildHasherDefault, Hasher};
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::task::Waker;
 use std::time::Duration;
-use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// One leadership of this node, in this process.
-pub struct Session {
-    /// The leader's term.
-    pub term: u64,
-    /// This node.
-    pub node: u64,
-    /// When it began, microseconds: never twice the same in one term.
-    pub epoch: u64,
-    /// Where decisions go.
-    pub proposals: mpsc::UnboundedSender<Proposal>,
-    /// Where answers go that no decision carries.
-    pub confirm: Confirm,
-    /// The actor that wakes customers.
-    pub shard: ActorRef<ShardMsg>,
-    counter: AtomicU64,
-    wall: Clock,
-    clock: AtomicI64,
-}
-
-impl Session {
-    /// A new leadership. Its clock begins at its epoch, which is after the shard's last `at`: what it decides, once
-    /// applied, keeps the epoch from being used again.
-    pub fn new(
-        (term, node, epoch): (u64, u64, u64),
-        (proposals, confirm): (mpsc::UnboundedSender<Proposal>, Confirm),
-        shard: ActorRef<ShardMsg>,
-        wall: Clock,
-    ) -> Session {
-        Session {
-            term,
-            node,
-            epoch,
-            proposals,
-            confirm,
-            shard,
-            counter: AtomicU64::new(0),
-            wall,
-            clock: AtomicI64::new(i64::try_from(epoch).unwrap_or(i64::MAX)),
-        }
-    }
-
-    /// The next decision's id.
-    pub fn next_id(&self) -> DecisionId {
-        DecisionId {
-            term: self.term,
-            node: self.node,
-            epoch: self.epoch,
-            counter: self.counter.fetch_add(1, Ordering::Relaxed) + 1,
-        }
-    }
-
-    /// How many ids it has given.
-    fn given(&self) -> u64 {
-        self.counter.load(Ordering::Relaxed)
-    }
-
-    /// Makes every later `at` of this leadership at least `time`.
-    pub fn not_before(&self, time: Time) {
-        self.clock.fetch_max(time.0, Ordering::AcqRel);
-    }
-
-    /// The larger of the wall clock and the shard's last `at`.
-    pub fn at(&self) -> Time {
-        let wall = self.wall.now().0;
-        Time(wall.max(self.clock.fetch_max(wall, Ordering::AcqRel)))
-    }
+/// A customer and the request that it handles next.
+pub(super) struct Turn {
+    pub customer: Box<AwakeCustomer>,
+    pub request: Request,
 }
 
 enum State {
-    /// Being woken; what came meanwhile, in order.
-    Waking(Vec<Request>),
-    Awake(ActorRef<Request>),
+    Idle(Box<AwakeCustomer>),
+    /// It is taking a turn, and these requests wait behind it.
+    Busy(VecDeque<Request>),
+    /// The same, but its pending state is wrong. When the turn ends, these requests start from the committed state.
+    Stale(VecDeque<Request>),
 }
 
-struct ActiveCustomer {
+struct Row {
     in_flight: Arc<InFlight>,
     state: State,
     used: Instant,
-    /// How many ids had been given when it was made: what it decides has a later one.
+    /// How many decision IDs had been given out when the customer woke. Its own decisions have later ones.
     since: u64,
 }
 
@@ -108,39 +46,20 @@ pub struct ActiveCustomers {
     inner: Mutex<Inner>,
 }
 
-/// A customer's key brings its hash along.
-type ByHash = BuildHasherDefault<TakeHash>;
-
-/// Takes the one 64-bit number that it is given as the hash.
-#[derive(Default)]
-struct TakeHash(u64);
-
-impl Hasher for TakeHash {
-    fn finish(&self) -> u64 {
-        // the high bits of keys of one shard are alike, and the map looks at the highest
-        self.0.rotate_left(32)
-    }
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.0 = self.0.rotate_left(8) ^ u64::from(*byte);
-        }
-    }
-    fn write_u64(&mut self, n: u64) {
-        self.0 = n;
-    }
-}
-
 #[derive(Default)]
 struct Inner {
     session: Option<Arc<Session>>,
-    customers: HashMap<CustomerKey, ActiveCustomer, ByHash>,
-    by_actor: HashMap<ActorId, CustomerKey>,
-    /// Customers of whom something was under way when the leadership ended, or their actor was stopped.
-    left: HashMap<CustomerKey, Arc<InFlight>, ByHash>,
+    customers: HashMap<CustomerKey, Row>,
+    /// Customers that had requests in flight when their pending state was discarded.
+    left: HashMap<CustomerKey, Arc<InFlight>>,
+    /// The turns that the loop has not started yet.
+    ready: Vec<Turn>,
+    /// Set while the loop waits for turns.
+    waker: Option<Waker>,
 }
 
 impl Inner {
-    /// Whether something of a customer is still under way with an actor that is no more: nothing may overtake it.
+    /// Whether a customer has requests in flight from before its pending state was discarded. Nothing may overtake them.
     fn is_left_behind(&mut self, customer: &CustomerKey) -> bool {
         if self.left.is_empty() {
             return false;
@@ -150,6 +69,76 @@ impl Inner {
             self.left.remove(customer);
         }
         busy
+    }
+
+    /// Queues a request for its customer, and wakes the customer if necessary.
+    fn queue(&mut self, request: Request, in_flight: Arc<InFlight>) {
+        let customer = match self.customers.get_mut(&request.customer) {
+            Some(row) => {
+                row.used = Instant::now();
+                match std::mem::replace(&mut row.state, State::Busy(VecDeque::new())) {
+                    State::Idle(customer) => customer,
+                    mut state => {
+                        if let State::Busy(waiting) | State::Stale(waiting) = &mut state {
+                            waiting.push_back(request);
+                        }
+                        row.state = state;
+                        return;
+                    }
+                }
+            }
+            None => {
+                let Some(session) = &self.session else { return };
+                let row = Row {
+                    in_flight,
+                    state: State::Busy(VecDeque::new()),
+                    used: Instant::now(),
+                    since: session.given(),
+                };
+                self.customers.insert(request.customer.clone(), row);
+                AwakeCustomer::new(request.customer.clone(), session.clone())
+            }
+        };
+        self.ready.push(Turn { customer, request });
+    }
+
+    fn in_flight_of(&self, customer: &CustomerKey) -> Arc<InFlight> {
+        let row = self.customers.get(customer);
+        row.map_or_else(Arc::default, |row| row.in_flight.clone())
+    }
+
+    /// Discards a customer's pending state. The requests that wait for it go back to their senders.
+    fn discard(&mut self, key: &CustomerKey) {
+        let Some(row) = self.customers.get_mut(key) else {
+            return;
+        };
+        let in_flight = std::mem::take(&mut row.in_flight);
+        if in_flight.count() > 0 {
+            self.left.insert(key.clone(), in_flight);
+        }
+        let unstarted = self
+            .ready
+            .iter()
+            .position(|turn| turn.customer.key() == key);
+        if let Some(place) = unstarted {
+            self.ready.remove(place);
+        }
+        if unstarted.is_some() || matches!(row.state, State::Idle(_)) {
+            self.customers.remove(key);
+        } else {
+            // A successor that started now could miss the decision that this turn is about to propose.
+            row.state = State::Stale(VecDeque::new());
+        }
+    }
+}
+
+/// Unlocks the table, and then wakes the loop if it has turns to start.
+fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
+    let has_turns = !inner.ready.is_empty();
+    let waker = inner.waker.take_if(|_| has_turns);
+    drop(inner);
+    if let Some(waker) = waker {
+        waker.wake();
     }
 }
 
@@ -163,7 +152,7 @@ impl ActiveCustomers {
         }
     }
 
-    /// Begins or ends a leadership. Customers of the one before are forgotten; their actors stop with the shard's.
+    /// Begins or ends a leadership. The previous one's customers are forgotten, and their waiting requests go back.
     pub fn set_session(&self, session: Option<Arc<Session>>) {
         let mut inner = self.inner.lock();
         let mut old = std::mem::take(&mut *inner);
@@ -177,12 +166,9 @@ impl ActiveCustomers {
         for (customer, entry) in busy {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
+        // Dropping a request sends it back, which must not happen before `left` is complete.
         drop(inner);
-        for (_, entry) in old.customers {
-            if let State::Waking(requests) = entry.state {
-                requests.into_iter().for_each(|r| r.reply(Reply::NotOwner));
-            }
-        }
+        drop(old);
     }
 
     /// The leadership, while this node owns the shard.
@@ -225,14 +211,10 @@ impl ActiveCustomers {
             reply,
         };
         let mut inner = self.inner.lock();
-        let Some(session) = inner.session.clone() else {
-            return Err(undelivered(customer, responder, Reply::NotOwner));
-        };
-        if counted && inner.is_left_behind(&customer) {
+        if inner.session.is_none() || counted && inner.is_left_behind(&customer) {
             return Err(undelivered(customer, responder, Reply::NotOwner));
         }
-        let known = inner.customers.get(&customer);
-        let in_flight = known.map_or_else(Arc::default, |e| e.in_flight.clone());
+        let in_flight = inner.in_flight_of(&customer);
         let permit = if counted {
             match Permit::take(&self.node_in_flight, &self.shard_in_flight, &in_flight) {
                 Ok(permit) => Some(permit),
@@ -252,11 +234,12 @@ impl ActiveCustomers {
             permit,
             decided: false,
         };
-        self.pass(&mut inner, &session, in_flight, request);
+        inner.queue(request, in_flight);
+        unlock(inner);
         Ok(())
     }
 
-    /// Whether something of a customer is still under way with an actor that is no more.
+    /// Whether a customer has requests in flight from before its pending state was discarded.
     pub fn is_left_behind(&self, customer: &CustomerKey) -> bool {
         self.inner.lock().is_left_behind(customer)
     }
@@ -266,94 +249,57 @@ impl ActiveCustomers {
         // known not to be applied
         request.decided = false;
         let mut inner = self.inner.lock();
-        let Some(session) = inner.session.clone() else {
+        if inner.session.is_none() {
             drop(inner);
             return request.reply(Reply::NotOwner);
-        };
-        let known = inner.customers.get(&request.customer);
-        let in_flight = known.map_or_else(Arc::default, |e| e.in_flight.clone());
-        self.pass(&mut inner, &session, in_flight, request);
-    }
-
-    fn pass(
-        &self,
-        inner: &mut Inner,
-        session: &Session,
-        in_flight: Arc<InFlight>,
-        request: Request,
-    ) {
-        let customer = request.customer.clone();
-        match inner.customers.get_mut(&customer) {
-            Some(entry) => {
-                entry.used = Instant::now();
-                match &mut entry.state {
-                    State::Waking(requests) => requests.push(request),
-                    // one that has stopped drops the request, which answers *unknown*
-                    State::Awake(actor) => drop(actor.cast(request)),
-                }
-            }
-            None => {
-                let entry = ActiveCustomer {
-                    in_flight,
-                    state: State::Waking(vec![request]),
-                    used: Instant::now(),
-                    since: session.given(),
-                };
-                inner.customers.insert(customer.clone(), entry);
-                // a shard's actor that has stopped takes the session with it
-                let _ = session.shard.cast(ShardMsg::Wake(customer));
-            }
         }
+        let in_flight = inner.in_flight_of(&request.customer);
+        inner.queue(request, in_flight);
+        unlock(inner);
     }
 
-    /// A customer is awake: hands over what came meanwhile, in order.
-    pub fn awake(&self, customer: &CustomerKey, actor: ActorRef<Request>) {
+    /// Moves the turns that are ready into `turns`, which must be empty, and has `waker` woken for the next one.
+    pub(super) fn take_ready(&self, turns: &mut Vec<Turn>, waker: &Waker) {
         let mut inner = self.inner.lock();
-        inner.by_actor.insert(actor.get_id(), customer.clone());
-        let Some(entry) = inner.customers.get_mut(customer) else {
-            // the leadership ended meanwhile
-            actor.stop(None);
+        std::mem::swap(&mut inner.ready, turns);
+        inner.waker.get_or_insert_with(|| waker.clone());
+    }
+
+    /// Ends a customer's turn, and makes its next one ready. If the turn `failed`, the pending state is discarded.
+    pub(super) fn end_turn(&self, mut customer: Box<AwakeCustomer>, failed: bool) {
+        let mut guard = self.inner.lock();
+        let inner = &mut *guard;
+        let is_current = |row: &Row| matches!(row.state, State::Busy(_));
+        if failed && inner.customers.get(customer.key()).is_some_and(is_current) {
+            inner.discard(customer.key());
+        }
+        let (Some(session), Some(row)) = (&inner.session, inner.customers.get_mut(customer.key()))
+        else {
             return;
         };
-        if let State::Waking(requests) =
-            std::mem::replace(&mut entry.state, State::Awake(actor.clone()))
-        {
-            for request in requests {
-                let _ = actor.cast(request);
+        if let State::Stale(waiting) = &mut row.state {
+            if waiting.is_empty() {
+                inner.customers.remove(customer.key());
+                return;
             }
+            row.state = State::Busy(std::mem::take(waiting));
+            row.since = session.given();
+            customer = AwakeCustomer::new(customer.key().clone(), session.clone());
         }
-    }
-
-    /// A customer cannot be woken: all requests that wait for it get this answer.
-    pub fn cannot_wake(&self, customer: &CustomerKey, reply: &Reply) {
-        let Some(entry) = self.inner.lock().customers.remove(customer) else {
-            // the leadership ended meanwhile
-            return;
+        let next = match &mut row.state {
+            State::Busy(waiting) if bugs::has(Bug::NewestFirst) => waiting.pop_back(),
+            State::Busy(waiting) => waiting.pop_front(),
+            State::Idle(_) | State::Stale(_) => None,
         };
-        if let State::Waking(requests) = entry.state {
-            for request in requests {
-                request.reply(reply.clone());
-            }
+        match next {
+            Some(request) => inner.ready.push(Turn { customer, request }),
+            None => row.state = State::Idle(customer),
         }
+        unlock(guard);
     }
 
-    /// A customer's actor has stopped by itself: the next request wakes a new one.
-    pub fn gone(&self, actor: ActorId) {
-        let mut inner = self.inner.lock();
-        let Some(customer) = inner.by_actor.remove(&actor) else {
-            return;
-        };
-        let mine = matches!(
-            inner.customers.get(&customer),
-            Some(ActiveCustomer { state: State::Awake(now), .. }) if now.get_id() == actor
-        );
-        if mine {
-            inner.customers.remove(&customer);
-        }
-    }
-
-    /// Stops the customers of a hash that decided this, which was not applied: their pending state cannot be trusted. The
-    /// next request wakes new ones from what is committed. Those that were woken since then stay.
+    /// Discards the pending state of the customers that made a decision which was not applied. Those that have woken
+    /// since then are kept.
     pub fn invalidate(&self, hash: u64, decided: DecisionId) {
         let mut inner = self.inner.lock();
         let session = inner.session.as_ref();
@@ -363,59 +309,35 @@ impl ActiveCustomers {
         let stale: Vec<CustomerKey> = inner
             .customers
             .iter()
-            .filter(|(key, entry)| key.hash == hash && entry.since < decided.counter)
-            .filter(|(_, entry)| matches!(entry.state, State::Awake(_)))
+            .filter(|(key, row)| key.hash == hash && row.since < decided.counter)
+            .filter(|(_, row)| !matches!(row.state, State::Stale(_)))
             .map(|(key, _)| key.clone())
             .collect();
         for key in stale {
-            if let Some(ActiveCustomer {
-                state: State::Awake(actor),
-                in_flight,
-                ..
-            }) = inner.customers.remove(&key)
-            {
-                inner.by_actor.remove(&actor.get_id());
-                // what waits with it goes back only when it has ended: what comes until then must wait behind that
-                if in_flight.count() > 0 {
-                    inner.left.insert(key, in_flight);
-                }
-                actor.stop(None);
-            }
+            inner.discard(&key);
         }
     }
 
-    /// Passivates who has been idle since before `since`, and the longest idle beyond `keep`. Returns how many
-    /// stay awake.
-    pub fn passivate(&self, since: Instant, keep: usize) -> usize {
+    /// Passivates the customers that have been idle since `since`, and the least recently used ones beyond `keep`.
+    pub fn passivate(&self, since: Instant, keep: usize) {
         let mut inner = self.inner.lock();
-        let mut idle: Vec<(Instant, CustomerKey)> = inner
+        let is_idle = |row: &Row| matches!(row.state, State::Idle(_));
+        let idle = inner.customers.values().filter(|row| is_idle(row));
+        let mut times: Vec<Instant> = idle.map(|row| row.used).collect();
+        let excess = inner.customers.len().saturating_sub(keep).min(times.len());
+        let until = match excess.checked_sub(1) {
+            Some(last) => since.max(*times.select_nth_unstable(last).1),
+            None => since,
+        };
+        let passivated = inner
             .customers
-            .iter()
-            .filter(|(_, e)| matches!(e.state, State::Awake(_)) && e.in_flight.count() == 0)
-            .map(|(key, e)| (e.used, key.clone()))
-            .collect();
-        idle.sort_by_key(|(used, _)| *used);
-        let beyond = inner.customers.len().saturating_sub(keep);
-        for (i, (used, key)) in idle.into_iter().enumerate() {
-            if used > since && i >= beyond {
-                break;
-            }
-            if let Some(ActiveCustomer {
-                state: State::Awake(actor),
-                ..
-            }) = inner.customers.remove(&key)
-            {
-                inner.by_actor.remove(&actor.get_id());
-                // after everything that was sent before, for sends happen under this lock
-                let _ = actor.drain();
-            }
-        }
+            .extract_if(|_, row| row.used <= until && is_idle(row) && row.in_flight.count() == 0);
+        let passivated: Vec<_> = passivated.collect();
         inner.left.retain(|_, in_flight| in_flight.count() > 0);
         let awake = inner.customers.len();
-        // not the room of the busiest minute forever
         inner.customers.shrink_to(4 * awake);
-        inner.by_actor.shrink_to(4 * awake);
-        awake
+        drop(inner);
+        drop(passivated);
     }
 
     /// How many customers are awake.
@@ -436,6 +358,3 @@ impl ActiveCustomers {
         shared.into_iter().chain(own).collect()
     }
 }
-
-/// How often idle customers are looked for: much more often than [`crate::limits::IDLE`].
-pub const PASSIVATE_EVERY: Duration = Duration::from_secs(5);

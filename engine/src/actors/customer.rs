@@ -1,6 +1,5 @@
-//! The customer actor, which runs on the owner. It orders a customer's inputs, detects duplicates, collects each
-//! execution's part, and passes them to the proposer as one decision. It decides the next input on the pending state,
-//! without waiting for apply.
+//! An awake customer on the owner. It detects duplicates, collects each execution's part, and passes the parts to the
+//! proposer as one decision. It decides the next input on the pending state, without waiting for apply.
 
 mod batch;
 mod draft;
@@ -14,9 +13,10 @@ mod quota;
 mod routed;
 
 use self::draft::Draft;
-use super::active_customers::{ActiveCustomers, Session};
 use super::execution::Decide;
+use super::session::Session;
 use crate::bugs;
+use crate::convert::Unreadable;
 use crate::convert::event::by_to;
 use crate::erasure::{RecordId, tombstone};
 use crate::history::{command_hash, id_hash};
@@ -30,31 +30,20 @@ use crate::shard::read;
 use crate::shard::receipt;
 use crate::shard::state::Look;
 use bytes::Bytes;
-use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
+use ractor::ActorRef;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::enter::Start as StartExecution;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{stored, v1};
-use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The actor.
-pub struct CustomerActor;
-
-/// What it is started with.
-pub struct Start {
-    /// Who it is.
-    pub customer: CustomerKey,
-    /// What its shard gives it.
-    pub context: Arc<ShardContext>,
-    /// The awake customers.
-    pub customers: Arc<ActiveCustomers>,
-}
+/// An error after which the pending state must be discarded.
+type Fault = Box<dyn std::error::Error + Send + Sync>;
 
 /// The pending state of a customer and of its executions.
-pub struct CustomerActorState {
+pub(super) struct AwakeCustomer {
     me: CustomerKey,
     context: Arc<ShardContext>,
     session: Arc<Session>,
@@ -70,97 +59,82 @@ pub struct CustomerActorState {
     recalled: Option<planning::Recalled>,
     /// The execution whose queue last rejected a signal.
     backlogged: Option<ExecutionKey>,
-    in_flight: HashMap<u128, DecisionId>,
-    executions: HashMap<ExecutionKey, ActorRef<Decide>>,
+    executions: Vec<(ExecutionKey, ActorRef<Decide>)>,
 }
 
-impl Actor for CustomerActor {
-    type Msg = Request;
-    type State = CustomerActorState;
-    type Arguments = Start;
-
-    async fn pre_start(
-        &self,
-        _myself: ActorRef<Request>,
-        start: Start,
-    ) -> Result<CustomerActorState, ActorProcessingErr> {
-        let session = start
-            .customers
-            .session()
-            .ok_or("this node no longer owns the shard")?;
-        let me = start.customer;
-        // the actor before this one ended while something that it had decided may still be applied; asked before looking, for
-        // what is known to be applied is seen then
-        let before = start.context.pending.last_of(me.hash);
-        // who trusts in numbers would not wait, and with this wait alone hardly any two decisions bear the same one
-        let before = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber));
-        // those away are read by the actor itself: here the whole shard would wait for the disk
-        let look = start.context.state.lock().look(me.hash)?;
-        let (bucket, unread) = match look {
-            Look::Nobody => (Arc::default(), Unread::No),
-            Look::Here(bucket) => (bucket, Unread::No),
-            Look::Evicted { .. } => (Arc::default(), Unread::Evicted),
-        };
-        let unread = before.map_or(unread, Unread::Until);
-        let (known, is_vacant) = tombstone::for_actor(&bucket, &me.workspace, &me.key);
-        Ok(CustomerActorState {
-            me,
-            context: start.context,
-            session,
-            known,
-            is_vacant,
-            returning: None,
-            unread,
-            recalled: None,
-            backlogged: None,
-            in_flight: HashMap::new(),
-            executions: HashMap::new(),
-        })
-    }
-
-    async fn handle(
-        &self,
-        myself: ActorRef<Request>,
-        request: Request,
-        mind: &mut CustomerActorState,
-    ) -> Result<(), ActorProcessingErr> {
-        mind.handle(&myself, request).await
-    }
-
-    async fn handle_supervisor_evt(
-        &self,
-        _myself: ActorRef<Request>,
-        event: SupervisionEvent,
-        mind: &mut CustomerActorState,
-    ) -> Result<(), ActorProcessingErr> {
-        if let SupervisionEvent::ActorFailed(cell, error) = event {
-            tracing::error!(shard = mind.context.shard, %error, "an execution's actor failed while deciding");
-            mind.executions
-                .retain(|_, actor| actor.get_id() != cell.get_id());
-        }
-        Ok(())
+impl Drop for AwakeCustomer {
+    fn drop(&mut self) {
+        self.let_executions_go();
     }
 }
 
-/// Whether what an actor knows has to be read again before it decides.
+/// Whether the committed state has to be read before the next decision.
 enum Unread {
     No,
+    /// The customer has just woken.
+    Woken,
     /// They are away.
     Evicted,
     /// By this decision they leave memory: what is pending lacks what only apply knows.
     Left(DecisionId),
-    /// Until the fate of this decision is known, nothing is: it was made by an actor that is no more.
+    /// Until the fate of this decision is known, nothing is: it was made on a pending state that has been discarded.
     Until(DecisionId),
 }
 
-impl CustomerActorState {
-    async fn handle(
-        &mut self,
-        myself: &ActorRef<Request>,
-        request: Request,
-    ) -> Result<(), ActorProcessingErr> {
+impl AwakeCustomer {
+    /// A customer that reads its state with its first request.
+    pub(super) fn new(me: CustomerKey, session: Arc<Session>) -> Box<AwakeCustomer> {
+        Box::new(AwakeCustomer {
+            me,
+            context: session.context.clone(),
+            session,
+            known: None,
+            is_vacant: false,
+            returning: None,
+            unread: Unread::Woken,
+            recalled: None,
+            backlogged: None,
+            executions: Vec::new(),
+        })
+    }
+
+    pub(super) fn key(&self) -> &CustomerKey {
+        &self.me
+    }
+
+    /// Reads the committed state, if it is in memory and no earlier decision can still change it.
+    fn wake(&mut self) -> Result<(), Unreadable> {
+        // Asked first, so that the state has every decision that is no longer pending.
+        let before = self.context.pending.last_of(self.me.hash);
+        // With this wait, two decisions would hardly ever have the same sequence number.
+        if let Some(before) = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber)) {
+            self.unread = Unread::Until(before);
+            return Ok(());
+        }
+        let look = self.context.state.lock().open(self.me.hash)?;
+        self.unread = match look {
+            Look::Nobody => Unread::No,
+            Look::Here(bucket) => {
+                (self.known, self.is_vacant) =
+                    tombstone::for_actor(&bucket, &self.me.workspace, &self.me.key);
+                Unread::No
+            }
+            Look::Evicted { .. } => Unread::Evicted,
+        };
+        Ok(())
+    }
+
+    /// Answers a request, or proposes the decision that will.
+    pub(super) async fn handle(&mut self, request: Request) -> Result<(), Fault> {
+        if matches!(self.unread, Unread::Woken)
+            && let Err(error) = self.wake()
+        {
+            tracing::error!(shard = self.context.shard, %error, "cannot load a customer");
+            request.reply(Reply::Internal(error.to_string()));
+            return Ok(());
+        }
         let read = match self.unread {
-            Unread::No => false,
+            Unread::No | Unread::Woken => false,
             Unread::Until(before) => {
                 if let Some(known) = self.context.pending.fate_of(before) {
                     // the sender is dropped once it is known
@@ -184,7 +158,7 @@ impl CustomerActorState {
         };
         if let Input::Link(step) = &*request.input {
             let step = step.clone();
-            return Box::pin(self.link_step(myself, request, &step)).await;
+            return Box::pin(self.link_step(request, &step)).await;
         }
         let history = match &*request.input {
             Input::Signal { sent, .. } => sent.history(),
@@ -192,29 +166,23 @@ impl CustomerActorState {
         };
         // History's futures are boxed so that they do not enlarge that of every live request.
         match history {
-            v1::History::Unspecified | v1::History::More => {
-                self.decide(myself, request).await.map(drop)
-            }
-            v1::History::Last => Box::pin(self.last_of_history(myself, request)).await,
-            v1::History::End => Box::pin(self.end_history(myself, request)).await,
+            v1::History::Unspecified | v1::History::More => self.decide(request).await.map(drop),
+            v1::History::Last => Box::pin(self.last_of_history(request)).await,
+            v1::History::End => Box::pin(self.end_history(request)).await,
         }
     }
 
     /// Decides a request and proposes the decision, or answers it if nothing changes. Returns whether it was accepted.
-    async fn decide(
-        &mut self,
-        myself: &ActorRef<Request>,
-        request: Request,
-    ) -> Result<bool, ActorProcessingErr> {
+    async fn decide(&mut self, request: Request) -> Result<bool, Fault> {
         let Some(request) = self.unless_repeated(request)? else {
             return Ok(true);
         };
         let input = request.input.clone();
         if self.has_replay_timers() {
-            Box::pin(self.catch_up(myself, &input)).await?;
+            Box::pin(self.catch_up(&input)).await?;
         }
         let now = Moment::now(self.session.at());
-        match self.draft(myself, &input, now).await {
+        match self.draft(&input, now).await {
             Ok(draft) => self.propose(request, draft).map(|()| true),
             Err(Reply::Internal(why)) => {
                 // some executions may have gone ahead of what was decided: begin again from what is committed
@@ -237,22 +205,14 @@ impl CustomerActorState {
     }
 
     /// Drafts the decision on an input.
-    async fn draft(
-        &mut self,
-        myself: &ActorRef<Request>,
-        input: &Arc<Input>,
-        moment: Moment,
-    ) -> Result<Draft, Reply> {
+    async fn draft(&mut self, input: &Arc<Input>, moment: Moment) -> Result<Draft, Reply> {
         match &**input {
             Input::Signal {
                 signal,
                 sent,
                 content,
                 ..
-            } => {
-                self.signal(myself, input, signal, sent, *content, moment.at)
-                    .await
-            }
+            } => self.signal(input, signal, sent, *content, moment.at).await,
             Input::Command {
                 execution,
                 command,
@@ -273,8 +233,7 @@ impl CustomerActorState {
                         left: None,
                     })
                 };
-                self.one(myself, input, execution, cause, *content, moment)
-                    .await
+                self.one(input, execution, cause, *content, moment).await
             }
             Input::Timer {
                 execution,
@@ -293,7 +252,7 @@ impl CustomerActorState {
                         timer: Some(timer.clone()),
                     })
                 };
-                self.one(myself, input, execution, cause, 0, moment).await
+                self.one(input, execution, cause, 0, moment).await
             }
             Input::ActionResult {
                 execution,
@@ -308,12 +267,12 @@ impl CustomerActorState {
                         attempt: *attempt,
                     })
                 };
-                self.one(myself, input, execution, cause, 0, moment).await
+                self.one(input, execution, cause, 0, moment).await
             }
             Input::Release { execution } => {
                 let cause =
                     |execution| stored::cause::Cause::Release(stored::ReleaseCause { execution });
-                self.one(myself, input, execution, cause, 0, moment).await
+                self.one(input, execution, cause, 0, moment).await
             }
             Input::Evict => self.leave(moment),
             Input::Link(_) => Err(Reply::Internal("a step of a merge has no draft".into())),
@@ -322,13 +281,13 @@ impl CustomerActorState {
 
     /// Some may have decided their part of what was not proposed: the next input wakes them from what is pending.
     fn let_executions_go(&mut self) {
-        for (_, actor) in self.executions.drain() {
-            actor.stop(None);
+        for (_, actor) in self.executions.drain(..) {
+            self.session.executions.release(actor);
         }
     }
 
     /// Begins from what is committed.
-    async fn read(&mut self) -> Result<(), ActorProcessingErr> {
+    async fn read(&mut self) -> Result<(), Fault> {
         let (context, hash) = (self.context.clone(), self.me.hash);
         let executor = self.context.env.executor.clone();
         let read = executor.blocking(move || read::bucket(&*context, hash));
@@ -342,7 +301,7 @@ impl CustomerActorState {
     }
 
     /// Answers a repetition with the first answer; gives anything else back.
-    fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, ActorProcessingErr> {
+    fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, Fault> {
         let hash = match &*request.input {
             Input::Signal { sent, .. } => id_hash(self.me.hash, &sent.source, &sent.id),
             Input::Command { command, .. } => command_hash(self.me.hash, &command.id),
@@ -357,13 +316,9 @@ impl CustomerActorState {
                 return Ok(Some(request));
             }
         };
-        let mut request = request;
-        if let Some(id) = self.in_flight.get(&hash) {
-            match self.context.pending.follow(*id, request) {
-                Ok(()) => return Ok(None),
-                Err(back) => request = back,
-            }
-        }
+        let Err(request) = self.context.pending.follow(hash, request) else {
+            return Ok(None);
+        };
         let Some(known) = &self.known else {
             return Ok(Some(request));
         };
@@ -371,7 +326,11 @@ impl CustomerActorState {
         if !recent && !known.recent_overflowed {
             return Ok(Some(request));
         }
-        let first = match read::first_answer(&*self.context, self.me.hash, hash) {
+        let first = match recent || !matches!(read::receipt(&*self.context, hash), Ok(None)) {
+            true => read::first_answer(&*self.context, self.me.hash, hash),
+            false => Ok(None),
+        };
+        let first = match first {
             Ok(first) => first,
             Err(error) => {
                 request.reply(Reply::Internal(error.to_string()));
@@ -389,7 +348,7 @@ impl CustomerActorState {
         }
     }
 
-    fn propose(&mut self, request: Request, mut draft: Draft) -> Result<(), ActorProcessingErr> {
+    fn propose(&mut self, request: Request, mut draft: Draft) -> Result<(), Fault> {
         self.name_origins(&mut draft);
         let id = self.session.next_id();
         let previous = self.known.as_ref().and_then(|k| k.last);
@@ -441,19 +400,10 @@ impl CustomerActorState {
         self.take_over(&decision);
         let leaves = matches!(decision.cause, stored::cause::Cause::Leave(_));
         self.unread = if leaves { Unread::Left(id) } else { Unread::No };
-        if let Some(hash) = decision.id_hash {
-            if self.in_flight.len() > 2 * crate::limits::IN_FLIGHT_CUSTOMER {
-                let recent = self.known.iter().flat_map(|k| &k.recent);
-                let keep: Vec<u128> = recent.map(|r| r.hash).collect();
-                self.in_flight
-                    .retain(|h, id| keep.contains(h) || self.context.pending.waits(*id));
-            }
-            self.in_flight.insert(hash, id);
-        }
         let operation = request.responder.operation.as_deref();
         let audit =
             operation.and_then(|o| crate::audit::shard::row(o, &decision, &self.context.history));
-        self.context.pending.wait(id, request);
+        self.context.pending.wait(id, decision.id_hash, request);
         let proposal = Proposal {
             audit,
             decision: Arc::new(decision),

@@ -1,8 +1,12 @@
 //! The actor for one active execution, which runs on the owner and decides its part of each input on its own pending
 //! state.
 //!
-//! It receives the customer as a value and calls no other actor. If it panics, the customer actor records an incident
-//! and starts a replacement from the previous state.
+//! It receives the customer as a value and calls no other actor. If it panics, the customer records an incident, and
+//! the next input starts a replacement from the previous state.
+
+mod spares;
+
+pub use spares::ExecutionActors;
 
 use crate::request::Input;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
@@ -20,8 +24,10 @@ use tokio::sync::oneshot;
 /// The actor.
 pub struct ExecutionActor;
 
-/// What an execution is inputed.
+/// Asks an execution to decide its part of an input.
 pub struct Decide {
+    /// With the execution's first input after waking: its state, which is `None` if this input starts it.
+    pub wakes_with: Option<Option<Arc<Execution>>>,
     /// The input.
     pub input: Arc<Input>,
     /// The customer as it is now.
@@ -59,14 +65,14 @@ pub struct Decided {
 impl Actor for ExecutionActor {
     type Msg = Decide;
     type State = Option<Arc<Execution>>;
-    type Arguments = Option<Arc<Execution>>;
+    type Arguments = ();
 
     async fn pre_start(
         &self,
         _myself: ActorRef<Decide>,
-        state: Self::Arguments,
+        (): (),
     ) -> Result<Self::State, ActorProcessingErr> {
-        Ok(state)
+        Ok(None)
     }
 
     async fn handle(
@@ -76,6 +82,7 @@ impl Actor for ExecutionActor {
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         let Decide {
+            wakes_with,
             input,
             customer,
             compiled,
@@ -85,6 +92,9 @@ impl Actor for ExecutionActor {
             touched,
             reply,
         } = message;
+        if let Some(woken) = wakes_with {
+            *state = woken;
+        }
         let decided = match (touched, state.as_deref()) {
             (true, None) => Ok(Vec::new()),
             (true, Some(state)) => {
@@ -170,7 +180,7 @@ fn decide_part(
             result: result.clone(),
         },
         Input::Release { .. } => decide::Input::Release,
-        // inputed of the customer as a whole: no execution is there then
+        // These concern the customer as a whole.
         Input::Evict | Input::Link(_) => return Ok(Vec::new()),
     };
     decide::decide(compiled, state, customer, input, moment)

@@ -1,8 +1,9 @@
 //! History that is buffered in memory until the next checkpoint.
 
 use super::Record;
+use crate::hashing::HashMap;
 use bytes::Bytes;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Rough cost in memory of one waiting record beside its bytes.

@@ -1,7 +1,7 @@
 //! Admission control: limits the requests in flight for the node, each shard and each customer.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
 /// Counts what is under way, and tells when there is less of it.
@@ -10,18 +10,22 @@ pub struct InFlight {
     count: AtomicUsize,
     /// A limit below the one that has a name; 0: none.
     limit: AtomicUsize,
+    /// Whether anybody waits for `freed`. Notifying takes a lock even if nobody does.
+    is_watched: AtomicBool,
     freed: Notify,
 }
 
 impl InFlight {
     /// How many are under way.
     pub fn count(&self) -> usize {
-        self.count.load(Ordering::Relaxed)
+        self.count.load(Ordering::SeqCst)
     }
 
-    /// Waits until something ends after this future is first polled (or `enable`d).
+    /// Waits until a request ends after this call.
     pub fn freed(&self) -> tokio::sync::futures::Notified<'_> {
-        self.freed.notified()
+        let freed = self.freed.notified();
+        self.is_watched.store(true, Ordering::SeqCst);
+        freed
     }
 
     /// Lowers the in-flight limit below its configured value. Requests already in flight are unaffected.
@@ -41,15 +45,17 @@ impl InFlight {
         };
         let taken = self
             .count
-            .fetch_update(Ordering::AcqRel, Ordering::Relaxed, |n| {
+            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |n| {
                 (n < limit).then_some(n + 1)
             });
         taken.is_ok()
     }
 
     fn release(&self) {
-        self.count.fetch_sub(1, Ordering::AcqRel);
-        self.freed.notify_waiters();
+        self.count.fetch_sub(1, Ordering::SeqCst);
+        if self.is_watched.load(Ordering::SeqCst) && self.is_watched.swap(false, Ordering::SeqCst) {
+            self.freed.notify_waiters();
+        }
     }
 }
 

@@ -5,11 +5,11 @@ use super::customer::DecisionId;
 use super::decision::Decision;
 use super::receipt;
 use super::state::Verdict;
+use crate::hashing::HashMap;
 use crate::request::{Reply, Request};
 use parking_lot::Mutex;
 use sojourn_cluster::id::Position;
 use sojourn_proto::stored;
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -66,20 +66,23 @@ type Entries = HashMap<(u64, u64), Vec<Arc<Decision>>>;
 #[derive(Default)]
 struct Waiters {
     by_id: HashMap<DecisionId, Waiter>,
-    /// Those of each customer's hash, in the order in which they were made.
-    by_hash: HashMap<u64, Vec<DecisionId>>,
+    /// Those of each customer's hash, in the order in which they were made, with the ID hashes of their inputs.
+    by_hash: HashMap<u64, Vec<(DecisionId, Option<u128>)>>,
 }
 
 impl Waiters {
-    fn insert(&mut self, id: DecisionId, waiter: Waiter) {
-        self.by_hash.entry(waiter.hash).or_default().push(id);
+    fn insert(&mut self, id: DecisionId, id_hash: Option<u128>, waiter: Waiter) {
+        self.by_hash
+            .entry(waiter.hash)
+            .or_default()
+            .push((id, id_hash));
         self.by_id.insert(id, waiter);
     }
 
     fn remove(&mut self, id: DecisionId) -> Option<Waiter> {
         let waiter = self.by_id.remove(&id)?;
         if let Entry::Occupied(mut of_hash) = self.by_hash.entry(waiter.hash) {
-            of_hash.get_mut().retain(|other| *other != id);
+            of_hash.get_mut().retain(|(other, _)| *other != id);
             if of_hash.get().is_empty() {
                 of_hash.remove();
             }
@@ -111,7 +114,7 @@ impl Pending {
     }
 
     /// Registers who asked, before the decision is proposed.
-    pub fn wait(&self, id: DecisionId, mut request: Request) {
+    pub fn wait(&self, id: DecisionId, id_hash: Option<u128>, mut request: Request) {
         request.decided = true;
         let waiter = Waiter {
             hash: request.customer.hash,
@@ -121,12 +124,15 @@ impl Pending {
             after: Vec::new(),
             proposed: false,
         };
-        self.waiters.lock().insert(id, waiter);
+        self.waiters.lock().insert(id, id_hash, waiter);
     }
 
-    /// A repetition of a request in flight shares its fate; gives the request back when that is known already.
-    pub fn follow(&self, id: DecisionId, mut request: Request) -> Result<(), Request> {
-        match self.waiters.lock().by_id.get_mut(&id) {
+    /// Makes a repetition of a request in flight share its fate. Gives any other request back.
+    pub fn follow(&self, id_hash: u128, mut request: Request) -> Result<(), Request> {
+        let Waiters { by_id, by_hash } = &mut *self.waiters.lock();
+        let mut decisions = by_hash.get(&request.customer.hash).into_iter().flatten();
+        let original = decisions.rfind(|(_, other)| *other == Some(id_hash));
+        match original.and_then(|(id, _)| by_id.get_mut(id)) {
             Some(waiter) => {
                 request.decided = true;
                 waiter.followers.push(request);
@@ -138,7 +144,7 @@ impl Pending {
 
     /// The last decision of a customer's hash whose fate is not known yet.
     pub fn last_of(&self, hash: u64) -> Option<DecisionId> {
-        self.waiters.lock().by_hash.get(&hash)?.last().copied()
+        Some(self.waiters.lock().by_hash.get(&hash)?.last()?.0)
     }
 
     /// Ends when the fate of a decision is known, or nothing more is to be heard of it; `None` when that is so already.
@@ -362,7 +368,7 @@ mod tests {
             epoch,
             counter,
         };
-        pending.wait(id, request);
+        pending.wait(id, None, request);
         pending.mark_proposed(&[id]);
         reply
     }

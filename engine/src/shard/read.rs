@@ -125,6 +125,18 @@ pub struct Found {
     pub content: u64,
 }
 
+/// The position of the decision with this ID, according to the receipt index.
+///
+/// # Errors
+/// The history cannot be read.
+pub fn receipt(replica: &impl Replica, id: u128) -> Result<Option<(u64, u32)>, ReadError> {
+    let waiting = replica.state().lock().waiting.receipt(id);
+    match waiting {
+        None => Ok(replica.history().receipt(replica.shard(), id)?),
+        found => Ok(found),
+    }
+}
+
 /// The record of a signal or command, by the hash of its id.
 pub fn first_answer(
     replica: &impl Replica,

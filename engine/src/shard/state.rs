@@ -3,22 +3,27 @@
 
 use super::buckets::Buckets;
 use super::census::Census;
-use super::customer::{Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack};
+use super::customer::{
+    Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack, unpack,
+};
 use super::journal::Journals;
 use super::traces::Traces;
 use crate::batch::list::Lists;
 use crate::convert::Unreadable;
+use crate::hashing::{HashMap, HashSet};
 use crate::history::Waiting;
 use parking_lot::Mutex;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
 use sojourn_journey::time::Time;
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::time::Instant;
 
 /// How many buckets of one shard stay awake at most.
 pub const AWAKE_MAX: usize = 2_048;
+/// How many buckets may be kept unpacked for decisions that have not been applied.
+const OPENED_MAX: usize = 2_048;
 
 /// A customer who was last used before the returned time counts as idle.
 pub fn idle_before(now: Instant) -> Instant {
@@ -72,6 +77,15 @@ pub struct ShardState {
     pub waiting: Waiting,
     /// Buckets awake, in the order they were woken; some may be gone or packed.
     pub awake: VecDeque<(u64, Instant)>,
+    /// Buckets that the owner has unpacked to decide on. Their slots stay packed, because packing them again could change
+    /// the bytes of an earlier release, and so this replica's hash.
+    pub opened: HashMap<u64, Opened>,
+}
+
+/// A bucket, and the bytes that it was unpacked from.
+pub struct Opened {
+    packed: Arc<[u8]>,
+    bucket: Arc<Bucket>,
 }
 
 /// A shard's state and its lock.
@@ -88,6 +102,30 @@ impl ShardState {
             },
             Some(slot) => slot.open()?.map_or(Look::Nobody, Look::Here),
         })
+    }
+
+    /// Like [`Self::look`], but keeps what it unpacks for the decision that is about to follow.
+    ///
+    /// # Errors
+    /// The customers cannot be read.
+    pub fn open(&mut self, hash: u64) -> Result<Look, Unreadable> {
+        let Some(Slot::Packed(packed)) = self.buckets.get(&hash) else {
+            return self.look(hash);
+        };
+        let opened = self.opened.get(&hash);
+        if let Some(opened) = opened.filter(|opened| Arc::ptr_eq(&opened.packed, packed)) {
+            return Ok(Look::Here(opened.bucket.clone()));
+        }
+        if self.opened.len() >= OPENED_MAX {
+            self.opened.clear();
+        }
+        let bucket = Arc::new(unpack(packed)?);
+        let opened = Opened {
+            packed: packed.clone(),
+            bucket: bucket.clone(),
+        };
+        self.opened.insert(hash, opened);
+        Ok(Look::Here(bucket))
     }
 
     /// The customers of a hash, if they are in memory.
@@ -119,10 +157,16 @@ impl ShardState {
     pub fn bucket_mut(&mut self, hash: u64) -> Result<&mut Bucket, Unreadable> {
         let bucket = match self.buckets.get(&hash) {
             Some(Slot::Awake(_)) => None,
-            Some(slot) => Some(slot.open()?.ok_or_else(|| Unreadable {
-                what: "the customers of a hash",
-                why: "they are away".into(),
-            })?),
+            Some(Slot::Packed(packed)) => Some(match self.opened.remove(&hash) {
+                Some(opened) if Arc::ptr_eq(&opened.packed, packed) => opened.bucket,
+                _ => Arc::new(unpack(packed)?),
+            }),
+            Some(Slot::Evicted(_)) => {
+                return Err(Unreadable {
+                    what: "the customers of a hash",
+                    why: "they are away".into(),
+                });
+            }
             None => Some(Arc::default()),
         };
         if let Some(bucket) = bucket {
@@ -194,6 +238,7 @@ impl ShardState {
     pub fn rest(&mut self) {
         self.pack_idle(Instant::now(), usize::MAX);
         self.awake.shrink_to_fit();
+        self.opened = HashMap::default();
         self.buckets.compact();
         self.journals.expire(Instant::now());
     }

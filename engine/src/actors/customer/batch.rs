@@ -1,7 +1,7 @@
 //! Applies a batch's operation to one execution, unless the customer's record shows that this has been done.
 
-use super::CustomerActorState;
 use super::draft::Draft;
+use super::{AwakeCustomer, Fault};
 use crate::batch::mark::Subject;
 use crate::batch::selection::{self, Operation};
 use crate::bugs::{self, Bug};
@@ -10,7 +10,6 @@ use crate::linking::Answer;
 use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
-use ractor::{ActorProcessingErr, ActorRef};
 use sojourn_journey::activity::Activity;
 use sojourn_journey::decide::{ByHand, Command, Moment};
 use sojourn_journey::event::EventKind;
@@ -77,15 +76,14 @@ fn add_marks(draft: &mut Draft, batches: Vec<u64>) {
     Arc::make_mut(&mut draft.customer).activity.merge(&marks);
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Handles one item of a batch. `record` is the committed state.
     pub(super) async fn batch_item(
         &mut self,
-        myself: &ActorRef<Request>,
         mut request: Request,
         record: &CustomerState,
         item: &stored::BatchItem,
-    ) -> Result<(), ActorProcessingErr> {
+    ) -> Result<(), Fault> {
         let view = self.context.view();
         let (Some(batch), Some(selection), Ok(id)) = (
             view.batches.get(item.batch),
@@ -125,7 +123,7 @@ impl CustomerActorState {
                     None if holds && execution.hold.is_some() => {
                         Answer::Refused("it is already held".to_owned())
                     }
-                    None => match self.draft_item(myself, &input, execution).await? {
+                    None => match self.draft_item(&input, execution).await? {
                         Ok(mut draft) => {
                             let mut done = vec![Subject::execution(batch.number, id)];
                             if let Operation::Signal(_) = selection.operation {
@@ -186,15 +184,14 @@ impl CustomerActorState {
     /// Drafts the decision on an input, or returns the answer that explains why there is none.
     async fn draft_item(
         &mut self,
-        myself: &ActorRef<Request>,
         input: &Arc<Input>,
         execution: &Execution,
-    ) -> Result<Result<Draft, Answer>, ActorProcessingErr> {
+    ) -> Result<Result<Draft, Answer>, Fault> {
         if self.has_replay_timers() {
-            Box::pin(self.catch_up(myself, input)).await?;
+            Box::pin(self.catch_up(input)).await?;
         }
         let now = Moment::now(self.session.at());
-        let answer = match self.draft(myself, input, now).await {
+        let answer = match self.draft(input, now).await {
             Ok(draft) => match refusal_in(&draft, execution) {
                 Some(why) => Answer::Refused(why),
                 None => return Ok(Ok(draft)),
@@ -219,7 +216,7 @@ impl CustomerActorState {
         batch: &CatalogBatch,
         id: ExecutionId,
         answer: &Answer,
-    ) -> Result<(), ActorProcessingErr> {
+    ) -> Result<(), Fault> {
         let (outcome, kind) = match answer {
             Answer::Skipped(_) => (BatchOutcome::Skipped, "batch_skipped"),
             Answer::Refused(_) => (BatchOutcome::Refused, "batch_refused"),

@@ -1,15 +1,14 @@
 //! Builds a decision before it is assigned an ID and proposed. A decision covers a signal for all affected executions,
 //! an input for one execution, or the customer's eviction.
 
-use super::CustomerActorState;
+use super::AwakeCustomer;
 use super::part::PartContext;
 use crate::catalog::{JourneyView, WorkspaceView};
 use crate::convert::state::execution_to;
 use crate::quota::Daily;
-use crate::request::{ExecutionKey, Input, Reply, Request};
+use crate::request::{ExecutionKey, Input, Reply};
 use crate::shard::decision::DecisionPart;
 use crate::shard::read;
-use ractor::ActorRef;
 use sojourn_journey::customer::{Customer, CustomerChange, Run};
 use sojourn_journey::decide::{ByHand, Moment};
 use sojourn_journey::enter::Start as StartExecution;
@@ -58,10 +57,9 @@ fn note_assignments(customer: &mut Arc<Customer>, part: &DecisionPart) {
     }
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     pub(super) async fn signal(
         &mut self,
-        myself: &ActorRef<Request>,
         input: &Arc<Input>,
         signal: &Signal,
         sent: &v1::Signal,
@@ -185,7 +183,7 @@ impl CustomerActorState {
                 moment,
                 touched: false,
             };
-            let (part, after) = self.part(myself, context, key, start).await?;
+            let (part, after) = self.part(context, key, start).await?;
             note_assignments(&mut assigned, &part);
             parts.push(part);
             afters.extend(after);
@@ -203,7 +201,7 @@ impl CustomerActorState {
                 moment,
                 touched: true,
             };
-            let (part, after) = self.part(myself, context, key, None).await?;
+            let (part, after) = self.part(context, key, None).await?;
             note_assignments(&mut assigned, &part);
             // it takes part only where something comes of it
             if !part.events.is_empty() {
@@ -237,7 +235,6 @@ impl CustomerActorState {
     /// An input for one execution. One that changes nothing is not proposed.
     pub(super) async fn one(
         &mut self,
-        myself: &ActorRef<Request>,
         input: &Arc<Input>,
         execution: &ExecutionKey,
         cause: impl Fn(String) -> stored::cause::Cause,
@@ -321,7 +318,7 @@ impl CustomerActorState {
         if let (Some(executions), Some(left)) = (executions, &left) {
             executions.push(left.clone());
         }
-        let part = self.part(myself, context, key.clone(), None).await;
+        let part = self.part(context, key.clone(), None).await;
         if let (Some(known), Some(left)) = (self.known.as_mut(), &left) {
             known.executions.retain(|e| !Arc::ptr_eq(e, left));
         }

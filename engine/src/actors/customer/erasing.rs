@@ -1,15 +1,14 @@
 //! Decides the steps of an erasure, and refuses signals that would bring an erased customer back.
 
 use super::draft::Draft;
-use super::{CustomerActorState, Unread};
+use super::{AwakeCustomer, Fault, Unread};
 use crate::erasure::mentions::Mentions;
 use crate::erasure::{RecordId, tombstone};
 use crate::history::id_hash;
 use crate::linking::{Answer, Step};
 use crate::request::{Input, Reply, Request};
 use crate::shard::customer::CustomerState;
-use crate::shard::read::ReadError;
-use ractor::ActorProcessingErr;
+use crate::shard::read::{self, ReadError};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::signal::Signal;
@@ -27,12 +26,9 @@ fn refusal() -> Reply {
     })
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Answers a request that must not reach a record after its erasure, and returns any other.
-    pub(super) fn unless_erased(
-        &self,
-        request: Request,
-    ) -> Result<Option<Request>, ActorProcessingErr> {
+    pub(super) fn unless_erased(&self, request: Request) -> Result<Option<Request>, Fault> {
         let Some(known) = self.known.as_ref().filter(|k| k.erased_at.is_some()) else {
             return Ok(Some(request));
         };
@@ -58,11 +54,7 @@ impl CustomerActorState {
             return Ok(true);
         }
         let hash = id_hash(self.me.hash, &signal.source, &signal.id);
-        let waiting = self.context.state.lock().waiting.receipt(hash);
-        let found = match waiting {
-            None => self.context.history.receipt(self.context.shard, hash)?,
-            found => found,
-        };
+        let found = read::receipt(&*self.context, hash)?;
         Ok(found.is_some_and(|(index, _)| index < known.first_index))
     }
 
@@ -71,7 +63,7 @@ impl CustomerActorState {
         &mut self,
         request: Request,
         asked: &stored::EraseRecord,
-    ) -> Result<(), ActorProcessingErr> {
+    ) -> Result<(), Fault> {
         let record = self.known.as_ref();
         let step = tombstone::step_for(record, self.is_vacant, asked);
         let answer = if record.is_some_and(|r| r.linking.owes()) || self.context.merges.is_paused()
@@ -88,7 +80,6 @@ impl CustomerActorState {
         }
         let draft = self.bare_draft(link_step::Step::Erase(step));
         self.let_executions_go();
-        self.in_flight.clear();
         // The decision must hold nothing of the customer.
         self.returning = None;
         self.propose(request, draft)?;

@@ -3,9 +3,8 @@
 //! Each timer is a decision of its own in the customer's chain, so no later decision is applied without it. The last signal
 //! is acknowledged only after all of them: if the owner dies first, the sender repeats it, and the duplicate finishes the job.
 
-use super::CustomerActorState;
+use super::{AwakeCustomer, Fault};
 use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
-use ractor::{ActorProcessingErr, ActorRef};
 use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::{Execution, Timer};
 use sojourn_journey::owed::next_replay;
@@ -17,17 +16,13 @@ use tokio::sync::oneshot;
 /// How many timers a customer fires before it waits for them to be applied.
 const TIMERS_IN_FLIGHT: usize = 64;
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Handles a customer's last imported signal, and answers once their remaining overdue timers are applied too.
-    pub(super) async fn last_of_history(
-        &mut self,
-        myself: &ActorRef<Request>,
-        mut request: Request,
-    ) -> Result<(), ActorProcessingErr> {
+    pub(super) async fn last_of_history(&mut self, mut request: Request) -> Result<(), Fault> {
         let (signal, receipt) = self.own_request(request.input.clone());
         let (end, finished) = self.own_request(request.input.clone());
         request.decided = true;
-        // The actor must not wait: an ignored decision comes back through its mailbox.
+        // The turn must not wait: an ignored decision comes back as a later request.
         tokio::spawn(async move {
             let Ok(reply) = receipt.await else { return };
             let is_receipt = matches!(reply, Reply::Receipt(_));
@@ -40,19 +35,15 @@ impl CustomerActorState {
             }
         });
         // A rejected signal may be sent again, so the timers keep waiting for it.
-        if self.decide(myself, signal).await? {
-            self.end_history(myself, end).await?;
+        if self.decide(signal).await? {
+            self.end_history(end).await?;
         }
         Ok(())
     }
 
     /// Fires all of the customer's replay timers, and answers once they are applied.
-    pub(super) async fn end_history(
-        &mut self,
-        myself: &ActorRef<Request>,
-        request: Request,
-    ) -> Result<(), ActorProcessingErr> {
-        self.replay_timers(myself, None, None).await?;
+    pub(super) async fn end_history(&mut self, request: Request) -> Result<(), Fault> {
+        self.replay_timers(None, None).await?;
         let last = self.known.as_ref().and_then(|known| known.last);
         let reply = Reply::Receipt(v1::Receipt::default());
         let pending = &self.context.pending;
@@ -61,15 +52,11 @@ impl CustomerActorState {
     }
 
     /// Fires the replay timers that were due before an input.
-    pub(super) async fn catch_up(
-        &mut self,
-        myself: &ActorRef<Request>,
-        input: &Input,
-    ) -> Result<(), ActorProcessingErr> {
+    pub(super) async fn catch_up(&mut self, input: &Input) -> Result<(), Fault> {
         match input {
             Input::Signal { signal, .. } => {
                 let until = signal.time.filter(|_| signal.history);
-                self.replay_timers(myself, until, None).await
+                self.replay_timers(until, None).await
             }
             Input::Timer {
                 execution,
@@ -77,7 +64,7 @@ impl CustomerActorState {
                 place,
                 ..
             } if self.has_live_timer(execution, *visit, place) => {
-                self.replay_timers(myself, None, Some(execution)).await
+                self.replay_timers(None, Some(execution)).await
             }
             _ => Ok(()),
         }
@@ -99,10 +86,9 @@ impl CustomerActorState {
     /// Fires replay timers in order of due time: those due by `until` (default: all), of one execution (default: all).
     async fn replay_timers(
         &mut self,
-        myself: &ActorRef<Request>,
         until: Option<Time>,
         only: Option<&ExecutionKey>,
-    ) -> Result<(), ActorProcessingErr> {
+    ) -> Result<(), Fault> {
         // Executions that cannot be decided, such as quarantined ones.
         let mut stuck = Vec::new();
         for fired in 1.. {
@@ -120,7 +106,7 @@ impl CustomerActorState {
                 place: timer.place,
                 round: timer.round,
             });
-            match self.draft(myself, &input, Moment::replay(until, now)).await {
+            match self.draft(&input, Moment::replay(until, now)).await {
                 Ok(draft) => self.propose(self.own_request(input).0, draft)?,
                 Err(Reply::Internal(why)) => return Err(why.into()),
                 Err(Reply::NotOwner) => {
@@ -158,7 +144,7 @@ impl CustomerActorState {
         Some((key, timer.clone()))
     }
 
-    /// A request that this actor makes of itself, and its reply.
+    /// A request that this customer makes of itself, and its reply.
     fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
         let (tx, reply) = oneshot::channel();
         let request = Request {

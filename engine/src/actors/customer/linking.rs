@@ -2,8 +2,8 @@
 //!
 //! Every step is safe to repeat. Steps are decided and answered on committed state only.
 
-use super::CustomerActorState;
 use super::draft::Draft;
+use super::{AwakeCustomer, Fault};
 use crate::catalog::WorkspaceView;
 use crate::convert::linking::{
     cause_from, conflicts_from, link_to, merge_from, merge_to, packed_from, packed_to, result_from,
@@ -19,7 +19,6 @@ use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
 use crate::shard::state::Look;
 use prost::Message;
-use ractor::{ActorProcessingErr, ActorRef};
 use sojourn_journey::adoption;
 use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
@@ -45,24 +44,15 @@ impl From<Answer> for Response {
     }
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Handles a request of the merge protocol.
-    pub(super) async fn link_step(
-        &mut self,
-        myself: &ActorRef<Request>,
-        request: Request,
-        step: &Step,
-    ) -> Result<(), ActorProcessingErr> {
+    pub(super) async fn link_step(&mut self, request: Request, step: &Step) -> Result<(), Fault> {
         let Some(request) = self.unless_repeated(request)? else {
             return Ok(());
         };
         if !self.is_committed().await? {
             if self.is_vacant {
-                // A tombstone can be replaced without this actor, which must then read it again.
-                self.unread = super::Unread::Evicted;
-            } else if self.is_outdated()? {
-                // A step that proposes nothing is never ignored, so nothing else would replace this actor.
-                self.let_executions_go();
+                // A tombstone can be replaced without this customer, which must then read it again.
                 self.unread = super::Unread::Evicted;
             }
             request.reply(Reply::Link(Answer::Busy));
@@ -73,9 +63,9 @@ impl CustomerActorState {
             CustomerState::new(self.me.workspace.to_string(), empty, 0)
         });
         let response = match step {
-            Step::Result(result) => return self.forwarded(myself, request, &record, result).await,
+            Step::Result(result) => return self.forwarded(request, &record, result).await,
             Step::Batch(item) => {
-                return Box::pin(self.batch_item(myself, request, &record, item)).await;
+                return Box::pin(self.batch_item(request, &record, item)).await;
             }
             Step::Read(_) => Ok(self
                 .elsewhere()
@@ -123,8 +113,8 @@ impl CustomerActorState {
         })
     }
 
-    /// Waits for this actor's decisions, and returns whether they were all applied. If not, the actor is about to be
-    /// replaced.
+    /// Waits for this customer's decisions, and returns whether they were all applied. If not, its pending state is about
+    /// to be discarded.
     async fn is_committed(&self) -> Result<bool, Unreadable> {
         let Some(last) = self.known.as_ref().and_then(|known| known.last) else {
             return Ok(true);
@@ -140,15 +130,6 @@ impl CustomerActorState {
             // The next request reads the evicted record, which the next decision must bring back.
             Look::Evicted { .. } => self.returning.is_some(),
         })
-    }
-
-    /// Whether a later decision than the last one that this actor knows has been applied to its customer.
-    fn is_outdated(&self) -> Result<bool, Unreadable> {
-        let (workspace, key) = (&self.me.workspace, &self.me.key);
-        let state = self.context.state.lock();
-        let committed = state.customer(self.me.hash, workspace, key)?;
-        let known = self.known.as_ref().and_then(|known| known.last);
-        Ok(committed.is_some_and(|record| record.last > known))
     }
 
     /// Drafts the decision for a step that causes no events.
@@ -416,11 +397,10 @@ impl CustomerActorState {
     /// Records the result of an attempt that began at another record, or says where its execution went.
     async fn forwarded(
         &mut self,
-        myself: &ActorRef<Request>,
         mut request: Request,
         record: &CustomerState,
         result: &stored::ForwardedResult,
-    ) -> Result<(), ActorProcessingErr> {
+    ) -> Result<(), Fault> {
         let id = result.execution.parse().ok();
         let here = id.and_then(|id| record.execution_by_id(id));
         let Some(execution) = here.filter(|_| !record.linking.is_frozen()) else {
@@ -442,7 +422,7 @@ impl CustomerActorState {
             attempt: result.attempt,
             result: result_from(result),
         });
-        self.decide(myself, request).await.map(drop)
+        self.decide(request).await.map(drop)
     }
 }
 

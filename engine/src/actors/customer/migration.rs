@@ -1,6 +1,6 @@
 //! Fetches what the rules need for a migration: the new version, and the values that it takes from earlier signals.
 
-use super::CustomerActorState;
+use super::AwakeCustomer;
 use super::part::PartContext;
 use crate::actors::execution::MigrationTarget;
 use crate::catalog::WorkspaceView;
@@ -36,7 +36,7 @@ pub(super) fn asked_by(input: &Input) -> Option<&Migration> {
     }
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Adds the earlier signals that `happened` asks about to the customer, because the new version may be the first to ask.
     pub(super) async fn recall_for_migration(
         &mut self,

@@ -1,13 +1,12 @@
 //! Gets one execution's part of a decision by finding or starting its actor, and handles that actor's failure.
 
-use super::{CustomerActorState, StartExecution, migration, quota};
-use crate::actors::execution::{Decide, Decided, ExecutionActor};
+use super::{AwakeCustomer, StartExecution, migration, quota};
+use crate::actors::execution::{Decide, Decided};
 use crate::catalog::WorkspaceView;
 use crate::quota::Daily;
-use crate::request::{ExecutionKey, Input, Reply, Request};
+use crate::request::{ExecutionKey, Input, Reply};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
-use ractor::{Actor, ActorRef};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::{Gate, Moment};
 use sojourn_journey::event::{Event, EventKind};
@@ -37,11 +36,10 @@ impl PartContext<'_> {
     }
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Has one execution decide its part.
     pub(super) async fn part(
         &mut self,
-        myself: &ActorRef<Request>,
         context: PartContext<'_>,
         key: ExecutionKey,
         start: Option<StartExecution>,
@@ -104,25 +102,19 @@ impl CustomerActorState {
             level: self.context.level(),
             ..context.moment
         };
-        let actor = match self.executions.get(&key) {
-            Some(actor) => actor.clone(),
+        let awake = self.executions.iter().position(|(other, _)| *other == key);
+        let place = match awake {
+            Some(place) => place,
             None => {
-                let spawned =
-                    Actor::spawn_linked(None, ExecutionActor, pending.clone(), myself.get_cell())
-                        .await;
-                match spawned {
-                    Ok((actor, _)) => {
-                        self.executions.insert(key.clone(), actor.clone());
-                        actor
-                    }
-                    // an execution's actor always starts, unless the leadership ends just now: nothing has been proposed, and
-                    // the next owner decides
-                    Err(_) => return Err(Reply::NotOwner),
-                }
+                let actor = self.session.executions.acquire().await;
+                self.executions
+                    .push((key.clone(), actor.ok_or(Reply::NotOwner)?));
+                self.executions.len() - 1
             }
         };
         let (tx, rx) = oneshot::channel();
         let decide = Decide {
+            wakes_with: awake.is_none().then(|| pending.clone()),
             input: context.input.clone(),
             customer: context.customer.clone(),
             compiled,
@@ -133,7 +125,7 @@ impl CustomerActorState {
             reply: tx,
         };
         // one that stopped drops the sender, which is handled just below
-        let _ = actor.cast(decide);
+        let _ = self.executions[place].1.cast(decide);
         let run = key.run;
         match rx.await {
             Ok(Ok(Decided { events, after })) => {
@@ -143,8 +135,8 @@ impl CustomerActorState {
                     allowance.count(Daily::Moves, moves as u64, moment.at);
                 }
                 if after.as_ref().is_none_or(|e| e.is_ended()) {
-                    self.executions.remove(&key);
-                    actor.stop(None);
+                    let (_, actor) = self.executions.swap_remove(place);
+                    self.session.executions.release(actor);
                 }
                 let part = DecisionPart {
                     journey: key.journey,
@@ -157,8 +149,9 @@ impl CustomerActorState {
                 Ok((part, after))
             }
             Ok(Err(undelivered)) => Err(Reply::Refused(undelivered.text)),
+            Err(_) if self.session.executions.are_stopping() => Err(Reply::NotOwner),
             Err(_) => {
-                self.executions.remove(&key);
+                self.executions.swap_remove(place);
                 Ok(incident(
                     key,
                     pending,

@@ -1,7 +1,7 @@
 //! Plans a signal with the data that the rules cannot fetch themselves: the customer's earlier signals for `happened`, and
 //! places under the caps of entry rules.
 
-use super::CustomerActorState;
+use super::AwakeCustomer;
 use crate::catalog::WorkspaceView;
 use crate::request::Reply;
 use crate::shard::customer::{customer_of, unpack};
@@ -27,7 +27,7 @@ pub(super) struct Recalled {
     activity: Activity,
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Plans a signal with the catalog at `position`, and reserves the places of the executions that it starts.
     pub(super) async fn plan(
         &mut self,
@@ -140,7 +140,7 @@ impl CustomerActorState {
         let bucket = match (look, &self.returning) {
             (Look::Here(bucket), _) => bucket,
             (Look::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed).map_err(internal)?),
-            // This actor's state is out of date, so its decision will be ignored and made again by a new actor.
+            // The pending state is out of date, so this decision will be ignored and made again.
             (Look::Evicted { .. } | Look::Nobody, _) => Arc::default(),
         };
         let mut activity = Activity::default();

@@ -3,7 +3,7 @@
 //! Entries, commands and action results never wait, because only the queue is certain to be resumed after a restart.
 //! Imported history is exempt.
 
-use super::CustomerActorState;
+use super::AwakeCustomer;
 use crate::catalog::WorkspaceView;
 use crate::quota::{Allowance, Daily};
 use crate::request::{ExecutionKey, Input, Reply};
@@ -29,7 +29,7 @@ pub(super) fn can_wait(input: &Input, execution: &Execution) -> bool {
     }
 }
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Rejects a signal that would be lost behind those that wait, so that its sender keeps it.
     pub(super) fn check_backlog(
         &mut self,

@@ -1,13 +1,12 @@
 //! Ordinary inputs in a workspace that links identifiers: turns away those that this record must not decide, and prepares
 //! the others.
 
-use super::CustomerActorState;
 use super::draft::Draft;
+use super::{AwakeCustomer, Fault};
 use crate::catalog::WorkspaceView;
 use crate::linking::record::State;
 use crate::linking::{Answer, MERGING, Routing};
 use crate::request::{Input, Reply, Request};
-use ractor::ActorProcessingErr;
 use sojourn_journey::linking::{Conflict, Settings};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Signal;
@@ -15,12 +14,9 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use std::borrow::Cow;
 
-impl CustomerActorState {
+impl AwakeCustomer {
     /// Answers a signal, command or timer that this record must not decide, and returns any other request.
-    pub(super) fn unless_diverted(
-        &mut self,
-        request: Request,
-    ) -> Result<Option<Request>, ActorProcessingErr> {
+    pub(super) fn unless_diverted(&mut self, request: Request) -> Result<Option<Request>, Fault> {
         let (reply, has_receipt) = match &*request.input {
             Input::Link(_) | Input::Evict => (None, false),
             Input::Signal {

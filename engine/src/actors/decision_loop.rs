@@ -1,0 +1,48 @@
+//! Runs the turns of all of a shard's customers in one task. A customer that waits, for an execution's actor or for the
+//! disk, holds up nobody else.
+
+use super::active_customers::{ActiveCustomers, Turn};
+use super::customer::AwakeCustomer;
+use crate::shard::apply::panic_text;
+use crate::shard::state::idle_before;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use std::panic::AssertUnwindSafe;
+use std::task::Poll;
+use tokio::time::Instant;
+
+/// Runs until it is dropped at the end of the leadership. About `keep` customers stay awake.
+pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize) {
+    let mut ready = Vec::new();
+    let mut running = FuturesUnordered::new();
+    std::future::poll_fn(|cx| {
+        customers.take_ready(&mut ready, cx.waker());
+        let has_started = !ready.is_empty();
+        running.extend(ready.drain(..).map(take));
+        while let Poll::Ready(Some((customer, result))) = running.poll_next_unpin(cx) {
+            if let Err(error) = &result {
+                tracing::error!(
+                    shard,
+                    error,
+                    "a request failed, so its customer restarts from the committed state"
+                );
+            }
+            customers.end_turn(customer, result.is_err());
+        }
+        // The slack spreads the cost of a scan over many customers.
+        if has_started && customers.count() > keep + keep / 4 {
+            customers.passivate(idle_before(Instant::now()), keep);
+        }
+        Poll::Pending
+    })
+    .await
+}
+
+async fn take(mut turn: Turn) -> (Box<AwakeCustomer>, Result<(), String>) {
+    let handled = AssertUnwindSafe(turn.customer.handle(turn.request));
+    let result = match handled.catch_unwind().await {
+        Ok(result) => result.map_err(|error| error.to_string()),
+        Err(panic) => Err(panic_text(panic.as_ref())),
+    };
+    (turn.customer, result)
+}

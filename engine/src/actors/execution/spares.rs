@@ -1,0 +1,54 @@
+//! Provides an actor for each execution that wakes. Starting and stopping one costs more than a decision, so the actor of
+//! a passivated execution is kept for a few seconds, for the next one.
+
+use super::{Decide, ExecutionActor};
+use parking_lot::Mutex;
+use ractor::{Actor, ActorCell, ActorRef, ActorStatus};
+
+/// The source of one leadership's execution actors.
+pub struct ExecutionActors {
+    supervisor: ActorCell,
+    spares: Mutex<Vec<ActorRef<Decide>>>,
+}
+
+impl ExecutionActors {
+    /// Its actors will be children of `supervisor`.
+    pub fn new(supervisor: ActorCell) -> ExecutionActors {
+        ExecutionActors {
+            supervisor,
+            spares: Mutex::default(),
+        }
+    }
+
+    /// An actor that has no execution, so its first message must set [`Decide::wakes_with`]. `None` if the leadership is
+    /// ending.
+    pub async fn acquire(&self) -> Option<ActorRef<Decide>> {
+        let spare = self.spares.lock().pop();
+        if spare.is_some() {
+            return spare;
+        }
+        let spawn = Actor::spawn_linked(None, ExecutionActor, (), self.supervisor.clone());
+        Box::pin(spawn).await.ok().map(|(actor, _)| actor)
+    }
+
+    /// Takes back an actor whose execution has ended or been passivated.
+    pub fn release(&self, actor: ActorRef<Decide>) {
+        self.spares.lock().push(actor);
+    }
+
+    /// Stops the actors that have no execution.
+    pub fn stop_spares(&self) {
+        let spares = std::mem::take(&mut *self.spares.lock());
+        for actor in spares {
+            actor.stop(None);
+        }
+    }
+
+    /// Whether the supervisor is stopping, and so killing its actors.
+    pub fn are_stopping(&self) -> bool {
+        !matches!(
+            self.supervisor.get_status(),
+            ActorStatus::Starting | ActorStatus::Running
+        )
+    }
+}

@@ -1,0 +1,81 @@
+//! What the customers of a shard share for the length of one leadership.
+
+use super::execution::ExecutionActors;
+use crate::shard::confirm::Confirm;
+use crate::shard::context::ShardContext;
+use crate::shard::customer::DecisionId;
+use crate::shard::proposer::Proposal;
+use ractor::ActorCell;
+use sojourn_journey::time::Time;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use tokio::sync::mpsc;
+
+/// One leadership of this node, in this process.
+pub struct Session {
+    /// The leader's term.
+    pub term: u64,
+    /// This node.
+    pub node: u64,
+    /// When it began, microseconds: never twice the same in one term.
+    pub epoch: u64,
+    /// Where decisions go.
+    pub proposals: mpsc::UnboundedSender<Proposal>,
+    /// Where answers go that no decision carries.
+    pub confirm: Confirm,
+    /// What the decisions are made with.
+    pub context: Arc<ShardContext>,
+    /// The actors of its executions.
+    pub executions: ExecutionActors,
+    counter: AtomicU64,
+    clock: AtomicI64,
+}
+
+impl Session {
+    /// A new leadership. Its clock begins at its epoch, which is after the shard's last `at`: what it decides, once
+    /// applied, keeps the epoch from being used again.
+    pub fn new(
+        (term, node, epoch): (u64, u64, u64),
+        (proposals, confirm): (mpsc::UnboundedSender<Proposal>, Confirm),
+        context: Arc<ShardContext>,
+        supervisor: ActorCell,
+    ) -> Session {
+        Session {
+            term,
+            node,
+            epoch,
+            proposals,
+            confirm,
+            context,
+            executions: ExecutionActors::new(supervisor),
+            counter: AtomicU64::new(0),
+            clock: AtomicI64::new(i64::try_from(epoch).unwrap_or(i64::MAX)),
+        }
+    }
+
+    /// The next decision's id.
+    pub fn next_id(&self) -> DecisionId {
+        DecisionId {
+            term: self.term,
+            node: self.node,
+            epoch: self.epoch,
+            counter: self.counter.fetch_add(1, Ordering::Relaxed) + 1,
+        }
+    }
+
+    /// How many ids it has given.
+    pub(super) fn given(&self) -> u64 {
+        self.counter.load(Ordering::Relaxed)
+    }
+
+    /// Makes every later `at` of this leadership at least `time`.
+    pub fn not_before(&self, time: Time) {
+        self.clock.fetch_max(time.0, Ordering::AcqRel);
+    }
+
+    /// The larger of the wall clock and the shard's last `at`.
+    pub fn at(&self) -> Time {
+        let wall = self.context.env.clock.now().0;
+        Time(wall.max(self.clock.fetch_max(wall, Ordering::AcqRel)))
+    }
+}
