@@ -9,6 +9,7 @@ use std::process::{Command, Output, Stdio};
 #[derive(Clone, Debug)]
 pub struct Cli {
     servers: String,
+    token: Option<String>,
 }
 
 impl Cli {
@@ -16,6 +17,15 @@ impl Cli {
     pub fn of(servers: impl Into<String>) -> Cli {
         Cli {
             servers: servers.into(),
+            token: None,
+        }
+    }
+
+    /// The same, authenticated with a token.
+    pub fn with_token(self, token: String) -> Cli {
+        Cli {
+            token: Some(token),
+            ..self
         }
     }
 
@@ -29,6 +39,7 @@ impl Cli {
             .current_dir(binary::workspace())
             .args(["--server", &self.servers, "--deadline", "30s"])
             .args(args)
+            .envs(self.token.iter().map(|token| ("SOJOURN_TOKEN", token)))
             .stdin(Stdio::null());
         Ok(command)
     }

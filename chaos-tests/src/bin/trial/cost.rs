@@ -3,11 +3,10 @@
 //! Each configuration has its own node. Their rounds alternate, and each ratio is the median over the rounds, so a change in
 //! the machine's speed affects all of them alike.
 
-use crate::machine::{cpu, say};
+use crate::machine::{cpu, quartiles, say};
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
-use serde_json::{Value, json};
-use sojourn_chaos_tests::http;
+use serde_json::json;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::Signal;
@@ -23,15 +22,15 @@ const IN_FLIGHT: usize = 64;
 pub struct Args {
     /// Another build of `sojourn` to compare with
     #[arg(long, value_name = "FILE")]
-    against: Option<PathBuf>,
+    pub against: Option<PathBuf>,
     /// Signals per round
     #[arg(long, default_value_t = 10_000, value_name = "N")]
-    signals: u64,
+    pub signals: u64,
     /// Rounds per configuration
     #[arg(long, default_value_t = 15, value_name = "N")]
-    rounds: usize,
+    pub rounds: usize,
     #[command(flatten)]
-    cluster: crate::Cluster,
+    pub cluster: crate::Cluster,
 }
 
 struct Subject {
@@ -77,28 +76,9 @@ impl Subject {
 
     /// Turns on access control, and sends the measured signals with a token.
     async fn guarded(mut self) -> Result<Subject> {
-        self.token("*", "root", "super_admin").await?;
-        let token = self.token("default", "shop", "sender").await?;
-        self.access("enable", json!({})).await?;
+        let token = crate::access::enable(&self.server, "sender").await?;
         self.authorization = Some(format!("Bearer {token}").parse()?);
         Ok(self)
-    }
-
-    async fn token(&self, workspace: &str, name: &str, profile: &str) -> Result<String> {
-        let account = json!({ "name": name, "grants": [{ "profile": profile }] });
-        let put = json!({ "workspace": workspace, "account": account });
-        self.access("put-account", put).await?;
-        let create = json!({ "workspace": workspace, "account": name });
-        let created = self.access("create-token", create).await?;
-        Ok(created["secret"].as_str().context("no token")?.to_owned())
-    }
-
-    async fn access(&self, method: &str, request: Value) -> Result<Value> {
-        let address = self.server.http_address();
-        let url = format!("http://{address}/api/v1/access/{method}");
-        let response = http::post(&url, &[], &request.to_string()).await?;
-        ensure!(response.status == 200, "{method}: {response:?}");
-        Ok(serde_json::from_str(&response.body)?)
     }
 
     /// Sends one round of unary calls, and returns the microseconds of CPU per signal.
@@ -138,14 +118,8 @@ impl Subject {
     }
 }
 
-/// The lower quartile, the median and the upper quartile.
-fn quartiles(values: impl Iterator<Item = f64>) -> [f64; 3] {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    [1, 2, 3].map(|quarter| values[values.len() * quarter / 4])
-}
-
-pub async fn run(args: &Args) -> Result<bool> {
+/// The microseconds of CPU per signal in each round, for the other build if there is one, and then for each configuration.
+pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
     ensure!(args.rounds > 0 && args.signals > 0, "nothing to measure");
     let start = |name| Subject::start(name, args.cluster.setup());
     let mut subjects = Vec::new();
@@ -169,14 +143,18 @@ pub async fn run(args: &Args) -> Result<bool> {
             subject.costs.extend((round > 0).then_some(cost));
         }
     }
+    Ok(subjects.into_iter().map(|s| (s.name, s.costs)).collect())
+}
+
+pub async fn run(args: &Args) -> Result<bool> {
+    let measured = measure(args).await?;
     say(format_args!(
         "| Configuration | CPU per signal | Ratio to the first row | Quartiles |\n| --- | --- | --- | --- |"
     ))?;
-    for subject in &subjects {
-        let [_, cost, _] = quartiles(subject.costs.iter().copied());
-        let pairs = subject.costs.iter().zip(&subjects[0].costs);
+    for (name, costs) in &measured {
+        let [_, cost, _] = quartiles(costs.iter().copied());
+        let pairs = costs.iter().zip(&measured[0].1);
         let [low, ratio, high] = quartiles(pairs.map(|(cost, first)| cost / first));
-        let name = subject.name;
         say(format_args!(
             "| {name} | {cost:.0} µs | {ratio:.3} | {low:.3} to {high:.3} |"
         ))?;

@@ -7,6 +7,7 @@ use rand::rngs::StdRng;
 use sojourn_chaos_tests::chance;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::load::{JOURNEY, Load, Pace, Plan};
+use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use std::time::{Duration, Instant};
 
@@ -103,30 +104,26 @@ pub async fn run(args: &Args) -> Result<bool> {
 
 /// What came of owners that were killed under an open loop.
 pub struct Killed {
-    /// Signals a second.
-    pub rate: f64,
     /// The longest time without an answer of each kill, the median and the worst.
     pub gap: (Duration, Duration),
-    /// How many kills.
-    pub kills: u32,
-    /// Signals with a receipt.
-    pub answered: usize,
-    /// Signals without.
+    /// Signals without a receipt.
     pub failed: usize,
 }
 
 /// Kills owners at half the rate that the machine takes.
-pub async fn open_loop(kills: u32, shards: u16) -> Result<Killed> {
+pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
     let args = Args {
         kills,
         in_flight: 64,
         rate: None,
         customers: 2_000,
         open_only: true,
-        cluster: crate::Cluster { shards },
+        cluster: crate::Cluster {
+            shards: setup.shards,
+        },
     };
     let mut chance = chance::chance("gaps")?;
-    let mut cluster = Cluster::start(3, args.cluster.setup()).await?;
+    let mut cluster = Cluster::start(3, setup).await?;
     cluster.client()?.publish(JOURNEY, "trial").await?;
     let rate = measure(&args, &cluster).await? / 2.0;
     let (plan, about) = (args.plan(Pace::Rate(rate), "open"), "open loop");
@@ -135,13 +132,10 @@ pub async fn open_loop(kills: u32, shards: u16) -> Result<Killed> {
     let mut gaps: Vec<Duration> = series.kills.iter().map(|k| k.gap).collect();
     gaps.sort_unstable();
     Ok(Killed {
-        rate,
         gap: (
             gaps.get(gaps.len() / 2).copied().unwrap_or_default(),
             gaps.last().copied().unwrap_or_default(),
         ),
-        kills,
-        answered: series.answered,
         failed: series.failed,
     })
 }

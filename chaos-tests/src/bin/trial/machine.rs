@@ -84,3 +84,10 @@ pub fn cpu(process: Option<u32>) -> Result<f64> {
     let all = ticks(11).zip(ticks(12)).context("no times in stat")?;
     Ok((all.0 + all.1) as f64 / 100.0)
 }
+
+/// The lower quartile, the median and the upper quartile of at least one value.
+pub fn quartiles(values: impl Iterator<Item = f64>) -> [f64; 3] {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    [1, 2, 3].map(|quarter| values[values.len() * quarter / 4])
+}

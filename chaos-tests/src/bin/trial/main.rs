@@ -2,6 +2,7 @@
 //! Not tests: they take minutes to hours, and their figures are for people. The exit code says whether what must be exact
 //! was: 0 yes, 1 no.
 
+mod access;
 mod actions;
 mod cost;
 mod dashboard;
@@ -46,7 +47,7 @@ enum Kind {
     Cost(cost::Args),
     /// Measure a dashboard of eight cards against DuckDB, and the latency of signals meanwhile
     Dashboard(dashboard::Args),
-    /// The table of figures that we mean to reach, as a page: rates against the echo, memory, restart, growth
+    /// Measure the table in docs/performance.md, alternating with another build
     Table(table::Args),
 }
 

@@ -1,274 +1,167 @@
-//! The table of figures that we mean to reach, measured from the first row to the last with one command, each against an
-//! echo in alternating runs where a rate is measured; written as a page of Markdown.
+//! Measures the table in docs/performance.md. Rounds alternate between this build and another, so that a change in the
+//! machine's speed affects both alike.
 
-mod failover;
+mod bench;
 mod growth;
-mod one;
-mod three;
+mod rates;
+mod redis;
+mod resources;
+mod traffic;
 
 use crate::machine;
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::process::{Server, Setup};
-use std::fmt::Write as _;
+use sojourn_chaos_tests::process::Setup;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Where the page goes; it is shown as well
+    /// Another build of `sojourn` to compare with
+    #[arg(long, value_name = "FILE")]
+    against: Option<PathBuf>,
+    /// Also write the table to this file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// How long each run lasts, in seconds
+    /// The length of a round, in seconds
     #[arg(long, default_value_t = 4, value_name = "N")]
     seconds: u64,
-    /// Runs of echo and server each, taking turns; the rate is the median
-    #[arg(long, default_value_t = 5, value_name = "N")]
-    rounds: u64,
-    /// How many executions, for memory, restart and growth
+    /// Rounds per measurement; the table shows their median
+    #[arg(long, default_value_t = 5, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: u32,
+    /// How long to measure latency at half the maximum rate, in seconds
+    #[arg(long, default_value_t = 300, value_name = "N")]
+    sustain: u64,
+    /// The number of executions for the measurements of many customers, memory and restarts
     #[arg(long, default_value_t = 1_000_000, value_name = "N")]
     executions: u64,
-    /// How many owners are killed
+    /// How many owners to kill
     #[arg(long, default_value_t = 20, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     kills: u32,
-    /// How long they are left alone before memory is read, in seconds
+    /// How long to leave nodes idle before reading their memory, in seconds
     #[arg(long, default_value_t = 60, value_name = "N")]
     idle: u64,
-    /// Of three nodes
     #[command(flatten)]
     cluster: crate::Cluster,
-    /// Only these parts
+    /// Measure only these parts
     #[arg(long, value_name = "PART", value_delimiter = ',')]
     only: Vec<Part>,
 }
 
-/// A part of the table; each has a cluster of its own.
+/// A part of the table. Each starts its own nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Part {
-    /// One node: unary, streamed, one customer, open loop
+    /// One node: unary and streamed signals, and Redis
     One,
-    /// A million executions: memory and restart
-    Memory,
-    /// Three nodes, and three nodes that do nothing
+    /// Three nodes, under load and idle
     Three,
-    /// The cost of a signal as executions, history, journeys and stages grow
+    /// Latency at half the maximum rate
+    Tail,
+    /// Signals for customers who are not awake
+    Cold,
+    /// Timers that are due together
+    Timers,
+    /// The cost of linked identifiers and tokens
+    Links,
+    /// The cost of a signal as history, journeys and stages grow
     Growth,
-    /// Owners killed under an open loop: the longest time without an answer
+    /// Memory and restart time with many executions
+    Memory,
+    /// The longest gap in service when an owner is killed
     Failover,
 }
 
-/// The page, as it grows.
+impl Args {
+    /// How to start this build, and then the other one if there is one.
+    fn builds(&self) -> Vec<Setup> {
+        let other = self.against.clone().map(|binary| Setup {
+            binary: Some(binary),
+            ..self.cluster.setup()
+        });
+        [self.cluster.setup()].into_iter().chain(other).collect()
+    }
+}
+
+/// The table, which is printed as it grows.
 #[derive(Default)]
-struct Page {
-    text: String,
-    /// What is wanted, and what was found: the last table.
-    wanted: Vec<[String; 4]>,
+struct Page(String);
+
+/// What a row's value, or its ratio to the other build, should be.
+#[derive(Clone, Copy)]
+enum Target {
+    None,
+    AtLeast(f64),
+    AtMost(f64),
+    RatioAtLeast(f64),
+    RatioAtMost(f64),
 }
 
 impl Page {
-    /// Adds a line, and shows it.
     fn line(&mut self, line: &str) -> Result<()> {
-        machine::say(format_args!("{line}"))?;
-        writeln!(self.text, "{line}").context("a text grows")
+        self.0.extend([line, "\n"]);
+        machine::say(format_args!("{line}"))
     }
 
-    /// Begins a table.
-    fn table(&mut self, title: &str, columns: &[&str]) -> Result<()> {
-        self.line(&format!("\n## {title}\n"))?;
-        self.line(&format!("| {} |", columns.join(" | ")))?;
-        self.line(&format!("|{}", " --- |".repeat(columns.len())))
+    /// Adds a measurement, with this build's value and perhaps the other's.
+    fn row(&mut self, what: &str, values: &[f64], target: Target) -> Result<()> {
+        let (ours, theirs) = (values.first().copied(), values.get(1).copied());
+        let ratio = ours.zip(theirs).map(|(ours, theirs)| ours / theirs);
+        let target = match target {
+            Target::None => None,
+            Target::AtLeast(least) => ours.map(|n| (format!("≥ {least}"), n >= least)),
+            Target::AtMost(most) => ours.map(|n| (format!("≤ {most}"), n <= most)),
+            Target::RatioAtLeast(least) => ratio.map(|n| (format!("Ratio ≥ {least}"), n >= least)),
+            Target::RatioAtMost(most) => ratio.map(|n| (format!("Ratio ≤ {most}"), n <= most)),
+        };
+        let target = target.map_or_else(String::new, |(text, is_met)| {
+            format!("{text}, {}", if is_met { "met" } else { "**missed**" })
+        });
+        let [ours, theirs, ratio] = [ours, theirs, ratio].map(|n| n.map(shown).unwrap_or_default());
+        self.line(&format!(
+            "| {what} | {ours} | {theirs} | {ratio} | {target} |"
+        ))
     }
+}
 
-    /// Notes what is wanted of a figure, and what it is.
-    fn want(&mut self, what: &str, wanted: &str, found: String, is_met: bool) {
-        let met = if is_met { "met" } else { "**missed**" };
-        let row = [what.to_owned(), wanted.to_owned(), found, met.to_owned()];
-        self.wanted.push(row);
+fn shown(number: f64) -> String {
+    match number {
+        ..10.0 => format!("{number:.2}"),
+        10.0..100.0 => format!("{number:.1}"),
+        _ => format!("{number:.0}"),
     }
+}
 
-    fn row(&mut self, cells: &[String]) -> Result<()> {
-        self.line(&format!("| {} |", cells.join(" | ")))
-    }
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    machine::quartiles(values)[1]
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
     ensure!(
         !cfg!(debug_assertions),
-        "figures of a debug build say nothing: run it with --release"
+        "a debug build is too slow to measure; run this with --release"
     );
-    let mut page = Page::default();
-    page.line("# Figures\n")?;
-    page.line(&format!("{}.", machine::about()?))?;
-    page.line(&format!(
-        "Runs of {} s, {} rounds in turns with the echo, medians; 200 B of data, 4 connections; clients, echo and \
-         servers share the processors.",
-        args.seconds, args.rounds
-    ))?;
-    let wanted = |part: Part| args.only.is_empty() || args.only.contains(&part);
-    if wanted(Part::One) {
-        one::rates(args, &mut page).await?;
+    let page = &mut Page::default();
+    page.line("| Measurement | This build | Other build | Ratio | Target |")?;
+    page.line("| --- | --- | --- | --- | --- |")?;
+    let all = <Part as clap::ValueEnum>::value_variants();
+    for part in if args.only.is_empty() {
+        all
+    } else {
+        &args.only
+    } {
+        match part {
+            Part::One => rates::one_node(args, page).await?,
+            Part::Three => rates::three_nodes(args, page).await?,
+            Part::Tail => traffic::tail(args, page).await?,
+            Part::Cold => traffic::cold(args, page).await?,
+            Part::Timers => traffic::timers(args, page).await?,
+            Part::Links => traffic::links(args, page).await?,
+            Part::Growth => growth::run(args, page).await?,
+            Part::Memory => resources::memory(args, page).await?,
+            Part::Failover => resources::failover(args, page).await?,
+        }
     }
-    if wanted(Part::Memory) {
-        one::memory(args, &mut page).await?;
-    }
-    if wanted(Part::Three) {
-        three::run(args, &mut page).await?;
-    }
-    if wanted(Part::Growth) {
-        growth::run(args, &mut page).await?;
-    }
-    if wanted(Part::Failover) {
-        failover::run(args, &mut page).await?;
-    }
-    page.table("Against what we want", &["what", "wanted", "found", ""])?;
-    for row in std::mem::take(&mut page.wanted) {
-        page.row(&row)?;
-    }
-    page.line(&format!("\nAfterwards: {}.", machine::load()?))?;
     if let Some(file) = &args.report {
-        std::fs::write(file, &page.text).with_context(|| file.display().to_string())?;
+        let text = format!("{}\n\n{}", machine::about()?, page.0);
+        std::fs::write(file, text).with_context(|| file.display().to_string())?;
     }
     Ok(true)
-}
-
-/// A node as people run it: the defaults of everything.
-async fn node() -> Result<Server> {
-    let setup = Setup {
-        shards: 16,
-        ..Setup::default()
-    };
-    Server::start(setup).await
-}
-
-/// What one run of `bench signals` found, for one number in flight.
-struct Run {
-    /// In flight, or `open`.
-    name: String,
-    server: Side,
-    echo: Option<Side>,
-}
-
-/// One side of it.
-struct Side {
-    rate: f64,
-    least: f64,
-    most: f64,
-    p50_ms: f64,
-    p99_ms: f64,
-    cpu: Option<f64>,
-    errors: u64,
-    /// The first of them.
-    error: Option<String>,
-}
-
-impl Side {
-    fn of(value: &serde_json::Value) -> Option<Side> {
-        let rates = value["rounds"]
-            .as_array()?
-            .iter()
-            .filter_map(|r| r.as_f64());
-        let rates: Vec<f64> = rates.collect();
-        let ms = |name: &str| Some(value["latency_us"][name].as_f64()? / 1e3);
-        Some(Side {
-            rate: value["per_second"].as_f64()?,
-            least: rates.iter().copied().fold(f64::INFINITY, f64::min),
-            most: rates.iter().copied().fold(0.0, f64::max),
-            p50_ms: ms("p50")?,
-            p99_ms: ms("p99")?,
-            cpu: value["cpu_seconds_per_10000"].as_f64(),
-            errors: value["errors"].as_u64()?,
-            error: value["error"].as_str().map(str::to_owned),
-        })
-    }
-
-    fn shown(&self) -> String {
-        format!("{:.0} ({:.0} to {:.0})", self.rate, self.least, self.most)
-    }
-}
-
-impl Run {
-    /// Server against echo.
-    fn share(&self) -> Option<f64> {
-        self.echo.as_ref().map(|echo| self.server.rate / echo.rate)
-    }
-
-    fn ratio(&self) -> String {
-        self.share()
-            .map_or_else(|| "-".to_owned(), |share| format!("{share:.2}"))
-    }
-
-    fn want_cpu(&self, page: &mut Page, kind: &str, most: f64) {
-        let Some(cpu) = self.server.cpu else { return };
-        let what = format!("CPU per 10,000 signals, {kind}, {} in flight", self.name);
-        let wanted = format!("≤ {most} s");
-        page.want(&what, &wanted, format!("{cpu:.2} s"), cpu <= most);
-    }
-
-    fn cells(&self, kind: &str) -> Vec<String> {
-        let server = &self.server;
-        let decimal = |x: Option<f64>| x.map_or_else(|| "-".to_owned(), |x| format!("{x:.2}"));
-        vec![
-            kind.to_owned(),
-            self.name.clone(),
-            server.shown(),
-            self.echo
-                .as_ref()
-                .map_or_else(|| "-".to_owned(), Side::shown),
-            self.ratio(),
-            format!("{:.2}", server.p50_ms),
-            format!("{:.2}", server.p99_ms),
-            decimal(server.cpu),
-            decimal(self.echo.as_ref().map(|e| e.p50_ms)),
-            server.error.as_ref().map_or_else(
-                || server.errors.to_string(),
-                |first| format!("{}, the first: {first}", server.errors),
-            ),
-        ]
-    }
-}
-
-/// The columns of [`Run::cells`].
-const COLUMNS: [&str; 10] = [
-    "what",
-    "in flight",
-    "signals/s",
-    "echo/s",
-    "ratio",
-    "p50 ms",
-    "p99 ms",
-    "CPU s per 10,000",
-    "echo p50 ms",
-    "errors",
-];
-
-/// Runs `sojourn bench signals` with further arguments.
-async fn bench(
-    args: &Args,
-    cli: &sojourn_chaos_tests::cli::Cli,
-    process: Option<u32>,
-    more: &[&str],
-) -> Result<Vec<Run>> {
-    let (seconds, rounds) = (args.seconds.to_string(), args.rounds.to_string());
-    let mut words = vec!["--json", "bench", "signals", "--seconds", &seconds];
-    if !more.contains(&"--rounds") {
-        words.extend(["--rounds", &rounds]);
-    }
-    words.extend(more);
-    let process = process.map(|p| p.to_string());
-    if let Some(process) = &process {
-        words.extend(["--server-pid", process]);
-    }
-    let output = cli.run(words).await?;
-    let value = sojourn_chaos_tests::cli::json(&output)?;
-    let runs = value["runs"].as_array().context("the bench has no runs")?;
-    runs.iter()
-        .map(|run| {
-            let name = run["in_flight"]
-                .as_u64()
-                .map_or_else(|| "open".to_owned(), |n| n.to_string());
-            Ok(Run {
-                name,
-                server: Side::of(&run["server"]).context("no figures of the server")?,
-                echo: Side::of(&run["echo"]),
-            })
-        })
-        .collect()
 }

@@ -34,15 +34,15 @@ const DOWN: Duration = Duration::from_secs(3_600);
 pub struct Args {
     /// How many timers
     #[arg(long, default_value_t = 100_000, value_name = "N")]
-    timers: usize,
+    pub timers: usize,
     /// Signals a second meanwhile
     #[arg(long, default_value_t = 200.0, value_name = "RATE")]
-    rate: f64,
+    pub rate: f64,
     /// How long making the timers takes at most: they are due then
     #[arg(long, default_value_t = 120, value_name = "SECONDS")]
-    making: u64,
+    pub making: u64,
     #[command(flatten)]
-    cluster: crate::Cluster,
+    pub cluster: crate::Cluster,
 }
 
 async fn waiting(client: &Client) -> Result<u64> {
@@ -62,21 +62,15 @@ fn after(seconds: u64) -> Result<(String, Duration)> {
     Ok((when.to_string(), left))
 }
 
-pub async fn run(args: &Args) -> Result<bool> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..args.cluster.setup()
-    };
-    let mut server = Server::start(setup).await?;
-    let client = server.client()?;
+/// Creates timers that are due in the same second, and waits until they have fired.
+pub async fn together(client: &Client, args: &Args) -> Result<Burst> {
     for text in [JOURNEY, sojourn_chaos_tests::load::JOURNEY] {
         let published = client.publish(text, "trial").await?;
         ensure!(published.live, "a journey is not live: {published:?}");
     }
     let begun = Instant::now();
     let (when, left) = after(args.making)?;
-    start_all(&client, "t.now", args.timers, Some(&when)).await?;
+    start_all(client, "t.now", args.timers, Some(&when)).await?;
     say(format_args!(
         "{} timers made in {} ({})",
         args.timers,
@@ -93,8 +87,21 @@ pub async fn run(args: &Args) -> Result<bool> {
     let calm_from = Instant::now();
     tokio::time::sleep_until(due.into()).await;
     let calm = times(&ticks, calm_from, Instant::now());
-    let mut good = fired(&client, &ticks, due, calm, "due in the same second").await?;
+    let burst = fired(client, &ticks, due, calm).await?;
     ticks.finish().await?;
+    Ok(burst)
+}
+
+pub async fn run(args: &Args) -> Result<bool> {
+    let library = Library::build()?;
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..args.cluster.setup()
+    };
+    let mut server = Server::start(setup).await?;
+    let client = server.client()?;
+    let burst = together(&client, args).await?;
+    let mut good = burst.report("due in the same second")?;
 
     let (when, left) = after(args.making)?;
     let begun = Instant::now();
@@ -116,42 +123,54 @@ pub async fn run(args: &Args) -> Result<bool> {
         shown(down.elapsed())
     ))?;
     let ticks = ticking(client.clone(), args.rate, "tock");
-    good &= fired(
-        &client,
-        &ticks,
-        Instant::now(),
-        calm,
-        "overdue after an hour of downtime",
-    )
-    .await?;
+    let overdue = fired(&client, &ticks, Instant::now(), burst.calm).await?;
+    good &= overdue.report("overdue after an hour of downtime")?;
     ticks.finish().await?;
     Ok(good)
 }
 
-/// Waits until all have fired; says how signals were answered meanwhile.
+/// Waits until all have fired.
 async fn fired(
     client: &Client,
     ticks: &Load,
     from: Instant,
     calm: (Duration, Duration),
-    what: &str,
-) -> Result<bool> {
+) -> Result<Burst> {
     until("all timers fire", WITHIN, async || {
         tokio::time::sleep(Duration::from_millis(250)).await;
         Ok((waiting(client).await? == 0).then_some(()))
     })
     .await?;
-    let (median, slow) = times(ticks, from, Instant::now());
-    let twice = median <= calm.0 * 2;
-    say(format_args!(
-        "{what}: all fired within {}; signals were answered in {} (p99 {}), in calm in {} ({}): {} twice ({})",
-        shown(from.elapsed()),
-        shown(median),
-        shown(slow),
-        shown(calm.0),
-        shown(calm.1),
-        if twice { "within" } else { "NOT within" },
-        load()?
-    ))?;
-    Ok(twice)
+    Ok(Burst {
+        took: from.elapsed(),
+        latency: times(ticks, from, Instant::now()),
+        calm,
+    })
+}
+
+/// Many timers that fired together.
+pub struct Burst {
+    pub took: Duration,
+    /// The p50 and p99 latency of signals meanwhile.
+    pub latency: (Duration, Duration),
+    /// The same just before.
+    pub calm: (Duration, Duration),
+}
+
+impl Burst {
+    /// Prints the result, and returns whether the median latency stayed within twice its usual value.
+    fn report(&self, what: &str) -> Result<bool> {
+        let twice = self.latency.0 <= self.calm.0 * 2;
+        say(format_args!(
+            "{what}: all fired within {}; signals were answered in {:.1?} (p99 {:.1?}), in calm in {:.1?} ({:.1?}): {} twice ({})",
+            shown(self.took),
+            self.latency.0,
+            self.latency.1,
+            self.calm.0,
+            self.calm.1,
+            if twice { "within" } else { "NOT within" },
+            load()?
+        ))?;
+        Ok(twice)
+    }
 }

@@ -1,77 +1,35 @@
-//! What a signal costs as what there is grows: executions, the history of one customer, journeys, stages of a journey.
+//! How the cost of a signal changes with the length of a customer's history, and the numbers of journeys and stages.
 
-use super::one::resting;
-use super::{Args, Page, Run, bench, node};
+use super::bench::Subject;
+use super::rates::STREAMED;
+use super::{Args, Page, Target};
 use crate::machine::cpu;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use sojourn_chaos_tests::process::Server;
 use sojourn_client::{Outcome, Signal};
 
-/// In flight while the cost is measured.
-const LOAD: [&str; 4] = ["--stream", "--in-flight", "256", "--no-echo"];
-/// Customers that are awake while the cost is measured, beside those that rest.
-const AWAKE: &str = "10000";
-
 pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
-    let columns = [
-        "what grows",
-        "from",
-        "to",
-        "CPU s per 10,000",
-        "then",
-        "times",
-    ];
-    page.table("The cost of a signal as things grow", &columns)?;
-    executions(args, page).await?;
-    history(page).await?;
-    journeys(args, page).await?;
-    stages(args, page).await
-}
-
-/// The CPU seconds per 10,000 signals of one bench.
-async fn cost(args: &Args, server: &Server, more: &[&str]) -> Result<f64> {
-    let words: Vec<&str> = LOAD.iter().chain(more).copied().collect();
-    let runs = bench(args, &server.commands(), server.process(), &words).await?;
-    let cpu = |run: &Run| run.server.cpu;
-    runs.first().and_then(cpu).context("no CPU was measured")
-}
-
-fn row(
-    page: &mut Page,
-    what: &str,
-    from: &str,
-    to: &str,
-    (before, after): (f64, f64),
-) -> Result<()> {
-    let found = format!("{:.2} ×", after / before);
-    let grown = format!("cost of a signal: {what}, {from} to {to}");
-    page.want(&grown, "≤ 1.2 ×", found, after <= 1.2 * before);
-    page.row(&[
-        what.into(),
-        from.into(),
-        to.into(),
-        format!("{before:.2}"),
-        format!("{after:.2}"),
-        format!("{:.2}", after / before),
-    ])
-}
-
-async fn executions(args: &Args, page: &mut Page) -> Result<()> {
-    let server = node().await?;
-    let few = cost(args, &server, &["--customers", "1000"]).await?;
-    let some = cost(args, &server, &["--customers", AWAKE]).await?;
-    let many = cost(args, &server, &["--customers", "50000"]).await?;
-    row(
-        page,
-        "executions, all of them awake",
-        "1,000",
-        "50,000",
-        (few, many),
-    )?;
-    resting(args, &server).await?;
-    let beside = cost(args, &server, &["--customers", AWAKE]).await?;
-    let to = format!("{} beside {AWAKE} that are awake", args.executions);
-    row(page, "executions that rest", "none", &to, (some, beside))
+    for (what, times) in [
+        (
+            "after 10000 signals of a customer, as a multiple of that after 10",
+            history(args).await?,
+        ),
+        (
+            "with 1000 journeys, as a multiple of that with one",
+            journeys(args).await?,
+        ),
+        (
+            "with 500 stages, as a multiple of that with 5",
+            stages(args).await?,
+        ),
+    ] {
+        page.row(
+            &format!("CPU per signal {what}"),
+            &[times],
+            Target::AtMost(1.2),
+        )?;
+    }
+    Ok(())
 }
 
 /// Signals of one customer, all moves, and the CPU seconds per 10,000 that they cost.
@@ -97,20 +55,14 @@ async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
     Ok((cpu(server.process())? - before) / count as f64 * 1e4)
 }
 
-async fn history(page: &mut Page) -> Result<()> {
-    let server = node().await?;
+async fn history(args: &Args) -> Result<f64> {
+    let server = Server::start(args.cluster.setup()).await?;
     server.client()?.publish(&ring(2), "trial").await?;
     of_one(&server, 0..10).await?;
     let short = of_one(&server, 10..2_010).await?;
     of_one(&server, 2_010..10_000).await?;
     let long = of_one(&server, 10_000..12_000).await?;
-    row(
-        page,
-        "signals of one customer",
-        "10",
-        "10,000",
-        (short, long),
-    )
+    Ok(long / short)
 }
 
 /// The journey of the bench with so many stages, each with a transition to the next.
@@ -123,10 +75,10 @@ fn ring(stages: usize) -> String {
     head.to_owned() + &(0..stages).map(stage).collect::<String>()
 }
 
-async fn journeys(args: &Args, page: &mut Page) -> Result<()> {
-    let server = node().await?;
-    let client = server.client()?;
-    let one = cost(args, &server, &["--customers", AWAKE]).await?;
+async fn journeys(args: &Args) -> Result<f64> {
+    let subject = Subject::plain(1, args.cluster.setup()).await?;
+    let client = subject.cluster.client()?;
+    let one = subject.round(args.seconds, STREAMED).await?.cpu;
     for n in 1..1_000 {
         let text = format!(
             "journey: other_{n}\nentry: [{{ on: other.start.{n} }}]\nstages:\n  - stage: one\n    transitions: [{{ to: two, on: \
@@ -134,22 +86,19 @@ async fn journeys(args: &Args, page: &mut Page) -> Result<()> {
         );
         client.publish(&text, "trial").await?;
     }
-    let all = cost(args, &server, &["--customers", AWAKE]).await?;
-    row(page, "journeys", "1", "1,000", (one, all))
+    Ok(subject.round(args.seconds, STREAMED).await?.cpu / one)
 }
 
-async fn stages(args: &Args, page: &mut Page) -> Result<()> {
+async fn stages(args: &Args) -> Result<f64> {
     let mut costs = Vec::new();
     for count in [5, 500] {
-        let server = node().await?;
-        server.client()?.publish(&ring(count), "trial").await?;
-        costs.push(cost(args, &server, &["--customers", AWAKE]).await?);
+        let subject = Subject::plain(1, args.cluster.setup()).await?;
+        subject
+            .cluster
+            .client()?
+            .publish(&ring(count), "trial")
+            .await?;
+        costs.push(subject.round(args.seconds, STREAMED).await?.cpu);
     }
-    row(
-        page,
-        "stages of the journey",
-        "5",
-        "500",
-        (costs[0], costs[1]),
-    )
+    Ok(costs[1] / costs[0])
 }

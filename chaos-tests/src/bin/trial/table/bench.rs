@@ -1,0 +1,105 @@
+//! Runs `sojourn bench signals` against the nodes of one build.
+
+use super::{Args, median};
+use crate::machine::cpu;
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::cluster::Cluster;
+use sojourn_chaos_tests::process::Setup;
+
+/// The nodes of one build.
+pub(super) struct Subject {
+    pub cluster: Cluster,
+    cli: Cli,
+}
+
+/// The result of one round.
+pub(super) struct Round {
+    pub rate: f64,
+    pub p50_ms: f64,
+    pub p99_ms: f64,
+    /// Microseconds of the first node's CPU per signal.
+    pub cpu: f64,
+    /// The echo's rate just before, or NaN if it was not measured.
+    pub echo: f64,
+}
+
+impl Subject {
+    /// Starts nodes with neither access control nor linking.
+    pub async fn plain(nodes: usize, setup: Setup) -> Result<Subject> {
+        let cluster = Cluster::start(nodes, setup).await?;
+        let cli = cluster.commands();
+        Ok(Subject { cluster, cli })
+    }
+
+    /// Starts nodes. This build runs as in production, with access control and linking; the other may have neither.
+    pub async fn start(nodes: usize, setup: Setup) -> Result<Subject> {
+        let is_this_build = setup.binary.is_none();
+        let mut subject = Subject::plain(nodes, setup).await?;
+        if is_this_build {
+            let linking = ["identity", "put", "bench_id", "visitor"];
+            subject.cli.ends(0, &linking).await?;
+            let token = crate::access::enable(subject.cluster.node(0), "admin").await?;
+            subject.cli = subject.cli.with_token(token);
+        }
+        Ok(subject)
+    }
+
+    /// Starts nodes of each build.
+    pub async fn all(args: &Args, nodes: usize) -> Result<Vec<Subject>> {
+        let mut subjects = Vec::new();
+        for setup in args.builds() {
+            subjects.push(Subject::start(nodes, setup).await?);
+        }
+        Ok(subjects)
+    }
+
+    /// The seconds of CPU that all of its nodes have used.
+    pub fn cpu(&self) -> Result<f64> {
+        let nodes = self.cluster.running().into_iter();
+        nodes.map(|n| cpu(self.cluster.node(n).process())).sum()
+    }
+
+    /// Runs one round, with further flags of `bench signals`.
+    pub async fn round(&self, seconds: u64, flags: &str) -> Result<Round> {
+        let pid = self.cluster.node(0).process().context("no process")?;
+        let line =
+            format!("bench signals --rounds 1 --seconds {seconds} --server-pid {pid} {flags}");
+        let words: Vec<&str> = line.split(' ').collect();
+        let output = self.cli.json(&words).await?;
+        let run = &output["runs"][0];
+        let server = &run["server"];
+        ensure!(server["errors"] == 0, "{line}: {}", server["error"]);
+        let number = |value: &Value| value.as_f64().unwrap_or(f64::NAN);
+        Ok(Round {
+            rate: number(&server["per_second"]),
+            p50_ms: number(&server["latency_us"]["p50"]) / 1e3,
+            p99_ms: number(&server["latency_us"]["p99"]) / 1e3,
+            cpu: number(&server["cpu_seconds_per_10000"]) * 100.0,
+            echo: number(&run["echo"]["per_second"]),
+        })
+    }
+}
+
+/// The rounds of each build.
+pub(super) struct Rounds(Vec<Vec<Round>>);
+
+impl Rounds {
+    /// Alternates between the builds.
+    pub async fn measure(args: &Args, subjects: &[Subject], flags: &str) -> Result<Rounds> {
+        let mut all: Vec<Vec<Round>> = subjects.iter().map(|_| Vec::new()).collect();
+        for _ in 0..args.rounds {
+            for (subject, rounds) in subjects.iter().zip(&mut all) {
+                rounds.push(subject.round(args.seconds, flags).await?);
+            }
+        }
+        Ok(Rounds(all))
+    }
+
+    /// The median for each build.
+    pub fn of(&self, value: impl Fn(&Round) -> f64) -> Vec<f64> {
+        let of_build = |rounds: &Vec<Round>| median(rounds.iter().map(&value));
+        self.0.iter().map(of_build).collect()
+    }
+}
