@@ -318,6 +318,20 @@ pub fn decide(
     input: Input<'_>,
     moment: Moment,
 ) -> Result<Vec<Event>, Refusal> {
+    decide_and_evolve(compiled, state, customer, input, moment).map(|(events, _)| events)
+}
+
+/// Like [`decide`], but also returns the state that the events lead to, which deciding has already computed.
+///
+/// # Errors
+/// As [`decide`].
+pub fn decide_and_evolve(
+    compiled: &Compiled,
+    state: &Execution,
+    customer: &Customer,
+    input: Input<'_>,
+    moment: Moment,
+) -> Result<(Vec<Event>, Execution), Refusal> {
     let mut deciding = Deciding::new(compiled, customer, state.clone(), moment);
     match input {
         Input::Signal(signal) => deciding.signal(signal),
@@ -335,7 +349,8 @@ pub fn decide(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
-    Ok(deciding.finish())
+    deciding.complete();
+    Ok((deciding.events, deciding.state))
 }
 
 /// A decision being made: the state as it becomes with every event.
@@ -406,9 +421,14 @@ impl<'a> Deciding<'a> {
 
     /// Completes the decision and returns its events.
     pub(crate) fn finish(mut self) -> Vec<Event> {
+        self.complete();
+        self.events
+    }
+
+    fn complete(&mut self) {
         // An input without events changes nothing at all.
         if self.events.is_empty() {
-            return self.events;
+            return;
         }
         if self.replay.is_some() {
             self.skip_actions();
@@ -417,7 +437,6 @@ impl<'a> Deciding<'a> {
         } else {
             self.clear_outlived();
         }
-        self.events
     }
 
     /// Adds an event, and the state is what it makes of it.

@@ -95,26 +95,22 @@ impl Actor for ExecutionActor {
         if let Some(woken) = wakes_with {
             *state = woken;
         }
-        let decided = match (touched, state.as_deref()) {
-            (true, None) => Ok(Vec::new()),
-            (true, Some(state)) => {
-                decide::decide(&compiled, state, &customer, decide::Input::Customer, moment)
-            }
-            (false, state) => {
-                decide_part(state, &input, &customer, &compiled, moment, start, target)
-            }
+        let answer = match state.as_ref().filter(|_| touched) {
+            Some(state) => step(&compiled, state, &customer, decide::Input::Customer, moment),
+            None if touched => Ok(evolved(None, Vec::new())),
+            None => decide_part(
+                state.as_ref(),
+                &input,
+                &customer,
+                &compiled,
+                moment,
+                start,
+                target,
+            ),
         };
-        let answer = decided.map(|events| {
-            let mut after = state.take();
-            for event in &events {
-                match &mut after {
-                    Some(execution) => evolve(Arc::make_mut(execution), event),
-                    None => after = Execution::begin(event).map(Arc::new),
-                }
-            }
-            state.clone_from(&after);
-            Decided { events, after }
-        });
+        if let Ok(decided) = &answer {
+            state.clone_from(&decided.after);
+        }
         // the customer may have stopped meanwhile: then the part is not needed
         let _ = reply.send(answer);
         Ok(())
@@ -131,20 +127,49 @@ impl Actor for ExecutionActor {
     }
 }
 
+/// A part whose state has to be computed from its events.
+fn evolved(before: Option<&Arc<Execution>>, events: Vec<Event>) -> Decided {
+    let mut after = before.cloned();
+    for event in &events {
+        match &mut after {
+            Some(execution) => evolve(Arc::make_mut(execution), event),
+            None => after = Execution::begin(event).map(Arc::new),
+        }
+    }
+    Decided { events, after }
+}
+
+fn step(
+    compiled: &Compiled,
+    state: &Arc<Execution>,
+    customer: &Customer,
+    input: decide::Input<'_>,
+    moment: Moment,
+) -> Result<Decided, Refusal> {
+    let (events, after) = decide::decide_and_evolve(compiled, state, customer, input, moment)?;
+    let after = Some(if events.is_empty() {
+        state.clone()
+    } else {
+        Arc::new(after)
+    });
+    Ok(Decided { events, after })
+}
+
 fn decide_part(
-    state: Option<&Execution>,
+    state: Option<&Arc<Execution>>,
     input: &Input,
     customer: &Customer,
     compiled: &Compiled,
     moment: Moment,
     start: Option<Start>,
     target: Option<Box<MigrationTarget>>,
-) -> Result<Vec<Event>, Refusal> {
+) -> Result<Decided, Refusal> {
     if let (Some(start), Input::Signal { signal, .. }) = (start, input) {
-        return Ok(enter::start(compiled, start, customer, signal, moment));
+        let events = enter::start(compiled, start, customer, signal, moment);
+        return Ok(evolved(state, events));
     }
     let Some(state) = state else {
-        return Ok(Vec::new());
+        return Ok(evolved(None, Vec::new()));
     };
     if let (Some(target), Input::Command { command, .. }) = (target, input)
         && let ByHand::Migrate(migration) = &command.what
@@ -154,7 +179,8 @@ fn decide_part(
             old: compiled,
             new: &target.compiled,
         };
-        return decide::migrate(versions, state, customer, command, &target.filled, moment);
+        let events = decide::migrate(versions, state, customer, command, &target.filled, moment)?;
+        return Ok(evolved(Some(state), events));
     }
     let input = match input {
         Input::Signal { signal, .. } => decide::Input::Signal(signal),
@@ -181,7 +207,7 @@ fn decide_part(
         },
         Input::Release { .. } => decide::Input::Release,
         // These concern the customer as a whole.
-        Input::Evict | Input::Link(_) => return Ok(Vec::new()),
+        Input::Evict | Input::Link(_) => return Ok(evolved(Some(state), Vec::new())),
     };
-    decide::decide(compiled, state, customer, input, moment)
+    step(compiled, state, customer, input, moment)
 }
