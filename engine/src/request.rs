@@ -275,6 +275,7 @@ pub struct Responder {
 
 enum Recipient {
     Once(oneshot::Sender<Reply>),
+    Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
     /// The place is let go with the answer.
     Stream(
         u64,
@@ -289,6 +290,12 @@ impl Responder {
         let mut responder = Responder::to(Recipient::Once(tx));
         responder.operation = crate::audit::current();
         responder
+    }
+
+    /// To a function. It may run while entries are applied or customers are locked, so it must be quick and must not
+    /// submit a request itself.
+    pub fn callback(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
+        Responder::to(Recipient::Callback(Box::new(take)))
     }
 
     fn to(to: Recipient) -> Responder {
@@ -350,6 +357,7 @@ impl Responder {
         match self.to.take() {
             // the caller may be gone
             Some(Recipient::Once(tx)) => drop(tx.send(reply)),
+            Some(Recipient::Callback(take)) => take(reply),
             Some(Recipient::Stream(number, tx, _place)) => drop(tx.send((number, reply))),
             None => {}
         }
@@ -358,9 +366,10 @@ impl Responder {
 
 impl Drop for Responder {
     fn drop(&mut self) {
-        self.give_once(Reply::Unknown(
-            "the actor that was processing it stopped; send the same id again".into(),
-        ));
+        if self.to.is_some() {
+            let why = "the actor that was processing it stopped; send the same id again";
+            self.give_once(Reply::Unknown(why.into()));
+        }
     }
 }
 

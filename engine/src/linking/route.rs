@@ -49,6 +49,34 @@ pub struct Router<'a> {
     workspace: &'a str,
     until: Instant,
     pauses: Pauses,
+    first_reply: Option<Reply>,
+}
+
+/// Prepares a signal for the record of its first identifier. Most signals need no other, and so no [`Router`].
+pub fn address_to_first(route: &Route, signal: &mut Arc<Input>) {
+    set_routing(signal, first_routing(route));
+}
+
+/// Whether the reply of a signal's first record is also the reply to its sender.
+pub fn is_final(signal: &Input, reply: &Reply) -> bool {
+    let is_last = history_of(signal) == v1::History::Last;
+    !(is_last || matches!(reply, Reply::Link(_)) || is_queue_full(reply))
+}
+
+fn first_routing(route: &Route) -> Routing {
+    Routing {
+        // The first identifier's record may have decided the signal before linking was turned on.
+        receipt_only: route.identifiers.first() != Some(&route.first),
+        conflicts: Vec::new(),
+    }
+}
+
+fn set_routing(signal: &mut Arc<Input>, routing: Routing) {
+    let is_set =
+        matches!(&**signal, Input::Signal { routing: Some(ours), .. } if **ours == routing);
+    if !is_set && let Input::Signal { routing: ours, .. } = Arc::make_mut(signal) {
+        *ours = Some(Box::new(routing));
+    }
 }
 
 impl<'a> Router<'a> {
@@ -59,6 +87,15 @@ impl<'a> Router<'a> {
             workspace,
             until,
             pauses: Pauses::up_to(LONGEST_PAUSE),
+            first_reply: None,
+        }
+    }
+
+    /// Has [`Router::send`] continue from a reply that was not [final](is_final), if there is one.
+    pub fn after(self, first_reply: Option<Reply>) -> Router<'a> {
+        Router {
+            first_reply,
+            ..self
         }
     }
 
@@ -94,22 +131,22 @@ impl<'a> Router<'a> {
         let Some(strongest) = route.identifiers.first() else {
             return Reply::Internal("a route has no identifier".into());
         };
-        let mut routing = Routing {
-            // The first identifier's record may have decided the signal before linking was turned on.
-            receipt_only: route.first != *strongest,
-            conflicts: Vec::new(),
-        };
+        let mut routing = first_routing(route);
         let mut at = route.first.clone();
         let mut has_linked = false;
         loop {
-            if let Input::Signal { routing: ours, .. } = Arc::make_mut(&mut signal) {
-                *ours = Some(Box::new(routing.clone()));
-            }
+            set_routing(&mut signal, routing.clone());
             if !routing.receipt_only {
                 at = bugs::cached_pointer(at);
             }
-            let record = CustomerKey::new(self.workspace, at.clone());
-            let waited = match self.records.ask(record, signal.clone(), self.until).await {
+            let reply = match self.first_reply.take() {
+                Some(reply) => reply,
+                None => {
+                    let record = CustomerKey::new(self.workspace, at.clone());
+                    self.records.ask(record, signal.clone(), self.until).await
+                }
+            };
+            let waited = match reply {
                 Reply::Link(Answer::No) if routing.receipt_only => {
                     routing.receipt_only = false;
                     at = strongest.clone();

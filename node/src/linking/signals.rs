@@ -12,16 +12,18 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::{Catalog, View};
 use sojourn_engine::linking::Records;
-use sojourn_engine::linking::route::Router;
+use sojourn_engine::linking::route::{self, Router};
 use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::linking::{Route, Settings};
 use sojourn_journey::plan::Catalog as _;
+use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -127,7 +129,8 @@ impl SignalRouter {
                         Entry::Occupied(mut waiting) => waiting.get_mut().push_back(job),
                         Entry::Vacant(idle) => {
                             idle.insert(VecDeque::new());
-                            tokio::spawn(self.clone().run_lane(lane, job));
+                            drop(lanes);
+                            self.ask_first(queue, lane, job, customer.key);
                         }
                     }
                     return Ok(());
@@ -146,26 +149,70 @@ impl SignalRouter {
         })
     }
 
-    async fn run_lane(self: Arc<Self>, lane: u64, first: Job) {
+    /// Sends a signal to its first record. That is usually enough, and then no task is needed.
+    fn ask_first(
+        self: &Arc<Self>,
+        queue: &Arc<ForwardQueue>,
+        lane: u64,
+        mut job: Job,
+        sent: Identifier,
+    ) {
+        route::address_to_first(&job.route, &mut job.signal);
+        let record = CustomerKey {
+            hash: lane,
+            workspace: job.workspace.clone(),
+            key: if sent == job.route.first {
+                sent
+            } else {
+                job.route.first.clone()
+            },
+        };
+        let (router, signal, until) = (self.clone(), job.signal.clone(), job.until);
+        let responder = Responder::callback(move |reply| {
+            let (next, reply) = match route::is_final(&job.signal, &reply) {
+                true => (router.finish(lane, job, reply), None),
+                false => (Some(job), Some(reply)),
+            };
+            // Without a runtime the node is stopping, and dropping the job answers it.
+            if let Some(job) = next
+                && let Ok(runtime) = Handle::try_current()
+            {
+                runtime.spawn(router.run_lane(lane, job, reply));
+            }
+        });
+        if let Err(undelivered) = queue.submit(record, signal, responder, until) {
+            undelivered.responder.give(undelivered.reply);
+        }
+    }
+
+    /// Routes a lane's signals until it is empty. The first may already have a reply from its first record.
+    async fn run_lane(self: Arc<Self>, lane: u64, first: Job, mut first_reply: Option<Reply>) {
         let mut next = Some(first);
         while let Some(job) = next {
+            let is_timely = first_reply.is_some() || Instant::now() + RETRY_AFTER < job.until;
             let reply = match settings(&job.view, &job.workspace) {
-                Some(settings) if Instant::now() + RETRY_AFTER < job.until => {
-                    let mut router = Router::new(&*self, &job.workspace, job.until);
-                    router.send(settings, &job.route, job.signal).await
+                Some(settings) if is_timely => {
+                    let router = Router::new(&*self, &job.workspace, job.until);
+                    let mut router = router.after(first_reply.take());
+                    router.send(settings, &job.route, job.signal.clone()).await
                 }
                 _ => overloaded("overloaded_customer"),
             };
-            let returned;
-            (next, returned) = self.advance(lane, job.bytes, will_be_repeated(&reply));
-            job.responder.give(reply);
-            for job in returned {
-                job.responder.give(overloaded("overloaded_customer"));
-            }
-            if let Some(queue) = self.queue.upgrade() {
-                queue.notify_freed();
-            }
+            next = self.finish(lane, job, reply);
         }
+    }
+
+    /// Answers a signal, and returns the next one in its lane.
+    fn finish(&self, lane: u64, job: Job, reply: Reply) -> Option<Job> {
+        let (next, returned) = self.advance(lane, job.bytes, will_be_repeated(&reply));
+        job.responder.give(reply);
+        for job in returned {
+            job.responder.give(overloaded("overloaded_customer"));
+        }
+        if let Some(queue) = self.queue.upgrade() {
+            queue.notify_freed();
+        }
+        next
     }
 
     /// Releases a signal of this size. Takes the lane's next signal, or all of them if they must go back to their senders so as not to overtake.
