@@ -10,12 +10,9 @@ pub const IN_FLIGHT_NODE: usize = 8_192;
 pub const IN_FLIGHT_SHARD: usize = 1_024;
 /// Inputs under way for one customer.
 pub const IN_FLIGHT_CUSTOMER: usize = 64;
-/// Customers whose actors are awake in one node; beyond, the ones used longest ago are passivated. Most have one
-/// execution, so this is 50,000 actors, 8 KiB each.
+/// The customers that may be awake on one node. Beyond this, the least recently used are passivated. Most have one
+/// execution, whose actor takes about 8 KiB.
 pub const AWAKE_CUSTOMERS: usize = 25_000;
-// What it costs when customers are not awake, for each has two actors to start: the same streamed load took 0.61, 0.75 and 1.02 s of
-// CPU for 10,000 signals to 200, 10,000 and 100,000 customers.
-
 /// How long an actor may be idle.
 pub const IDLE: Duration = Duration::from_secs(30);
 /// Deadline of a call that names none.

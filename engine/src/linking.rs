@@ -1,7 +1,7 @@
 //! Merges customers across shards, so that one person with several identifiers is one customer.
 //!
 //! The [`record`] at an identifier's hash is a customer, frozen, or a pointer to another record. Merging A into B takes
-//! three decisions: A freezes, B adopts A's state, and A finishes by becoming a pointer. The customer actor decides these
+//! three decisions: A freezes, B adopts A's state, and A finishes by becoming a pointer. The customer decides these
 //! steps. A's scheduler drives the last two ([`owed`]), so any owner of A completes a merge. The node that receives a
 //! signal follows pointers and starts merges ([`route`]). `docs/decisions/0012-linking.md` explains the design.
 

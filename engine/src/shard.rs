@@ -1,9 +1,9 @@
 //! One shard on this node: its replicated [`state`], and the path of a decision from the [`proposer`] to [`apply`].
 
 // Three things keep a decision from being applied to another state than the one it was made on: it names the decision before
-// it (`apply`); its id names the leadership, term and node, in whose entries alone it counts (`machine`); and a customer's actor
-// waits for what the actor before it had decided (`pending`). With the last, simulated worlds do not notice when only the first
-// is missing, so `--bug sequence-number` takes away both.
+// it (`apply`); its id names the leadership, term and node, in whose entries alone it counts (`machine`); and a customer that wakes
+// waits for its earlier decisions (`pending`). With the last, simulations do not notice when only the first is missing, so
+// `--bug sequence-number` removes both.
 
 pub mod apply;
 pub mod buckets;

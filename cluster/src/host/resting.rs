@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 const BUSY_BYTES: u64 = 16 << 10;
 /// The number of idle checks after which a group is checkpointed, which frees its buffered history.
 const CHECKPOINT_AFTER: u32 = 10;
-/// The number of idle checks after which a group rests. By then, its customers' actors have stopped.
+/// The number of idle checks after which a group rests. By then, its customers have been passivated.
 const REST_AFTER: u32 = 36;
 
 #[derive(Debug, PartialEq, Eq)]

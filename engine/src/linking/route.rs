@@ -272,7 +272,7 @@ impl<'a> Router<'a> {
                     identifier: connecting.clone(),
                     owner: theirs.customer.key.clone(),
                     reason,
-                    // The customer's actor sets the time when it records the conflict.
+                    // The customer sets the time when it records the conflict.
                     at: Time(0),
                 });
                 break;

@@ -160,7 +160,6 @@ async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
 /// What came of some kills under one load.
 struct Series {
     kills: Vec<Kill>,
-    answered: usize,
     failed: usize,
 }
 
@@ -215,7 +214,6 @@ async fn series(
     ))?;
     Ok(Series {
         kills,
-        answered: books.acks.len(),
         failed: books.failed.len(),
     })
 }
