@@ -45,7 +45,8 @@ pub struct HostConfig {
     pub checkpoint_log_bytes: u64,
     /// A group's checkpoint starts when this much history waits; applying waits at twice as much. 32 MiB.
     pub checkpoint_waiting_bytes: u64,
-    /// A group's checkpoint starts this long after the last, if anything was applied since. 60 s.
+    /// A group's checkpoint is due this long after the last, if anything was applied since. Groups that are due together
+    /// take turns, which delays none by more than as long again. 60 s.
     pub checkpoint_every: Duration,
     /// The sum of log over all groups that a restart may have to replay; above it, the group with the most is
     /// checkpointed. 256 MiB.
@@ -434,6 +435,9 @@ impl Shared {
     fn look(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
         let mut sum = 0;
+        // Checkpoints that are due by time are spread over their interval. All at once, they would delay signals for seconds.
+        let looks = self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
+        let mut turns = (groups.len() as u128).div_ceil(looks.max(1));
         let mut largest: Option<(u64, &Group)> = None;
         for group in &groups {
             let bytes = group.replica().replay_bytes();
@@ -441,7 +445,12 @@ impl Shared {
             if largest.is_none_or(|(most, _)| bytes > most) {
                 largest = Some((bytes, group));
             }
-            if group.replica().is_due(self.cfg.checkpoint_every) {
+            let every = self
+                .cfg
+                .checkpoint_every
+                .saturating_mul(if turns > 0 { 1 } else { 2 });
+            if group.replica().is_due(every) {
+                turns = turns.saturating_sub(1);
                 self.ask(group);
             }
             group.campaign_if_whole();

@@ -7,6 +7,7 @@
 //! Groups with several voters communicate over a [`transport`], and a replica that is too far behind receives a
 //! snapshot.
 
+pub mod background;
 pub mod bugs;
 mod checkpoint;
 mod env;

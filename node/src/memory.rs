@@ -86,19 +86,43 @@ unsafe impl GlobalAlloc for MiMalloc {
 
 /// A worker looks at most this often.
 const EVERY: Duration = Duration::from_secs(5);
+/// Collecting stalls a worker for tens of milliseconds, so a busy node does it only this often.
+const WHILE_BUSY: Duration = Duration::from_secs(600);
+/// A node is busy if its workers together use more than this share of a core.
+const BUSY: f64 = 0.1;
+
+#[derive(Clone, Copy)]
+struct Look {
+    at: Instant,
+    /// How long all workers had been busy by then.
+    worked: Duration,
+    collected: Instant,
+}
 
 thread_local! {
-    static LOOKED: Cell<Option<Instant>> = const { Cell::new(None) };
+    static LAST: Cell<Option<Look>> = const { Cell::new(None) };
 }
 
 /// Called by a worker that has nothing to do: gives back what others freed of its memory.
 pub fn give_back() {
-    let now = Instant::now();
-    let due = |last: Option<Instant>| last.is_none_or(|last| now - last >= EVERY);
-    if LOOKED.with(|looked| due(looked.get())) {
-        LOOKED.with(|looked| looked.set(Some(now)));
+    let (at, last) = (Instant::now(), LAST.get());
+    if last.is_some_and(|last| at - last.at < EVERY) {
+        return;
+    }
+    let metrics = tokio::runtime::Handle::current().metrics();
+    let workers = 0..metrics.num_workers();
+    let worked: Duration = workers.map(|n| metrics.worker_total_busy_duration(n)).sum();
+    let is_busy = |last: &Look| worked.saturating_sub(last.worked) > (at - last.at).mul_f64(BUSY);
+    let postponed = last.filter(|last| is_busy(last) && at - last.collected < WHILE_BUSY);
+    let collected = postponed.map_or(at, |last| last.collected);
+    LAST.set(Some(Look {
+        at,
+        worked,
+        collected,
+    }));
+    if postponed.is_none() {
         collect();
-        // only workers get here, and they last as long as the process
+        // Only workers get here, and they last as long as the process.
         thread_cache::open();
     }
 }

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 /// Commit marks of a log that has become idle are written after this long.
 const MARKS_EVERY: Duration = Duration::from_millis(250);
 /// How often it is looked which checkpoints are due by time.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// After a failed checkpoint, the next one waits this long: the disk needs a moment, or an operator.
 const AFTER_FAILURE: Duration = Duration::from_millis(500);
 

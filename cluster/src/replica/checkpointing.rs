@@ -1,7 +1,9 @@
 //! Writes a replica's checkpoints and offers the latest one as a snapshot.
 
 use super::{HANGS_AFTER, Replica, shown};
+use crate::background;
 use crate::checkpoint::{self, CheckpointStore, Pins};
+use crate::env::Executor;
 use crate::error::{CheckpointError, panic_text};
 use crate::format::{self, Cover, Covering, Manifest};
 use crate::id::GroupId;
@@ -95,8 +97,14 @@ impl Replica {
         last: Option<Manifest>,
     ) -> Result<Manifest, CheckpointError> {
         let (store, group, pins) = (self.store.clone(), self.group, self.pins.clone());
+        let executor = self.executor.clone();
         self.on_store("the checkpoint", move || {
-            write_cut(&*store, &pins, group, cover, last, cut)
+            let write = || write_cut(&*store, &pins, group, cover, last, cut);
+            match executor {
+                Executor::Threads => background::run(write)
+                    .map_err(|e| CheckpointError::Machine(format!("cannot start a thread: {e}")))?,
+                Executor::Tasks { .. } => write(),
+            }
         })
         .await
     }

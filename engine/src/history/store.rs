@@ -10,10 +10,11 @@ use super::engine::{Db, Memory, Rows, Space};
 use super::fault::{Damaged, Faults, listed, opening};
 use super::take::ShardWriter;
 use super::waiting::Batch;
+use fjall::config::PartitioningPolicy;
 use fjall::{Database, KeyspaceCreateOptions};
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_cluster::Failure;
+use sojourn_cluster::{Failure, background};
 use sojourn_proto::stored;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
@@ -59,7 +60,13 @@ const CACHE_BYTES: u64 = 16 << 20;
 const MEMTABLE_BYTES: u64 = 8 << 20;
 
 pub(super) fn options() -> KeyspaceCreateOptions {
-    KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES)
+    // Below level 0, filters and indexes are read in small parts. A large table's whole filter does not fit in the cache, so
+    // every lookup would read megabytes.
+    let in_parts = || PartitioningPolicy::new([false, true]);
+    KeyspaceCreateOptions::default()
+        .max_memtable_size(MEMTABLE_BYTES)
+        .filter_block_partitioning_policy(in_parts())
+        .index_block_partitioning_policy(in_parts())
 }
 
 /// For what is mostly names and data, which repeat from one customer to the next: compressed from the first table on, in blocks
@@ -91,12 +98,13 @@ impl Store {
         let listed = listed(dir)?;
         // the journal is synced by us, once a checkpoint
         let db = faults.reading("opening it", || {
-            Database::builder(dir)
+            let builder = Database::builder(dir)
                 .cache_size(CACHE_BYTES)
                 .worker_threads(1)
                 .manual_journal_persist(true)
-                .max_journaling_size(JOURNAL_BYTES)
-                .open()
+                .max_journaling_size(JOURNAL_BYTES);
+            // The thread that flushes and compacts inherits its priority from the one that opens the database.
+            background::run(|| builder.open()).map_err(fjall::Error::Io)?
         })?;
         Store::over(Db::Fjall(db), faults, listed)
     }

@@ -202,3 +202,37 @@ fn a_store_at_rest_empties_its_write_buffers_and_loses_nothing() {
     let records = read(folder.path()).expect("reads").records;
     assert_eq!(records.len() as u64, u64::from(SHARDS) * CUSTOMERS * rounds);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn looking_up_a_new_id_does_not_read_a_whole_filter() {
+    const LOOKUPS: u64 = 100;
+    let bytes_read = || -> u64 {
+        let io = std::fs::read_to_string("/proc/thread-self/io").expect("this thread's counters");
+        let read = io.lines().find_map(|line| line.strip_prefix("rchar: "));
+        read.and_then(|n| n.parse().ok()).expect("a count of bytes")
+    };
+    let per_lookup = |options: fn() -> fjall::KeyspaceCreateOptions| -> fjall::Result<u64> {
+        let dir = tempfile::tempdir()?;
+        // Without a cache, this small table's filter is read as a large table's would be.
+        let db = fjall::Database::builder(dir.path()).cache_size(0).open()?;
+        let receipts = db.keyspace("receipts", options)?;
+        for half in [0, 2] {
+            let mut batch = db.batch();
+            for n in 0..25_000_u64 {
+                batch.insert(&receipts, (4 * n + half).to_be_bytes(), [0; 12]);
+            }
+            batch.commit()?;
+            receipts.rotate_memtable_and_wait()?;
+        }
+        receipts.major_compact()?;
+        let before = bytes_read();
+        for n in 0..LOOKUPS {
+            assert_eq!(receipts.get((1_000 * n + 1).to_be_bytes())?, None);
+        }
+        Ok((bytes_read() - before) / LOOKUPS)
+    };
+    let whole = per_lookup(fjall::KeyspaceCreateOptions::default).expect("a store");
+    let ours = per_lookup(super::store::options).expect("a store");
+    assert!(ours * 5 < whole, "{ours} bytes per lookup, against {whole}");
+}
