@@ -142,7 +142,7 @@ pub async fn run(
     context: Arc<ShardContext>,
     customers: Arc<ActiveCustomers>,
     (runner, board): (Arc<dyn ActionRunner>, Arc<WorkBoard>),
-    mut applied: mpsc::UnboundedReceiver<AppliedDecision>,
+    mut applied: mpsc::UnboundedReceiver<Vec<AppliedDecision>>,
     mut let_go: mpsc::UnboundedReceiver<LetGo>,
 ) {
     let mut catalog = context.decides_with();
@@ -186,12 +186,12 @@ pub async fn run(
         let turn = turns::next(scheduler.wanted_turn());
         tokio::select! {
             permit = turn => scheduler.turns.begin(permit),
-            n = applied.recv_many(&mut batch, 1_024) => {
+            n = applied.recv_many(&mut batch, 16) => {
                 if n == 0 {
                     return;
                 }
-                for decision in batch.drain(..) {
-                    scheduler.look(decision.hash);
+                for decision in batch.drain(..).flatten() {
+                    scheduler.changed(decision.hash, decision.due);
                 }
             }
             Some(let_go) = let_go.recv() => match let_go {
@@ -243,10 +243,12 @@ impl Scheduler {
 
     /// Looks up again when something of a bucket is due.
     fn look(&mut self, hash: u64) {
-        let due = {
-            let state = self.context.state.lock();
-            state.buckets.get(&hash).and_then(|slot| slot.next_due())
-        };
+        let due = self.context.state.lock().next_due(hash);
+        self.changed(hash, due);
+    }
+
+    /// Notes that a bucket has changed, and when something of it is due now.
+    fn changed(&mut self, hash: u64, due: Option<Time>) {
         // work that was settled or is owed no more leaves the board
         let due = match self.board.has(hash) || self.postponed.contains(&hash) {
             true => Some(self.context.env.clock.now()),

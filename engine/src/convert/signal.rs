@@ -142,7 +142,10 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     if !wrong.is_empty() {
         return Err(wrong);
     }
-    sent.identifiers = signal.identifiers.iter().map(identifier_to).collect();
+    for (sent, normalised) in sent.identifiers.iter_mut().zip(&signal.identifiers) {
+        sent.name.clone_from(&normalised.name);
+        sent.value.clone_from(&normalised.value);
+    }
     let content = content(&sent);
     Ok(Checked {
         signal,

@@ -48,8 +48,8 @@ pub struct ShardMachine {
     pub history: Arc<Store>,
     /// What this process proposed and waits for.
     pub pending: Arc<Pending>,
-    /// Receives every decision with its verdict, while this node owns the shard.
-    pub actions: Mutex<Option<mpsc::UnboundedSender<AppliedDecision>>>,
+    /// Receives the decisions of each entry, while this node owns the shard.
+    pub actions: Mutex<Option<mpsc::UnboundedSender<Vec<AppliedDecision>>>>,
     /// Receives every applied decision, while there are watchers.
     pub watchers: broadcast::Sender<WatchedDecision>,
     /// The catalog position that the shard has applied.
@@ -161,6 +161,7 @@ impl ShardMachine {
         let mine = self.pending.take_entry(&entry);
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
+        let mut applied = Vec::with_capacity(entry.decisions.len());
         {
             let mut state = self.state.lock();
             for (sub, bytes) in entry.decisions.iter().enumerate() {
@@ -181,6 +182,10 @@ impl ShardMachine {
                     state.ignored += 1;
                     Verdict::Ignored
                 };
+                applied.push(AppliedDecision {
+                    hash: decision.hash,
+                    due: state.next_due(decision.hash),
+                });
                 verdicts.push((decision, verdict));
             }
             for audited in &entry.audit {
@@ -202,17 +207,12 @@ impl ShardMachine {
         if mine.is_some() {
             rows.iter().for_each(audit::log);
         }
-        let actions = self.actions.lock().clone();
+        if let Some(actions) = &*self.actions.lock() {
+            // The scheduler may have stopped.
+            let _ = actions.send(applied);
+        }
         for (decision, verdict) in verdicts {
             self.pending.resolve(self.shard, &decision, verdict);
-            if let Some(actions) = &actions {
-                // the scheduler may have stopped: then it need not know
-                let _ = actions.send(AppliedDecision {
-                    id: decision.id,
-                    hash: decision.hash,
-                    verdict,
-                });
-            }
             if matches!(verdict, Verdict::Applied { .. }) && self.watchers.receiver_count() > 0 {
                 let _ = self.watchers.send(WatchedDecision {
                     shard: self.shard,

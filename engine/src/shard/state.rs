@@ -3,9 +3,7 @@
 
 use super::buckets::Buckets;
 use super::census::Census;
-use super::customer::{
-    Bucket, CustomerState, DecisionId, Slot, chain_of, customer_of, pack, unpack,
-};
+use super::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
 use super::journal::Journals;
 use super::traces::Traces;
 use crate::batch::list::Lists;
@@ -126,6 +124,11 @@ impl ShardState {
         };
         self.opened.insert(hash, opened);
         Ok(Look::Here(bucket))
+    }
+
+    /// When something of a hash's customers is due next.
+    pub fn next_due(&self, hash: u64) -> Option<Time> {
+        self.buckets.get(&hash).and_then(Slot::next_due)
     }
 
     /// The customers of a hash, if they are in memory.
@@ -291,13 +294,11 @@ pub enum Verdict {
     Ignored,
 }
 
-/// A decision was applied: what the owner's scheduler and the watchers receive.
-#[derive(Clone, Debug)]
+/// Tells the owner's scheduler that a decision concerned a customer.
+#[derive(Clone, Copy, Debug)]
 pub struct AppliedDecision {
-    /// Which.
-    pub id: DecisionId,
     /// The customer's hash.
     pub hash: u64,
-    /// What became of it.
-    pub verdict: Verdict,
+    /// When something of the customer is due after the decision.
+    pub due: Option<Time>,
 }

@@ -9,7 +9,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 /// Timers of one turn.
-const TIMERS: usize = 6;
+const TIMERS: usize = 48;
 /// A turn that takes longer is over: a shard that nobody answers does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 
