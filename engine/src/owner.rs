@@ -55,7 +55,7 @@ pub struct Shard {
     runner: Arc<dyn ActionRunner>,
     catalog: watch::Receiver<Arc<View>>,
     supervisor: ActorCell,
-    shards: usize,
+    awake: usize,
     may_own: watch::Receiver<bool>,
     deadline: Duration,
     open: watch::Sender<bool>,
@@ -89,8 +89,8 @@ pub struct Parts {
     pub runner: Arc<dyn ActionRunner>,
     /// The root of the supervision tree.
     pub supervisor: ActorCell,
-    /// How many shards there are.
-    pub shards: usize,
+    /// How many of its customers may stay awake.
+    pub awake: usize,
     /// Whether this node may own anything now: not while its clock cannot be trusted.
     pub may_own: watch::Receiver<bool>,
     /// The cluster's feature level.
@@ -115,7 +115,7 @@ impl Shard {
             runner: parts.runner,
             catalog: parts.catalog,
             supervisor: parts.supervisor,
-            shards: parts.shards,
+            awake: parts.awake,
             may_own: parts.may_own,
             deadline: parts.deadline,
             open: watch::channel(false).0,
@@ -230,7 +230,7 @@ impl Shard {
         let (again_tx, mut again) = mpsc::unbounded_channel::<(DecisionId, Request)>();
         let (actions_tx, actions) = mpsc::unbounded_channel();
         let (reopened_tx, reopened) = mpsc::unbounded_channel();
-        let keep = (limits::AWAKE_CUSTOMERS / self.shards.max(1)).max(1);
+        let keep = self.awake.max(1);
         let args = ShardArgs {
             customers: self.customers.clone(),
             context: self.context.clone(),

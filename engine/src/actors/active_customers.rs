@@ -5,13 +5,13 @@
 use super::customer::AwakeCustomer;
 use super::session::Session;
 use crate::bugs::{self, Bug};
-use crate::hashing::HashMap;
 use crate::request::{
     CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
 };
 use crate::shard::customer::DecisionId;
+use foldhash::fast::FixedState;
 use parking_lot::Mutex;
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::task::Waker;
 use std::time::Duration;
@@ -49,9 +49,10 @@ pub struct ActiveCustomers {
 #[derive(Default)]
 struct Inner {
     session: Option<Arc<Session>>,
-    customers: HashMap<CustomerKey, Row>,
+    /// Its order decides which requests go back first, so simulations need it to be the same in every run.
+    customers: HashMap<CustomerKey, Row, FixedState>,
     /// Customers that had requests in flight when their pending state was discarded.
-    left: HashMap<CustomerKey, Arc<InFlight>>,
+    left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
     /// The turns that the loop has not started yet.
     ready: Vec<Turn>,
     /// Set while the loop waits for turns.

@@ -9,6 +9,7 @@ mod spares;
 pub use spares::ExecutionActors;
 
 use crate::request::Input;
+use crate::shard::apply::panic_text;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
@@ -18,6 +19,7 @@ use sojourn_journey::event::Event;
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::migration::{Filled, Versions};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -42,8 +44,8 @@ pub struct Decide {
     pub target: Option<Box<MigrationTarget>>,
     /// The signal is for others: only the customer record changed.
     pub touched: bool,
-    /// Where the part goes.
-    pub reply: oneshot::Sender<Result<Decided, Refusal>>,
+    /// Receives the part, or `None` if deciding it panicked. It is dropped only if the actor is stopped.
+    pub reply: oneshot::Sender<Option<Result<Decided, Refusal>>>,
 }
 
 /// The version that an execution is migrated to.
@@ -95,7 +97,7 @@ impl Actor for ExecutionActor {
         if let Some(woken) = wakes_with {
             *state = woken;
         }
-        let answer = match state.as_ref().filter(|_| touched) {
+        let decide = || match state.as_ref().filter(|_| touched) {
             Some(state) => step(&compiled, state, &customer, decide::Input::Customer, moment),
             None if touched => Ok(evolved(None, Vec::new())),
             None => decide_part(
@@ -108,11 +110,18 @@ impl Actor for ExecutionActor {
                 target,
             ),
         };
+        let answer = match catch_unwind(AssertUnwindSafe(decide)) {
+            Ok(answer) => answer,
+            Err(panic) => {
+                let _ = reply.send(None);
+                return Err(panic_text(panic.as_ref()).into());
+            }
+        };
         if let Ok(decided) = &answer {
             state.clone_from(&decided.after);
         }
         // the customer may have stopped meanwhile: then the part is not needed
-        let _ = reply.send(answer);
+        let _ = reply.send(Some(answer));
         Ok(())
     }
 

@@ -96,7 +96,10 @@ impl Actor for ShardActor {
         myself: ActorRef<Tick>,
         args: ShardArgs,
     ) -> Result<ShardArgs, ActorProcessingErr> {
-        myself.send_interval(PASSIVATE_EVERY, || Tick);
+        // Shards that started together would otherwise always tick together, and delay signals on every core at once.
+        let every =
+            PASSIVATE_EVERY - Duration::from_millis(20) * u32::from(args.context.shard % 16);
+        myself.send_interval(every, || Tick);
         Ok(args)
     }
 

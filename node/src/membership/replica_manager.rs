@@ -364,7 +364,7 @@ impl ReplicaManager {
             catalog: self.catalog.watch(),
             runner: self.actions.clone(),
             supervisor: self.supervisor.clone(),
-            shards: usize::from(layout.shards()),
+            awake: sojourn_engine::limits::AWAKE_CUSTOMERS / usize::from(layout.shards()).max(1),
             may_own: self.may_own.clone(),
             level: self.catalog.level().clone(),
             deadline: crate::limits::DEADLINE,

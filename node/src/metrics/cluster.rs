@@ -28,7 +28,7 @@ fn node(scrape: &mut Scrape, api: &ApiContext) {
     let may_own = *api.membership.may_own.borrow();
     scrape.add(&[], &[
         ("sojourn_customers", "Customers in this node's replicas", sum(|s| s.context.state.lock().customers)),
-        ("sojourn_customers_active", "Customers with an actor on this node", sum(|s| s.customers.count() as u64)),
+        ("sojourn_customers_active", "Customers that are awake on this node", sum(|s| s.customers.count() as u64)),
         ("sojourn_customers_evicted", "Inactive customers evicted from memory", sum(|s| s.context.state.lock().evicted)),
         ("sojourn_signals_in_flight", "Inputs being decided or replicated", sum(|s| s.customers.in_flight().count() as u64)),
         ("sojourn_signals_forwarding", "Signals waiting for a shard's owner or its response", api.queue.count() as u64),

@@ -185,7 +185,12 @@ impl NodeShards {
             catalog: self.catalog.subscribe(),
             runner: Arc::new(outside),
             supervisor: self.root.clone(),
-            shards: usize::try_from(self.common.shards).unwrap_or(1),
+            // Every other node passivates all the time, so that customers wake and actors are reused during faults.
+            awake: if machine.interceptor.node.is_multiple_of(2) {
+                2
+            } else {
+                1_000
+            },
             may_own: self.may_own.subscribe(),
             level: ClusterLevel::fixed(NEWEST_LEVEL),
             deadline: self.common.deadline,

@@ -128,7 +128,7 @@ impl AwakeCustomer {
         let _ = self.executions[place].1.cast(decide);
         let run = key.run;
         match rx.await {
-            Ok(Ok(Decided { events, after })) => {
+            Ok(Some(Ok(Decided { events, after }))) => {
                 if let Some(allowance) = allowance {
                     let is_move = |event: &&Event| matches!(event.what, EventKind::Moved { .. });
                     let moves = events.iter().filter(is_move).count();
@@ -148,9 +148,10 @@ impl AwakeCustomer {
                 };
                 Ok((part, after))
             }
-            Ok(Err(undelivered)) => Err(Reply::Refused(undelivered.text)),
-            Err(_) if self.session.executions.are_stopping() => Err(Reply::NotOwner),
-            Err(_) => {
+            Ok(Some(Err(refusal))) => Err(Reply::Refused(refusal.text)),
+            // The leadership is ending.
+            Err(_) => Err(Reply::NotOwner),
+            Ok(None) => {
                 self.executions.swap_remove(place);
                 Ok(incident(
                     key,

@@ -3,7 +3,7 @@
 
 use super::{Decide, ExecutionActor};
 use parking_lot::Mutex;
-use ractor::{Actor, ActorCell, ActorRef, ActorStatus};
+use ractor::{Actor, ActorCell, ActorRef};
 
 /// The source of one leadership's execution actors.
 pub struct ExecutionActors {
@@ -42,13 +42,5 @@ impl ExecutionActors {
         for actor in spares {
             actor.stop(None);
         }
-    }
-
-    /// Whether the supervisor is stopping, and so killing its actors.
-    pub fn are_stopping(&self) -> bool {
-        !matches!(
-            self.supervisor.get_status(),
-            ActorStatus::Starting | ActorStatus::Running
-        )
     }
 }
