@@ -9,7 +9,6 @@ use sojourn_chaos_tests::load::Load;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
-use sojourn_client::wire::ExecutionFilter;
 use std::time::{Duration, Instant};
 
 const JOURNEY: &str = r#"
@@ -45,13 +44,9 @@ pub struct Args {
     pub cluster: crate::Cluster,
 }
 
+/// How many timers have not fired. A report reads counters, whereas a count would scan every execution.
 async fn waiting(client: &Client) -> Result<u64> {
-    let filter = ExecutionFilter {
-        journeys: vec!["due".into()],
-        stages: vec!["waits".into()],
-        ..ExecutionFilter::default()
-    };
-    Ok(client.count(filter, false).await?.count)
+    Ok(client.report("due", None).await?.active)
 }
 
 fn after(seconds: u64) -> Result<(String, Duration)> {

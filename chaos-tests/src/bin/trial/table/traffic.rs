@@ -53,18 +53,21 @@ pub(super) async fn timers(args: &Args, page: &mut Page) -> Result<()> {
     let burst = timers::Args {
         timers: 100_000,
         rate: 200.0,
-        making: 35,
+        making: 30,
         cluster: args.cluster,
     };
-    let (mut seconds, mut p99) = (Vec::new(), Vec::new());
+    let (mut seconds, mut p50, mut p99) = (Vec::new(), Vec::new(), Vec::new());
     for setup in args.builds() {
         let server = Server::start(setup).await?;
         let fired = timers::together(&server.client()?, &burst).await?;
         seconds.push(fired.took.as_secs_f64());
+        p50.push(fired.latency.0.div_duration_f64(fired.calm.0));
         p99.push(fired.latency.1.as_secs_f64() * 1e3);
     }
     let what = "100000 timers due together: seconds until all have fired";
     page.row(what, &seconds, Target::RatioAtMost(0.25))?;
+    let what = "The same, p50 of signals meanwhile, as a multiple of its usual value";
+    page.row(what, &p50, Target::AtMost(2.0))?;
     page.row(
         "The same, p99 of signals meanwhile in ms",
         &p99,
