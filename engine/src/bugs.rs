@@ -23,8 +23,6 @@ pub enum Bug {
     ListWithoutPause,
     /// A batch relies on receipts alone to recognise a repeated command, although a merge leaves them behind.
     IgnoredBatchMarks,
-    /// A customer takes the newest of its waiting requests first.
-    NewestFirst,
 }
 
 #[cfg(feature = "put-back")]

@@ -4,7 +4,6 @@
 
 use super::customer::AwakeCustomer;
 use super::session::Session;
-use crate::bugs::{self, Bug};
 use crate::request::{
     CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
 };
@@ -288,7 +287,6 @@ impl ActiveCustomers {
             customer = AwakeCustomer::new(customer.key().clone(), session.clone());
         }
         let next = match &mut row.state {
-            State::Busy(waiting) if bugs::has(Bug::NewestFirst) => waiting.pop_back(),
             State::Busy(waiting) => waiting.pop_front(),
             State::Idle(_) | State::Stale(_) => None,
         };

@@ -110,8 +110,6 @@ enum Bug {
     ListWithoutPause,
     /// A batch recognises a repeated command only by its receipt, which a merge leaves behind
     IgnoredBatchMarks,
-    /// A customer takes the newest of its waiting requests first
-    NewestFirst,
 }
 
 /// Puts back what is to be put back; says whether anything is.
@@ -132,7 +130,6 @@ fn put_back(args: &Args) -> bool {
         Some(Bug::BackupWithoutPause) => shard::put_back(shard::Bug::BackupWithoutPause),
         Some(Bug::ListWithoutPause) => shard::put_back(shard::Bug::ListWithoutPause),
         Some(Bug::IgnoredBatchMarks) => shard::put_back(shard::Bug::IgnoredBatchMarks),
-        Some(Bug::NewestFirst) => shard::put_back(shard::Bug::NewestFirst),
         None => return false,
     }
     true
