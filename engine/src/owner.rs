@@ -1,6 +1,7 @@
 //! A shard's replica on this node and its leadership, which starts when the group grants ownership and ends as soon as
 //! ownership is lost.
 
+mod inner_wakes;
 mod retention;
 
 use crate::actions::attempt::ActionRunner;
@@ -307,7 +308,7 @@ impl Shard {
         parts.push(Box::pin(crate::batch::runner::run(&self)));
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));
-        parts.next().await;
+        inner_wakes::absorb(parts.next()).await;
     }
 
     /// After the last `at` of the shard, so never one that an earlier leadership used for decisions that were applied;
