@@ -54,7 +54,7 @@ fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
         losses: 1_000,
         backups: 500,
         merges: 0,
-        ..Plan::of_shards(4)
+        ..Plan::of_shards(7)
     })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
@@ -67,7 +67,7 @@ fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
 #[test]
 fn merges_lose_and_duplicate_nothing() -> Result<()> {
     let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
-    for seed in [2, 3] {
+    for seed in [2, 3, 9] {
         let ended = world::run(&Plan {
             merges: 30,
             batches: 0,
@@ -95,12 +95,12 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
     let ended = world::run(&Plan {
         merges: 30,
         batches: 400,
-        ..Plan::of_shards(2)
+        ..Plan::of_shards(3)
     })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
         ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed 2 --of shards --set merges=30 --set batches=400 --verbose"
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed 3 --of shards --set merges=30 --set batches=400 --verbose"
     );
     Ok(())
 }
