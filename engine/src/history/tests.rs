@@ -217,15 +217,20 @@ fn looking_up_a_new_id_does_not_read_a_whole_filter() {
         // Without a cache, this small table's filter is read as a large table's would be.
         let db = fjall::Database::builder(dir.path()).cache_size(0).open()?;
         let receipts = db.keyspace("receipts", options)?;
-        for half in [0, 2] {
+        // The first table moves to the last level, and the next four are merged into it.
+        for table in 0..5 {
             let mut batch = db.batch();
-            for n in 0..25_000_u64 {
-                batch.insert(&receipts, (4 * n + half).to_be_bytes(), [0; 12]);
+            for n in 0..10_000_u64 {
+                batch.insert(&receipts, (10 * n + 2 * table).to_be_bytes(), [0; 12]);
             }
             batch.commit()?;
             receipts.rotate_memtable_and_wait()?;
+            let begun = std::time::Instant::now();
+            while table % 4 == 0 && receipts.l0_table_count() > 0 {
+                assert!(begun.elapsed().as_secs() < 60, "no compaction");
+                std::thread::sleep(std::time::Duration::from_millis(10));
+            }
         }
-        receipts.major_compact()?;
         let before = bytes_read();
         for n in 0..LOOKUPS {
             assert_eq!(receipts.get((1_000 * n + 1).to_be_bytes())?, None);
