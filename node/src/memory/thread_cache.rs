@@ -11,8 +11,8 @@ use std::ptr::null_mut;
 const STEP: usize = 16;
 /// Blocks of up to 1 KiB are kept.
 const CLASSES: usize = 64;
-/// Blocks of each size: a thread holds 4 MiB at most.
-const DEPTH: usize = 127;
+/// Blocks of each size: a thread holds 1 MiB at most.
+const DEPTH: usize = 31;
 
 struct Stack {
     len: Cell<usize>,
