@@ -25,8 +25,11 @@ const PAGE: usize = 256;
 const IN_FLIGHT: usize = 32;
 /// A page holds about this much time's worth of commands, so that progress shows at low rates.
 const PAGE_TIME: Duration = Duration::from_secs(1);
-/// Commands that are due within this time are sent together, and so share a log entry.
-const TICK: Duration = Duration::from_millis(40);
+/// Commands that are due within this time are sent together. They then share a log entry, which costs a cluster several
+/// times as much as a command does.
+const TICK: Duration = Duration::from_millis(250);
+/// The most commands that are sent together, because a signal for the same shard waits behind them.
+const GROUP: u32 = 16;
 /// How much lost time is made up for by sending faster.
 const CATCH_UP: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
@@ -118,21 +121,32 @@ impl Schedule {
     fn new(shard: u16, batch: &CatalogBatch, list: &List) -> Schedule {
         let seconds = batch.total() as f64 / f64::from(batch.rate.max(1));
         let interval = Duration::from_secs_f64(seconds / list.total().max(1) as f64);
-        // Multiples of the golden ratio spread any number of shards evenly, so that they do not all send at once.
-        let phase = (f64::from(shard) * 0.618_034).fract();
-        Schedule {
+        let mut schedule = Schedule {
             rate: batch.rate,
             interval,
-            next: Instant::now() + interval.max(TICK).mul_f64(phase),
-        }
+            next: Instant::now(),
+        };
+        // Multiples of the golden ratio spread any number of shards evenly, so that they do not all send at once.
+        let phase = (f64::from(shard) * 0.618_034).fract();
+        schedule.next += (interval * schedule.group()).mul_f64(phase);
+        schedule
     }
 
-    /// The times at which to send the commands of the next page.
+    /// How many commands are due within a time, but at least one.
+    fn count(&self, time: Duration) -> u32 {
+        (time.div_duration_f64(self.interval) as u32).max(1)
+    }
+
+    fn group(&self) -> u32 {
+        self.count(TICK).min(GROUP)
+    }
+
+    /// The times at which to send the commands of the next page, which consists of whole groups.
     fn next_page(&mut self) -> Vec<Instant> {
         let late = self.next.elapsed().saturating_sub(CATCH_UP);
         let start = self.next + late;
-        let count = |time: Duration| (time.div_duration_f64(self.interval) as u32).max(1);
-        let (size, group) = (count(PAGE_TIME).min(PAGE as u32), count(TICK));
+        let group = self.group();
+        let size = self.count(PAGE_TIME).min(PAGE as u32) / group * group;
         self.next = start + self.interval * size;
         let times = (0..size).map(|n| start + self.interval * (n - n % group));
         times.collect()
@@ -266,4 +280,28 @@ async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc
         undelivered.responder.give(undelivered.reply);
     }
     reply.await.unwrap_or(Reply::NotOwner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn commands_go_in_full_groups_and_keep_the_rate() {
+        for (per_second, group) in [(0.2, 1), (5.0, 1), (62.5, 15), (700.0, 16), (6_250.0, 16)] {
+            let (start, interval) = (Instant::now(), Duration::from_secs_f64(1.0 / per_second));
+            let mut schedule = Schedule {
+                rate: 1,
+                interval,
+                next: start,
+            };
+            let pages = [schedule.next_page(), schedule.next_page()];
+            assert!(pages.iter().all(|page| (1..=PAGE).contains(&page.len())));
+            let times = pages.concat();
+            for (sent, together) in (0..).step_by(group).zip(times.chunk_by(|a, b| a == b)) {
+                assert_eq!(together.len(), group, "{per_second} per second");
+                assert_eq!(together[0] - start, interval * sent);
+            }
+        }
+    }
 }
