@@ -127,18 +127,18 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         keep: false,
     };
     let ticks = Load::start(client.clone(), plan);
-    // The first part lets the entry actions settle.
-    tokio::time::sleep(scenario.quiet / 2).await;
-    let quiet_from = Instant::now();
-    tokio::time::sleep(scenario.quiet).await;
-
-    let (begun, is_done) = (Instant::now(), AtomicBool::new(false));
+    let is_done = AtomicBool::new(false);
     let migrated = async {
+        // The first part lets the entry actions settle.
+        tokio::time::sleep(scenario.quiet / 2).await;
+        let quiet_from = Instant::now();
+        tokio::time::sleep(scenario.quiet).await;
+        let begun = Instant::now();
         let times = migrate(cluster, &client, scenario).await;
         is_done.store(true, Ordering::Relaxed);
-        times
+        times.map(|(killed, ended)| [quiet_from, begun, killed, ended])
     };
-    // These signals race with the migrations of their own executions.
+    // These signals race with the migrations of their own executions. They start early, so that the load is the same throughout.
     let pinged = async {
         let mut sent = 0;
         while !is_done.load(Ordering::Relaxed) {
@@ -148,7 +148,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         }
         anyhow::Ok(sent)
     };
-    let ((killed, ended), pings) = tokio::try_join!(migrated, pinged)?;
+    let ([quiet_from, begun, killed, ended], pings) = tokio::try_join!(migrated, pinged)?;
     cluster.whole(3).await?;
     let timings = Timings {
         duration: ended - begun,
