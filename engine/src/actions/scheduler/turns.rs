@@ -1,6 +1,5 @@
-//! When thousands of timers are due together, the shards of a node take turns: each fires some, and waits until they are decided.
-//! So signals, which somebody waits for, never stand behind more than that. Some at once go into one entry of the log, which costs
-//! less than one each.
+//! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
+//! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry.
 
 use super::Scheduler;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 /// Timers of one turn.
-const TIMERS: usize = 48;
+const TIMERS: usize = 80;
 /// A turn that takes longer is over: a shard that nobody answers does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 
