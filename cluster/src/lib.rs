@@ -35,6 +35,7 @@ mod types;
 mod wire;
 
 pub use checkpoint::sled_store::SetAside;
+pub use checkpoint::sled_store::inspect::stored_chunks;
 pub use checkpoint::{CheckpointStore, EachChunk, StoreFault};
 pub use env::{Env, Executor};
 pub use error::{CheckpointError, Failure, ForgetError, OpenError, ProposeError};

@@ -1,7 +1,9 @@
 //! Searches a data directory for words, including in data that is compressed or has been deleted but not overwritten.
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use sojourn_chaos_tests::process::mishaps::copy_folder;
+use sojourn_cluster::stored_chunks;
+use sojourn_engine::history::Store;
 use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -61,7 +63,7 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
 /// Searches the directory of a stopped node for `words`, and for `chunks` of an earlier search.
 ///
 /// Every file is read as it is, which also finds words in LZ4 blocks, because those store the first occurrence of any
-/// text literally. The zstd frames of the checkpoints are decompressed, and both stores are read through their libraries.
+/// text literally. The zstd frames of the checkpoints are decompressed, and both stores are read row by row.
 pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings> {
     let (mut found, mut paths) = (Findings::default(), Vec::new());
     files(dir, &mut paths)?;
@@ -86,26 +88,10 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     for store in ["history", "checkpoints"] {
         copy_folder(&dir.join(store), &scratch.path().join(store))?;
     }
-    let history = fjall::Database::builder(scratch.path().join("history")).open()?;
-    for name in history.list_keyspace_names() {
-        for row in history.keyspace(&name, Default::default)?.iter() {
-            if contains(&row.value()?, words) {
-                found.places.insert("history".to_owned());
-            }
-        }
+    if Store::open(&scratch.path().join("history"))?.has_value(|value| contains(value, words))? {
+        found.places.insert("history".to_owned());
     }
-    let mut stored: Vec<Vec<u8>> = Vec::new();
-    for row in sled::open(scratch.path().join("checkpoints"))?
-        .open_tree("chunks")?
-        .iter()
-    {
-        let (key, piece) = row?;
-        match stored.last_mut() {
-            // The keys of a chunk's later pieces end with their number.
-            Some(chunk) if key.len() == 24 => chunk.extend_from_slice(&piece),
-            _ => stored.push(piece.to_vec()),
-        }
-    }
+    let stored = stored_chunks(&scratch.path().join("checkpoints")).map_err(|e| anyhow!(e.what))?;
     for chunk in stored {
         if contains(&chunk, words) || contains(&decompressed(&chunk[9..]), words) {
             found.places.insert("checkpoints".to_owned());

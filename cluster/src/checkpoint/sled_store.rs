@@ -3,6 +3,7 @@
 //! It uses only sequential keys and packed values, because one key per execution takes a hundred times the memory. It
 //! flushes only on request. Every call is guarded, because sled panics on some kinds of damage.
 
+pub(crate) mod inspect;
 mod rewrite;
 
 use super::{CheckpointStore, EachChunk, StoreFault};

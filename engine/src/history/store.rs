@@ -109,6 +109,23 @@ impl Store {
         Store::over(Db::Fjall(db), faults, listed)
     }
 
+    /// Whether any row of any keyspace has a value that `matches`, to check what is left on a disk.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub fn has_value(&self, matches: impl Fn(&[u8]) -> bool) -> Result<bool, Damaged> {
+        self.faults.reading("searching it", || {
+            for name in self.db.names() {
+                for row in self.db.space(&name, options)?.iter() {
+                    if matches(&row?.1) {
+                        return Ok(true);
+                    }
+                }
+            }
+            Ok(false)
+        })
+    }
+
     /// Gives back the write buffers that a load has left behind. It takes two calls, as the shards of a node make them one after
     /// another: fjall frees a flushed memtable only when it begins the next flush (3.1, `Keyspace::inner_rotate_memtable`).
     ///
