@@ -1,6 +1,11 @@
 //! JSON output for protobuf messages. Fields keep their protobuf names, times are RFC 3339, enums are strings and
 //! absent fields are omitted. Scripts depend on it, so add fields but never change them.
 
+#[cfg(test)]
+pub(crate) mod completeness;
+#[cfg(test)]
+mod tests;
+
 use super::show;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -32,7 +37,7 @@ fn position(position: Option<&v1::Position>) -> Value {
     )
 }
 
-/// A value of a fact or variable. Bytes are hexadecimal, times RFC 3339, lengths of time seconds with an `s`.
+/// The value of a fact or variable. Bytes are hexadecimal, times are RFC 3339, and durations are seconds followed by `s`.
 pub(super) fn value(value: Option<&v1::Value>) -> Value {
     use v1::value::Kind as K;
     match value.and_then(|v| v.kind.as_ref()) {

@@ -59,7 +59,7 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "joined_at": since(info.joined_at), "reachable": node.reachable, "why": word(&node.why),
         "unreachable_since": since(node.unreachable_since), "owns": node.owns, "replicas": node.replicas,
         "clock_offset_us": node.clock_offset_us, "version": word(&node.program), "disk_free": number(node.disk_free),
-        "relay": node.relay.as_ref().map(relay),
+        "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay),
         "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
     })
 }
@@ -85,7 +85,7 @@ pub(super) fn shard(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Valu
     json!({
         "shard": shard.shard, "owner": number(shard.owner), "term": shard.term, "layout": shard.layout,
         "voters": shard.voters, "learners": shard.learners, "replicas": replicas,
-        "troubles": text::troubles(status, shard),
+        "replicas_differ": shard.replicas_differ, "troubles": text::troubles(status, shard),
     })
 }
 
@@ -150,3 +150,6 @@ pub(super) fn verify(answer: &v1::VerifyResponse) -> Value {
         .collect();
     json!({ "equal": answer.equal, "shards": shards })
 }
+
+#[cfg(test)]
+mod tests;

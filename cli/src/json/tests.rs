@@ -1,0 +1,49 @@
+use super::completeness::omitted;
+use super::*;
+
+#[test]
+fn only_the_listed_fields_are_omitted() {
+    let omitted = [
+        omitted(command),
+        omitted(count),
+        omitted(customer),
+        omitted(endpoint),
+        omitted(found_customer),
+        omitted(journey),
+        omitted(no_match),
+        omitted(problem),
+        omitted(timeline_entry),
+        omitted(unmatched),
+        omitted(why),
+    ];
+    let omitted: std::collections::BTreeSet<_> = omitted.into_iter().flatten().collect();
+    let expected = [
+        // The output shows these in another way: as an error, as `state.disabled`, by leaving the journey out, and as null.
+        "CommandResponse.content_differs",
+        "Endpoint.disabled",
+        "JourneyInfo.deleted",
+        "Value.null",
+        // These would make the outputs for an unchanged object differ.
+        "Endpoint.put_at",
+        "GetCustomerResponse.age_ms",
+        "GetCustomerResponse.position",
+        "StageCount.longest",
+        "StageCount.times",
+        // These are available only through the API.
+        "Action.fingerprint",
+        "Event.Ended.stage",
+        "Event.Fact.occurred",
+        "Event.Migrated.notes",
+        "Event.Migrated.overdue",
+        "Event.Migrated.patterns",
+        "Event.Migrated.stalled",
+        "Event.Refused.type",
+        "IdentifierLink.backfill",
+        "Signal.history",
+        "Signal.schema_version",
+        "Signal.traceparent",
+        "Timer.behind",
+        "Timer.replay_at",
+    ];
+    assert_eq!(omitted, expected.map(String::from).into());
+}
