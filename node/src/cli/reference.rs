@@ -119,7 +119,14 @@ fn list<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
 fn item(arg: &Arg) -> String {
     let help = arg.get_long_help().or(arg.get_help());
     let help = help.map(ToString::to_string).unwrap_or_default();
-    let help = help.replace("\n\n", " ");
+    // The first paragraph is a summary, which has no full stop.
+    let help = match help.split_once("\n\n") {
+        Some((summary, rest)) => {
+            let summary = summary.trim_end_matches('.');
+            format!("{summary}. {}", rest.replace("\n\n", " "))
+        }
+        None => help,
+    };
     // A default that clap cannot know is written at the end of the help text.
     let (help, described) = match help.split_once(" [default") {
         Some((help, rest)) => (help, rest.trim_end_matches(']')),
