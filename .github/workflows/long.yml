@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, build, package, deny, simulations, bugs, chaos, trials]
+        part: [tests, build, package, deny, advisories, openapi, simulations, bugs, chaos, trials]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
