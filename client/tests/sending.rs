@@ -154,9 +154,13 @@ async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
 
 #[tokio::test]
 async fn overload_to_the_end_of_the_deadline_is_an_error_and_nothing_happened() {
-    let world = World::new(|_, _| Fault::Overload);
+    // No attempt may be in flight at the deadline, because its outcome would be unknown.
+    let world = World::new(|number, _| match number {
+        ..2 => Fault::Overload,
+        _ => Fault::LongOverload,
+    });
     let server = Server::start(&world);
-    let client = client(&server, Duration::from_millis(300)).await;
+    let client = client(&server, Duration::from_secs(2)).await;
     let error = client
         .send(signal("ada", "1"))
         .await

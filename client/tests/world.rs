@@ -28,6 +28,8 @@ pub enum Fault {
     None,
     /// It is not applied: overloaded.
     Overload,
+    /// The same, and the client is asked to wait for a minute.
+    LongOverload,
     /// It is not applied, and the stream ends.
     BreakBefore,
     /// It is applied, and the stream ends without an answer.
@@ -115,6 +117,10 @@ impl World {
             Fault::Overload => (
                 fault,
                 error(tonic::Code::ResourceExhausted, "overloaded_shard", 5),
+            ),
+            Fault::LongOverload => (
+                fault,
+                error(tonic::Code::ResourceExhausted, "overloaded_shard", 60_000),
             ),
             Fault::Invalid => (fault, error(tonic::Code::InvalidArgument, "field", 0)),
             Fault::BreakBefore => (fault, None),
