@@ -32,8 +32,12 @@ impl Provider {
             .arg(REDIRECT_URL)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
+            // Node would make a shared stderr non-blocking, and the test harness then fails to print a long report.
+            .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()?;
+        let mut errors = process.stderr.take().context("no stderr")?;
+        tokio::spawn(async move { tokio::io::copy(&mut errors, &mut tokio::io::stderr()).await });
         let mut lines = BufReader::new(process.stdout.as_mut().context("no output")?).lines();
         let issuer = lines
             .next_line()
