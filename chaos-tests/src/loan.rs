@@ -343,7 +343,7 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
         "the moves are {flows:?}, the table gives {:?}",
         expected.flows
     );
-    for (stage, stays) in &expected.stays {
+    for (stage, stays) in expected.path_stays() {
         let sum: i64 = stays.iter().sum();
         let dwell = &found["dwell_until_next"][stage];
         let near = dwell["sum"]

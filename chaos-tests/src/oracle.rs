@@ -168,6 +168,20 @@ impl Expected {
             .collect()
     }
 
+    /// How long the completed visits lasted in a stage path, by stage. There, a move is never earlier than the one before
+    /// it, so that a path's stays add up to its duration.
+    pub fn path_stays(&self) -> BTreeMap<&str, Vec<i64>> {
+        let mut all: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+        for stays in self.applications.values() {
+            let mut latest = i64::MIN;
+            for ((stage, entered), (_, left)) in stays.iter().zip(&stays[1..]) {
+                latest = latest.max(*entered);
+                all.entry(stage).or_default().push((left - latest).max(0));
+            }
+        }
+        all
+    }
+
     /// Mean of completed visits in seconds.
     pub fn mean(&self, stage: &str) -> Option<f64> {
         let stays = self.stays.get(stage).filter(|s| !s.is_empty())?;
