@@ -6,6 +6,7 @@ use crate::folder::write_durably;
 use crate::forward::context::CallContext;
 use crate::limits;
 use crate::node_error::NodeError;
+use sojourn_cluster::NodeId;
 use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::access::{AccessState, EVERYWHERE, SUPER_ADMIN};
 use sojourn_engine::catalog::Catalog;
@@ -87,10 +88,11 @@ fn add_administrator(
 ///
 /// # Errors
 /// The first token is invalid, or the catalog cannot be changed.
-pub async fn apply(catalog: &Catalog, config: &Config) -> Result<(), NodeError> {
+pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(), NodeError> {
     let (state, marker) = (catalog.state(), config.data.dir.join(MARKER));
+    // A node that joins replays the catalog, and may have got only as far as when the founder was alone.
     let is_alone = state.cluster.present().count() == 1
-        && catalog.group().members().voters.len() == 1
+        && catalog.group().members().voters.iter().eq([&me])
         && Feature::AccessControl.is_available_at(catalog.level().get());
     if is_alone && !state.access.guarded {
         let mut change = AccessChange {

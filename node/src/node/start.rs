@@ -292,7 +292,7 @@ impl Startup<'_> {
             noted.map_err(|error| folder.not_written(&error))?;
         }
         search.know(catalog.clone()).await?;
-        crate::access::first_start::apply(&catalog, config).await?;
+        crate::access::first_start::apply(&catalog, config, folder.node).await?;
         Ok((search, catalog))
     }
 
