@@ -9,7 +9,7 @@ use crate::node_error::NodeError;
 use sojourn_cluster::transport::dial::Dialer;
 use sojourn_cluster::transport::peers::PeerConfig;
 use sojourn_cluster::transport::tls::PeerTls;
-use sojourn_cluster::{GroupId, Host, OpenError, Role};
+use sojourn_cluster::{GroupId, Host, NodeId, OpenError, Role};
 use sojourn_engine::catalog::{Catalog, CatalogMachine};
 use sojourn_engine::history::Store;
 use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
@@ -19,12 +19,12 @@ use sojourn_proto::{stored, v1};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::watch::{self, error::RecvError};
 use tonic::transport::Channel;
 
 /// The newest format that this version writes.
 const FORMAT: u32 = 1;
-/// A catalog that is not there by then is waited for no longer: a node whose peers are away starts too.
+/// How long a starting node waits for the catalog.
 const CATALOG_WITHIN: Duration = Duration::from_secs(60);
 
 /// Where others reach this node, and what it is called.
@@ -153,10 +153,10 @@ pub fn seeds(config: &Config) -> Result<Seeds, NodeError> {
     config.cluster.join.iter().map(connection).collect()
 }
 
-/// Opens the catalog; answers when it is known here what cluster this is.
+/// Opens the catalog, and waits until it is recent enough to serve requests from.
 ///
 /// # Errors
-/// It cannot be opened, or none of the others gives it in time.
+/// It cannot be opened, or no other node sends it in time.
 pub async fn open_catalog(
     host: &Host,
     folder: &Folder,
@@ -197,7 +197,8 @@ pub async fn open_catalog(
     } else {
         group.members()
     };
-    if members.voters.iter().eq([&folder.node]) {
+    let is_only_voter = members.voters.iter().eq([&folder.node]);
+    if is_only_voter {
         let mut role = group.role();
         let owner = role.wait_for(|r| matches!(r, Role::Owner { .. } | Role::Closed { .. }));
         match owner.await {
@@ -231,18 +232,31 @@ pub async fn open_catalog(
         }
         store_level_of_only_node(&catalog, folder).await?;
     }
-    let mut cluster = catalog.cluster();
-    let there = cluster.wait_for(|cluster| cluster.layout.is_some());
-    match tokio::time::timeout(CATALOG_WITHIN, there).await {
-        Ok(Ok(_)) => {}
-        _ => {
-            return Err(NodeError::Other(format!(
-                "no node sent the catalog within {} s; check that the other nodes are running and can reach this one",
-                CATALOG_WITHIN.as_secs()
-            )));
-        }
+    // A node that has no peers has applied its whole log by now.
+    let was_guarded = !is_only_voter && rules::was_guarded(config);
+    let replayed = replayed(&catalog, folder.node, was_guarded);
+    match tokio::time::timeout(CATALOG_WITHIN, replayed).await {
+        Ok(Ok(())) => Ok(catalog),
+        _ => Err(NodeError::Other(format!(
+            "no node sent the catalog within {} s; check that the other nodes are running and can reach this one",
+            CATALOG_WITHIN.as_secs()
+        ))),
     }
-    Ok(catalog)
+}
+
+/// Waits until the catalog includes this node, and has access control if the node has seen it enabled before.
+///
+/// A node replays the catalog when it joins, and after a crash. If it served requests meanwhile, it would check them
+/// against the past, when the cluster was still open or a revoked token was still valid.
+async fn replayed(catalog: &Catalog, me: NodeId, was_guarded: bool) -> Result<(), RecvError> {
+    let (mut cluster, mut access) = (catalog.cluster(), catalog.watch_access());
+    cluster
+        .wait_for(|cluster| cluster.layout.is_some() && cluster.last_node >= me)
+        .await?;
+    access
+        .wait_for(|access| access.guarded || !was_guarded)
+        .await?;
+    Ok(())
 }
 
 /// Stores the folder's feature level in a cluster of one node. This is how a new cluster gets its level.

@@ -2,6 +2,7 @@
 //! checked. One binary for all of them; the seed of what is random is printed, and `SOJOURN_SEED` sets it.
 
 mod access_cluster;
+mod access_replay;
 mod access_rules;
 mod access_tokens;
 mod actions;

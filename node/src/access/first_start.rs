@@ -90,7 +90,6 @@ fn add_administrator(
 /// The first token is invalid, or the catalog cannot be changed.
 pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(), NodeError> {
     let (state, marker) = (catalog.state(), config.data.dir.join(MARKER));
-    // A node that joins replays the catalog, and may have got only as far as when the founder was alone.
     let is_alone = state.cluster.present().count() == 1
         && catalog.group().members().voters.iter().eq([&me])
         && Feature::AccessControl.is_available_at(catalog.level().get());

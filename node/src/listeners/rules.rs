@@ -72,7 +72,12 @@ pub fn enforce(obstacles: &[String]) -> Result<(), String> {
 
 /// Returns whether the cluster is known to be guarded without opening its catalog.
 pub fn is_known_guarded(config: &Config) -> bool {
-    config.access.enabled || config.data.dir.join(MARKER).exists()
+    config.access.enabled || was_guarded(config)
+}
+
+/// Returns whether this node has seen access control enabled, which cannot be undone.
+pub fn was_guarded(config: &Config) -> bool {
+    config.data.dir.join(MARKER).exists()
 }
 
 /// Applies the rules, and returns the warnings for an open cluster.
