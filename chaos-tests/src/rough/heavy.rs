@@ -175,16 +175,7 @@ impl Nemesis {
         Ok((what, came))
     }
 
-    /// Asks `sojourn repair`, which reads all of a stopped node's history, whether any of it is damaged.
-    async fn has_damaged_history(&self, place: usize) -> Result<bool> {
-        let node = self.cluster.node(place);
-        let data = node.data().display().to_string();
-        let output = node.run(["repair", "--data", &data, "--json"]).await?;
-        Ok(crate::cli::json(&output)?["history"]["damage"].is_string())
-    }
-
-    /// Damages a file. The node must refuse to start and say why, or start with the right state. A node does not read all
-    /// of its history when it starts, so one whose damage only `sojourn repair` finds is replaced, as the manual advises.
+    /// A damaged file: the node refuses to start and says why, or comes up right.
     async fn damage(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         if draw.how.is_multiple_of(2) {
@@ -195,8 +186,6 @@ impl Nemesis {
         let data = self.cluster.node(place).data();
         let damaged = damage(&data, draw)?;
         let what = format!("{}: {damaged}", self.named(place));
-        let needs_replacing =
-            damaged.starts_with("history/") && self.has_damaged_history(place).await?;
         let since = self.cluster.stderr_length(place);
         self.cluster.begin_again(place)?;
         let ended = match self.cluster.serves_or_ended(place).await? {
@@ -219,11 +208,6 @@ impl Nemesis {
                             .await;
                     }
                     self.cluster.verify().await?;
-                    if needs_replacing {
-                        self.cluster.kill(place)?;
-                        let came = "came up, but `repair` had found the damage, and was replaced";
-                        return self.replace(place, what, came).await;
-                    }
                     return Ok((what, "came up right".into()));
                 }
                 Some(self.cluster.ended(place).await?)
