@@ -1,7 +1,7 @@
 //! A node that is still replaying the catalog must not check requests against an outdated access state.
 
 use crate::guarded::{http, new_token};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -60,6 +60,14 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_crashes_as_access_is_enabled_does_not_come_back_open() -> Result<()> {
+    // The window is a few milliseconds long, so a single kill often misses it.
+    for _ in 0..5 {
+        crash_as_access_is_enabled().await?;
+    }
+    Ok(())
+}
+
+async fn crash_as_access_is_enabled() -> Result<()> {
     let mut founder = Server::start(Setup::default()).await?;
     let mut follower = Server::start(joining(&founder)).await?;
     let open = founder.client()?;
@@ -69,15 +77,20 @@ async fn a_node_that_crashes_as_access_is_enabled_does_not_come_back_open() -> R
         Ok(report.filter(|report| report.obstacles.is_empty()))
     })
     .await?;
-    open.enable_access(false, "test").await?;
-    // The follower has applied the change, but its log records commits only a moment later.
+    // The follower's log records a commit a moment after it is applied, and before the request returns. The kill must
+    // come in between.
+    let enabling = tokio::spawn(async move { open.enable_access(false, "test").await });
     let marker = follower.data().join("rules");
-    until("the follower is guarded", WHOLE, async || {
-        Ok(marker.exists().then_some(()))
-    })
-    .await?;
+    let guarded = async {
+        while !marker.exists() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    let guarded = tokio::time::timeout(WHOLE, guarded).await;
+    guarded.context("the follower never enabled access control")?;
     follower.kill()?;
     founder.kill()?;
+    enabling.abort();
 
     follower.launch()?;
     // Without the founder, it either knows that the cluster is guarded or keeps waiting.
