@@ -349,3 +349,39 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    let root = guarded.admin()?;
+    for workspace in ["acme", "globex"] {
+        guarded.workspace(workspace).await?;
+        let token = guarded::new_token(&root.with_workspace(workspace), "shop", "admin").await?;
+        let shop = guarded.client(&token)?.with_workspace(workspace);
+        shop.put_view("mine", "/paths", 0, "").await?;
+    }
+    let by_actor = async |workspace: &str, actor: &str| {
+        let filter = AuditFilter {
+            actor: actor.to_owned(),
+            ..Default::default()
+        };
+        let request = ListAuditRequest {
+            workspace: workspace.to_owned(),
+            filter: Some(filter),
+            ..Default::default()
+        };
+        read(&root, request).await
+    };
+    let found = by_actor("globex", "Shop").await?;
+    ensure!(
+        found.len() == 1 && found[0].operation == "Views.Put",
+        "{found:#?}"
+    );
+    ensure!(!by_actor("globex", "root").await?.is_empty());
+    says(
+        &format!("{:?}", by_actor("default", "shop").await),
+        "no person or service account has this name",
+    )?;
+    let choice = format!("{} (in globex)", found[0].principal);
+    says(&format!("{:?}", by_actor("*", "shop").await), &choice)
+}

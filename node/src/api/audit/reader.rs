@@ -14,7 +14,7 @@ use prost::Message;
 use sojourn_engine::access::{AccessState, EVERYWHERE};
 use sojourn_engine::audit::{USER, pseudonym_text, query};
 use sojourn_proto::cluster::{ReadChainRequest, ReadChainResponse};
-use sojourn_proto::stored::{AuditCursor, AuditPosition};
+use sojourn_proto::stored::{AuditCursor, AuditPosition, Principal};
 use sojourn_proto::v1::{AuditFilter, AuditRow};
 use std::sync::Arc;
 use tonic::Status;
@@ -84,15 +84,11 @@ impl Reader {
         }
         let access = &state.access;
         if !filter.actor.is_empty() && filter.actor.parse::<u64>().is_err() {
-            let account = access.account(place, &filter.actor).map(|found| found.id);
-            let id = account.or_else(|| named(access, &filter.actor, false));
-            let why = "no person or service account has this name; select a deleted one by its ID";
-            filter.actor = id
-                .ok_or_else(|| errors::invalid_field("filter.actor", why))?
-                .to_string();
+            filter.actor = actor(access, place, &filter.actor)?.to_string();
         }
-        if let Some(person) = named(access, &filter.object, true) {
-            filter.object = person.to_string();
+        let person = named(access, &filter.object).find(|p| p.account.is_none());
+        if let Some(person) = person {
+            filter.object = person.id.to_string();
         }
         Ok(Reader {
             api: api.clone(),
@@ -228,14 +224,36 @@ impl Reader {
     }
 }
 
-/// The ID of the principal with this name.
-fn named(access: &AccessState, name: &str, only_people: bool) -> Option<u64> {
-    let mut candidates = access
+fn named<'a>(access: &'a AccessState, name: &'a str) -> impl Iterator<Item = &'a Arc<Principal>> {
+    access
         .principals()
-        .filter(|p| !only_people || p.account.is_none());
-    candidates
-        .find(|p| p.name.eq_ignore_ascii_case(name))
-        .map(|p| p.id)
+        .filter(move |p| p.name.eq_ignore_ascii_case(name))
+}
+
+/// The ID of the only principal with this name, leaving out the service accounts of other workspaces.
+fn actor(access: &AccessState, place: &str, name: &str) -> Result<u64, Status> {
+    let acts_here = |home: &str| place == EVERYWHERE || home == EVERYWHERE || home == place;
+    let found: Vec<_> = named(access, name)
+        .filter(|p| p.account.as_ref().is_none_or(|a| acts_here(&a.workspace)))
+        .collect();
+    let why = match found.as_slice() {
+        [only] => return Ok(only.id),
+        [] => {
+            "no person or service account has this name; select a deleted one by its ID".to_owned()
+        }
+        several => {
+            let describe = |p: &&Arc<Principal>| match &p.account {
+                Some(account) => format!("{} (in {})", p.id, account.workspace),
+                None => format!("{} (a person)", p.id),
+            };
+            let choices: Vec<String> = several.iter().map(describe).collect();
+            format!(
+                "this name is ambiguous; use one of these IDs: {}",
+                choices.join(", ")
+            )
+        }
+    };
+    Err(errors::invalid_field("filter.actor", why))
 }
 
 fn with_names(access: &AccessState, mut row: AuditRow) -> AuditRow {
