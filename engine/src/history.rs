@@ -20,6 +20,7 @@ pub mod take;
 mod tests;
 #[cfg(test)]
 mod transfer_tests;
+pub mod verify;
 pub mod waiting;
 
 use sojourn_journey::time::{Span, Time};

@@ -10,6 +10,7 @@ pub mod changes;
 pub mod disk;
 pub mod divergence;
 pub mod executor;
+pub mod history_check;
 pub mod join;
 pub mod leader_balancer;
 pub mod level;
@@ -29,6 +30,7 @@ use sojourn_cluster::{GroupId, Host, NodeId, Role};
 use sojourn_engine::actions::attempt::ActionContext;
 use sojourn_engine::catalog::Catalog;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use topology::Topology;
@@ -59,6 +61,8 @@ pub struct ClusterContext {
     pub listeners: Arc<crate::listeners::Listeners>,
     /// The room on its disk.
     pub disk: disk::Disk,
+    /// How many times it has verified all of its history files.
+    pub history_checks: AtomicU64,
     /// Which processes are the other nodes, and where.
     pub search: Arc<crate::identity::search::Search>,
     /// Why the last planned backup of this node failed.
@@ -97,7 +101,17 @@ impl ClusterContext {
 
     /// Whether this node takes ownership, and keeps it where another could have it.
     pub fn wants_to_own(&self) -> bool {
-        !self.stopping.is_cancelled() && *self.may_own.borrow() && !self.disk.is_short()
+        !self.stopping.is_cancelled() && self.is_fit_to_own()
+    }
+
+    /// Whether this node's clock, disk and history are all in order.
+    pub fn is_fit_to_own(&self) -> bool {
+        *self.may_own.borrow() && !self.disk.is_short() && self.history_damage().is_none()
+    }
+
+    /// The damage that this node has found in its history.
+    pub fn history_damage(&self) -> Option<&str> {
+        self.catalog.history().damage()
     }
 
     /// Whether this node owns the catalog.

@@ -1,6 +1,6 @@
 //! What only the rough runs need: starts that are not waited for, and what has ended by itself.
 
-use super::{Cluster, LEAVE};
+use super::{Cluster, LEAVE, WHOLE};
 use crate::faults::Faults;
 use crate::wait::until;
 use anyhow::{Context, Result};
@@ -45,6 +45,41 @@ impl Cluster {
     /// When it ends before, or is not in time.
     pub async fn there(&mut self, place: usize) -> Result<()> {
         self.started(place).await
+    }
+
+    /// Waits until a node has verified its history files, and returns the damage that it reports.
+    ///
+    /// # Errors
+    /// When it does not respond, or does not finish in time.
+    pub async fn history_damage(&self, place: usize) -> Result<Option<String>> {
+        until("the history is verified", WHOLE, async || {
+            let (_, metrics) = self.node(place).http("/metrics").await?;
+            Ok(metrics
+                .contains("\nsojourn_history_checks_total 1\n")
+                .then_some(()))
+        })
+        .await?;
+        let mut nodes = self.status(place).await?.nodes.into_iter();
+        let own = nodes.find(|node| {
+            node.info
+                .as_ref()
+                .is_some_and(|info| info.id == self.id(place))
+        });
+        let damage = own.context("the node does not list itself")?.history_damage;
+        Ok((!damage.is_empty()).then_some(damage))
+    }
+
+    /// Waits until other nodes own all shards.
+    ///
+    /// # Errors
+    /// When the node keeps one.
+    pub async fn owns_nothing(&self, place: usize) -> Result<()> {
+        until("the node has handed over its shards", WHOLE, async || {
+            let owners = self.owners().await?;
+            let elsewhere = |owner: &Option<usize>| owner.is_some_and(|owner| owner != place);
+            Ok(owners.iter().all(elsewhere).then_some(()))
+        })
+        .await
     }
 
     /// Whether a node's process, which was started, goes on.

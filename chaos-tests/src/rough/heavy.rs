@@ -175,7 +175,7 @@ impl Nemesis {
         Ok((what, came))
     }
 
-    /// A damaged file: the node refuses to start and says why, or comes up right.
+    /// A damaged file: the node refuses to start and says why, reports the damage and hands over its shards, or comes up right.
     async fn damage(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         if draw.how.is_multiple_of(2) {
@@ -208,7 +208,17 @@ impl Nemesis {
                             .await;
                     }
                     self.cluster.verify().await?;
-                    return Ok((what, "came up right".into()));
+                    match self.reported_damage(place).await {
+                        Ok(None) => return Ok((what, "came up right".into())),
+                        Ok(Some(found)) => {
+                            self.cluster.kill(place)?;
+                            let came = format!("reported it, and was replaced: {found}");
+                            return self.replace(place, what, &came).await;
+                        }
+                        Err(error) if self.cluster.lives(place) => return Err(error),
+                        // A compaction has reached the damage in the meantime, and stopped the node.
+                        Err(_) => {}
+                    }
                 }
                 Some(self.cluster.ended(place).await?)
             }
@@ -223,6 +233,15 @@ impl Nemesis {
         }
         let came = format!("refused, and was replaced: {words}");
         self.replace(place, what, &came).await
+    }
+
+    /// The damage that a node reports once it has verified its history. Such a node must hand over its shards.
+    async fn reported_damage(&self, place: usize) -> Result<Option<String>> {
+        let found = self.cluster.history_damage(place).await?;
+        if found.is_some() {
+            self.cluster.owns_nothing(place).await?;
+        }
+        Ok(found)
     }
 
     /// A fresh node in the place of one that is gone for good.

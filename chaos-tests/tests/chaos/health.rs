@@ -10,7 +10,7 @@ use sojourn_chaos_tests::wait::until;
 use std::time::Duration;
 
 /// Waits until all four say so: the level, from 0 for well, and the kinds of problems.
-async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
+pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
     let mut text = String::new();
     let agree = until("all agree", WHOLE, async || {
         let (_, metrics) = node.http("/metrics").await?;
@@ -109,10 +109,7 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     let loading = load(client.clone(), "short");
     more(&loading, 48).await?;
     all_there_once(&client, "short", &loading.finish().await?).await?;
-    until("it owns nothing", WHOLE, async || {
-        Ok((!cluster.owners().await?.contains(&Some(1))).then_some(()))
-    })
-    .await?;
+    cluster.owns_nothing(1).await?;
     shorten(&mut cluster, 2).await?;
     reports(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
     until("signals are refused", WHOLE, async || {

@@ -41,6 +41,7 @@ mod exposure;
 mod failed;
 mod guarded;
 mod health;
+mod history_damage;
 mod history_import;
 mod hook_documents;
 mod hook_presets;

@@ -61,6 +61,7 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "clock_offset_us": node.clock_offset_us, "version": word(&node.program), "disk_free": number(node.disk_free),
         "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay),
         "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
+        "history_damage": word(&node.history_damage),
     })
 }
 

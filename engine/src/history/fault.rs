@@ -9,6 +9,7 @@ use std::fs::File;
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use tokio::sync::watch;
 
 /// The history cannot be read or written.
@@ -73,6 +74,8 @@ pub(super) struct Faults {
     dir: Option<PathBuf>,
     failed: watch::Sender<Option<Failure>>,
     corrupt: Mutex<Option<Damaged>>,
+    /// The first damage found in a table. Unlike `corrupt`, it does not stop writes.
+    damage: OnceLock<String>,
 }
 
 impl Faults {
@@ -81,6 +84,7 @@ impl Faults {
             dir: dir.map(Path::to_owned),
             failed: watch::channel(None).0,
             corrupt: Mutex::default(),
+            damage: OnceLock::new(),
         }
     }
 
@@ -95,6 +99,14 @@ impl Faults {
 
     pub(super) fn sound(&self) -> Result<(), Damaged> {
         self.corrupt.lock().clone().map_or(Ok(()), Err)
+    }
+
+    pub(super) fn found_damage(&self, what: String) {
+        self.damage.get_or_init(|| what);
+    }
+
+    pub(super) fn damage(&self) -> Option<&str> {
+        self.damage.get().map(String::as_str)
     }
 
     pub(super) fn damaged(&self, doing: &str, why: String) -> Damaged {
@@ -114,10 +126,16 @@ impl Faults {
     ) -> Result<T, Damaged> {
         match catch_unwind(AssertUnwindSafe(call)) {
             Ok(Ok(value)) => Ok(value),
-            Ok(Err(error)) => Err(Damaged {
-                kind: kind(&error),
-                ..self.damaged(doing, text(&error))
-            }),
+            Ok(Err(error)) => {
+                let damaged = Damaged {
+                    kind: kind(&error),
+                    ..self.damaged(doing, text(&error))
+                };
+                if is_table_damage(&error) {
+                    self.found_damage(damaged.what());
+                }
+                Err(damaged)
+            }
             Err(panic) => {
                 // one line: an assertion of fjall shows both sides below one another
                 let why = crate::shard::apply::panic_text(panic.as_ref())
@@ -165,7 +183,27 @@ const NEARLY_FULL: u64 = 1 << 20;
 fn text(error: &fjall::Error) -> String {
     match error {
         fjall::Error::Io(io) | fjall::Error::Storage(fjall::LsmError::Io(io)) => io.to_string(),
+        fjall::Error::Storage(fjall::LsmError::ChecksumMismatch { .. }) => {
+            "a block does not match its checksum".to_owned()
+        }
         other => other.to_string(),
+    }
+}
+
+/// Whether an error from reading a file means that its contents are lost.
+pub(super) fn is_damage(error: &std::io::Error) -> bool {
+    use std::io::ErrorKind as E;
+    matches!(
+        error.kind(),
+        E::InvalidData | E::UnexpectedEof | E::NotFound
+    ) || rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::IO)
+}
+
+fn is_table_damage(error: &fjall::Error) -> bool {
+    match error {
+        fjall::Error::Storage(fjall::LsmError::Io(io)) => is_damage(io),
+        fjall::Error::Storage(_) => true,
+        _ => false,
     }
 }
 

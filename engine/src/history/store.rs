@@ -372,7 +372,7 @@ impl Store {
         Ok(())
     }
 
-    /// Reads receipts and indexes through.
+    /// Reads all receipts and indexes, and verifies the checksum of every table file.
     ///
     /// # Errors
     /// Some cannot be read, or are none.
@@ -390,7 +390,7 @@ impl Store {
                 },
             )?;
         }
-        Ok(())
+        self.verify_tables()
     }
 
     /// The mark of the last checkpoint of a shard.

@@ -241,3 +241,53 @@ fn looking_up_a_new_id_does_not_read_a_whole_filter() {
     let ours = per_lookup(super::store::options).expect("a store");
     assert!(ours * 5 < whole, "{ours} bytes per lookup, against {whole}");
 }
+
+/// A store whose rows are all in tables.
+fn flushed(dir: &Path) -> Store {
+    let store = Store::open(dir).expect("opens");
+    write(&store, 1);
+    store.to_tables().expect("flushes");
+    store
+}
+
+#[test]
+fn verification_finds_any_damage_to_a_table() {
+    for how in ["gone", "half", "empty", "first", "middle", "last"] {
+        let folder = tempfile::tempdir().expect("a folder");
+        let store = flushed(folder.path());
+        store.verify_tables().expect("it is intact");
+        let table = folder.path().join("keyspaces/1/tables/0");
+        damage(&table, how);
+        store.verify_tables().expect_err(how);
+        let found = store.damage().expect("it is recorded");
+        assert!(found.starts_with(&table.display().to_string()), "{found}");
+        write(&store, 1_000);
+    }
+}
+
+#[test]
+fn a_failed_read_is_recorded_as_damage() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let store = flushed(folder.path());
+    damage(&folder.path().join("keyspaces/1/tables/0"), "often");
+    assert_eq!(store.damage(), None);
+    assert!(store.each_record(0, |_, _| Ok(())).is_err());
+    assert!(store.damage().is_some());
+}
+
+#[test]
+fn a_table_that_was_compacted_away_is_not_damage() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let store = flushed(folder.path());
+    let listed = store.table_files();
+    store.scrub().expect("rewrites the tables");
+    let mut gone = 0;
+    for file in &listed {
+        if let Err(error) = file.verify() {
+            store.verification_failed(file, error).expect("is expected");
+            gone += 1;
+        }
+    }
+    assert!(gone > 0);
+    store.verify_tables().expect("the new tables are intact");
+}

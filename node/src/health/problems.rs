@@ -19,6 +19,7 @@ enum Kind {
     LayoutDiffers,
     ReplicasDiffer,
     DiskShort,
+    HistoryDamaged,
     Certificate,
     RelayFailing,
     NodeWarning,
@@ -57,6 +58,7 @@ pub fn of(status: &ClusterStatus) -> Vec<HealthProblem> {
     of_cluster(status, &mut problems);
     for node in &status.nodes {
         of_node(node, status.at, &mut problems);
+        of_history(node, status, &mut problems);
     }
     of_shards(status, &mut problems);
     problems
@@ -149,6 +151,28 @@ fn of_cluster(status: &ClusterStatus, problems: &mut Problems) {
             "finish the upgrade; `sojourn cluster nodes` shows each node's version",
         );
     }
+}
+
+fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
+    let (id, damage) = (id(node), &node.history_damage);
+    if damage.is_empty() || !node.reachable {
+        return;
+    }
+    let mut its_shards = status
+        .shards
+        .iter()
+        .filter(|shard| shard.voters.contains(&id));
+    let advice = if its_shards.all(|shard| shard.voters.len() >= 3) {
+        format!(
+            "check its disk; while all other nodes are healthy, start it with an empty data directory, then run \
+             `sojourn cluster remove {id}`"
+        )
+    } else {
+        "check its disk, keep its data directory and restore a backup; there are too few replicas to replace the node"
+            .to_owned()
+    };
+    let text = format!("the history of node {id} is damaged: {damage}");
+    problems.add(Kind::HistoryDamaged, Degraded, text, advice);
 }
 
 fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {

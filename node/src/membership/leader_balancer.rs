@@ -24,7 +24,8 @@ pub async fn run(membership: Arc<ClusterContext>) {
     let mut may_own = membership.may_own.clone();
     loop {
         version.borrow_and_update();
-        if !*may_own.borrow_and_update() || membership.disk.is_short() {
+        may_own.mark_unchanged();
+        if !membership.is_fit_to_own() {
             leave(&membership, WITHIN).await;
         }
         left_alone.retain(|_, since| since.elapsed() < PAUSE);

@@ -104,6 +104,7 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
             .expires
             .map_or(0, |seconds| seconds.cast_signed().saturating_mul(1_000_000)),
         warnings,
+        history_damage: membership.history_damage().unwrap_or_default().to_owned(),
         relay: membership.actions.relay.as_ref().map(|relay| relay.state()),
     }
 }

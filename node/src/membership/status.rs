@@ -103,6 +103,9 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             disk_short: reported.is_some_and(|s| s.disk_short),
             certificate_until: reported.map_or(0, |s| s.certificate_until),
             warnings: reported.map(|s| s.warnings.clone()).unwrap_or_default(),
+            history_damage: reported
+                .map(|s| s.history_damage.clone())
+                .unwrap_or_default(),
             relay: reported.and_then(|s| s.relay.clone()),
             info: Some(node_to(node)),
             reachable: node.id == membership.me || heard.is_some_and(|h| h.why.is_none()),

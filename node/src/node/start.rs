@@ -26,7 +26,8 @@ use crate::membership::replica_manager::ReplicaManager;
 use crate::membership::shards::Shards;
 use crate::membership::topology::Topology;
 use crate::membership::{
-    ClusterContext, auto_rebalance, catalog_members, executor, leader_balancer, level, peer_status,
+    ClusterContext, auto_rebalance, catalog_members, executor, history_check, leader_balancer,
+    level, peer_status,
 };
 use crate::metrics::Metrics;
 use crate::people::first_administrator;
@@ -384,6 +385,7 @@ impl Startup<'_> {
             stopping: CancellationToken::new(),
             listeners: self.listeners.clone(),
             disk,
+            history_checks: Default::default(),
             search,
             actions,
             backup_failure: Mutex::default(),
@@ -565,6 +567,7 @@ impl Startup<'_> {
         self.tasks.spawn(watchdogs::watch_clock());
         self.tasks
             .spawn(disk::watch(membership.clone(), api.disk_full.clone()));
+        self.tasks.spawn(history_check::run(membership.clone()));
         self.tasks
             .spawn(crate::health::log_changes(membership.clone()));
         self.tasks.spawn(crate::alerts::run(api.clone()));
