@@ -14,6 +14,7 @@ mod transfer;
 pub use export::{Export, HeldCheckpoint};
 pub use members::{MemberError, Members};
 pub use role::Role;
+pub(crate) use serving::Ballots;
 pub use transfer::TransferError;
 
 use crate::bugs::{self, Bug};

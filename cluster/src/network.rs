@@ -2,6 +2,7 @@
 
 pub(crate) mod commit_notice;
 
+use crate::group::Ballots;
 use crate::id::{GroupId, NodeId};
 use crate::snapshot;
 use crate::transport::{FrameBody, Transport, TransportError};
@@ -35,6 +36,7 @@ pub(crate) struct Network {
     pub group: GroupId,
     pub transport: Arc<dyn Transport>,
     pub pace: snapshot::Pace,
+    pub ballots: Ballots,
 }
 
 /// An append is waited for this long, although openraft asks again after each interval of heartbeats.
@@ -240,7 +242,9 @@ impl RaftNetwork<TypeConfig> for Peer {
     ) -> Result<VoteResponse<NodeId>, AskError> {
         match self.ask(wire::vote(&rpc), &option).await? {
             FrameBody::VoteAnswer(answer) => {
-                wire::vote_answer_from(&answer).map_err(|why| self.odd(why))
+                let response = wire::vote_answer_from(&answer).map_err(|why| self.odd(why))?;
+                self.network.ballots.received(self.target, &response);
+                Ok(response)
             }
             _ => Err(self.odd("it sent the wrong kind of response to a vote request")),
         }

@@ -257,6 +257,44 @@ fn a_new_node_takes_the_place_of_a_voter() {
 }
 
 #[test]
+fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
+    world(async |world| {
+        // Node 4 has the shortest election timeout and wins ties. Node 3, the new voter, has the longest.
+        for id in [1, 2, 4] {
+            world.start(id, Part::Voter(vec![4, 1, 2])).await;
+        }
+        world.say("first").await;
+        // A leader that is cut off would keep its term.
+        if world.owner().await == 4 {
+            let moved = world.node(4).group.transfer_to(1, soon()).await;
+            moved.expect("transferred");
+        }
+        world.settled().await;
+        world.start(3, Part::Joins(4)).await;
+        for other in [1, 2, 3] {
+            world.wires.part(4, other, true);
+        }
+        let owner = world.owner_among(|id| id != 4).await;
+        let group = world.node(owner).group.clone();
+        group.add_learner(3, soon()).await.expect("added");
+        group.caught_up(3, soon()).await.expect("it catches up");
+        let voters = BTreeSet::from([owner, 3, 4]);
+        group.change_voters(voters, soon()).await.expect("changed");
+        drop(group);
+        world.kill(1).await;
+        world.kill(2).await;
+        until("node 4 is several terms ahead", || {
+            world.node(4).group.term() > world.node(3).group.term() + 2
+        })
+        .await;
+        world.wires.part(4, 3, false);
+        world.owner_among(|id| id == 3).await;
+        world.say("second").await;
+        world.agree().await;
+    });
+}
+
+#[test]
 fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
     world(async |world| {
         *world = World::with(forgetful()).await;

@@ -115,6 +115,16 @@ fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<()> {
+    let ended = world::run(&Plan::of(9773))?;
+    ensure!(
+        ended.verdict == Verdict::Clean,
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed 9773 --of lists --verbose"
+    );
+    Ok(())
+}
+
 fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
     let mut acknowledged = 0;
     for seed in seeds.iter().copied() {

@@ -12,8 +12,8 @@ use crate::wire::{self, refused};
 use openraft::raft::{AppendEntriesResponse, VoteResponse};
 use openraft::{ServerState, Snapshot};
 use sojourn_proto::cluster as proto;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -38,6 +38,31 @@ impl Drop for HeldBack {
     fn drop(&mut self) {
         self.inner.held_back.fetch_sub(1, Ordering::AcqRel);
         self.inner.campaign_if_whole();
+    }
+}
+
+/// Lets the network, which is created before its group, report the responses to the group's vote requests.
+#[derive(Clone, Default)]
+pub(crate) struct Ballots(Arc<OnceLock<Weak<GroupInner>>>);
+
+impl Ballots {
+    pub(crate) fn report_to(&self, group: &Group) {
+        self.0.get_or_init(|| Arc::downgrade(&group.inner));
+    }
+
+    /// Stands again at once if `voter` refused because it is itself a candidate, with a shorter log.
+    ///
+    /// A voter that has missed a membership change does not know this replica and never asks for its vote, so neither side
+    /// would notice otherwise. With the shorter election timeout, that voter would stay a term ahead forever.
+    pub(crate) fn received(&self, voter: NodeId, response: &VoteResponse<NodeId>) {
+        let Some(inner) = self.0.get().and_then(Weak::upgrade) else {
+            return;
+        };
+        let (group, vote) = (Group { inner }, response.vote);
+        let is_candidate = !vote.committed && vote.leader_id.node_id == voter;
+        if is_candidate && vote > group.vote() && response.last_log_id < group.inner.log.last() {
+            group.campaign_instead();
+        }
     }
 }
 

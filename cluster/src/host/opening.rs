@@ -2,7 +2,7 @@
 
 use super::{Host, Opening};
 use crate::error::OpenError;
-use crate::group::{Group, GroupSettings, Request, election_windows};
+use crate::group::{Ballots, Group, GroupSettings, Request, election_windows};
 use crate::id::{GroupId, NodeId};
 use crate::log::MetaKey;
 use crate::log::group::GroupLog;
@@ -153,7 +153,9 @@ impl Host {
         let mut config = raft_config(id, rank, &log).map_err(machine_error)?;
         // until it has listened
         config.enable_elect &= new;
+        let ballots = Ballots::default();
         let network = Network {
+            ballots: ballots.clone(),
             group: id,
             transport: shared.transport.clone(),
             pace: Pace {
@@ -184,7 +186,7 @@ impl Host {
                 election_windows::listens(rank)
             },
         };
-        Ok(Group::start(
+        let group = Group::start(
             id,
             raft,
             replica,
@@ -195,7 +197,9 @@ impl Host {
             settings,
             opened,
             shared.transport.clone(),
-        ))
+        );
+        ballots.report_to(&group);
+        Ok(group)
     }
 }
 
