@@ -32,6 +32,8 @@ use tokio::time::Instant;
 
 /// A step of the world, in microseconds: what one node sends reaches another one in the next at the earliest.
 const STEP: u64 = 5_000;
+/// How long before the liveness deadline a world starts checking at every step, in microseconds.
+const LAST_LOOKS: u64 = 3_000_000;
 /// What a client waits for an answer, at most.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 /// Lists in each group.
@@ -157,7 +159,7 @@ pub fn run(plan: &Plan) -> Result<Ended> {
     let until = world.now + plan.calm * 1_000;
     let quiet = world.now + plan.quiet * 1_000;
     let waits = loop {
-        if world.looks(quiet) {
+        if world.looks(quiet, until) {
             let waits = world.waits_for();
             if waits.is_empty() || world.now >= until {
                 break waits;
@@ -421,10 +423,12 @@ impl World {
         Ok(())
     }
 
-    /// Whether it is time to see what does not work yet. All of history is read for that in a world of shards: so not at
-    /// every step.
-    fn looks(&self, quiet: u64) -> bool {
-        self.common.is_none() || (self.now >= quiet && (self.now / STEP).is_multiple_of(20))
+    /// Whether to check liveness at this step. A world of shards reads all of its history to do so, and usually checks only
+    /// one step in twenty. The check needs a moment when no entry is in flight, which busy clients make rare, so near the
+    /// deadline every step is checked.
+    fn looks(&self, quiet: u64, until: u64) -> bool {
+        let is_sampled = (self.now / STEP).is_multiple_of(20) || self.now + LAST_LOOKS >= until;
+        self.common.is_none() || (self.now >= quiet && is_sampled)
     }
 
     /// What does not work yet, after the end of the faults.

@@ -125,6 +125,17 @@ fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<
     Ok(())
 }
 
+#[test]
+#[ignore = "takes a minute"]
+fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
+    let ended = world::run(&Plan::of_shards(7628))?;
+    ensure!(
+        ended.verdict == Verdict::Clean,
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed 7628 --of shards --verbose"
+    );
+    Ok(())
+}
+
 fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
     let mut acknowledged = 0;
     for seed in seeds.iter().copied() {
