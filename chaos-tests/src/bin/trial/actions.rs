@@ -50,40 +50,56 @@ pub async fn run(args: &Args) -> Result<bool> {
     ensure!(published.live, "the journey is not live: {published:?}");
     let begun = Instant::now();
     let count = args.actions;
-    let mut sending = tokio::spawn(async move { start_all(&client, "t.start", count, None).await });
     let mut chance = chance::chance("actions")?;
-    let mut kills = 0;
-    while kills < args.kills {
-        let pause = Duration::from_millis(chance.random_range(500..3_000));
-        tokio::time::sleep(pause).await;
-        if hook.got().len() >= count {
-            break;
-        }
+    let (mut sent, mut interruptions) = (0, 0);
+    // Each kill gets its own share of the webhooks and waits for some of them, so that a fast machine cannot finish first.
+    for round in 1..=args.kills {
+        let customers = sent..count * round / args.kills;
+        let kill_after = sent + chance.random_range(0..=customers.len() / 2);
+        sent = customers.end;
         let owner = cluster.busiest().await?;
-        cluster.kill(owner)?;
-        cluster.again(owner).await?;
-        kills += 1;
-        say(format_args!(
-            "owner {owner} killed; {} webhooks have arrived ({})",
-            hook.got().len(),
-            load()?
-        ))?;
+        let killing = async {
+            wait_for(&hook, kill_after).await?;
+            cluster.kill(owner)?;
+            let arrived = arrivals(&hook).len();
+            interruptions += usize::from(arrived < sent);
+            say(format_args!(
+                "owner {owner} killed; {arrived} of {sent} webhooks have arrived ({})",
+                load()?
+            ))?;
+            cluster.again(owner).await
+        };
+        tokio::try_join!(start_all(&client, "t.start", customers, None), killing)?;
     }
-    (&mut sending).await??;
-    let mut arrived: BTreeMap<String, usize> = BTreeMap::new();
-    let all = until("all webhooks arrive", WITHIN, async || {
-        arrived.clear();
-        for got in hook.got() {
-            *arrived.entry(got.key).or_default() += 1;
-        }
-        Ok((arrived.len() >= count).then_some(()))
-    });
-    let whole = all.await;
+    start_all(&client, "t.start", sent..count, None).await?;
+    let all = wait_for(&hook, count).await;
+    let arrived = arrivals(&hook);
     let repeats: usize = arrived.values().map(|times| times - 1).sum();
     say(format_args!(
-        "{count} webhooks, {kills} owners killed: {} arrived, {repeats} of them again, within {}",
+        "{count} webhooks, {} owners killed: {} arrived, {repeats} of them again, within {}",
+        args.kills,
         arrived.len(),
         shown(begun.elapsed())
     ))?;
-    Ok(whole.is_ok() && arrived.len() == count)
+    ensure!(
+        args.kills == 0 || interruptions > 0,
+        "no owner was killed while webhooks were outstanding; increase --actions"
+    );
+    Ok(all.is_ok() && arrived.len() == count)
+}
+
+/// How often each webhook has arrived, by its idempotency key.
+fn arrivals(hook: &Hook) -> BTreeMap<String, usize> {
+    let mut arrived = BTreeMap::new();
+    for got in hook.got() {
+        *arrived.entry(got.key).or_default() += 1;
+    }
+    arrived
+}
+
+async fn wait_for(hook: &Hook, count: usize) -> Result<()> {
+    until("the webhooks arrive", WITHIN, async || {
+        Ok((arrivals(hook).len() >= count).then_some(()))
+    })
+    .await
 }

@@ -4,19 +4,20 @@ use anyhow::Result;
 use futures::{TryStreamExt, stream};
 use sojourn_chaos_tests::load::{Load, Pace, Plan};
 use sojourn_client::{Client, Outcome, Signal};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 /// Signals without an answer at once.
 const IN_FLIGHT: usize = 256;
 
-/// Sends a signal of each of so many customers. `when`: a time in its data.
+/// Sends one signal for each numbered customer. `when` is a time to put in its data.
 pub async fn start_all(
     client: &Client,
     kind: &str,
-    count: usize,
+    customers: Range<usize>,
     when: Option<&str>,
 ) -> Result<()> {
-    let each = stream::iter((0..count).map(Ok::<_, anyhow::Error>));
+    let each = stream::iter(customers.map(Ok::<_, anyhow::Error>));
     each.try_for_each_concurrent(IN_FLIGHT, async |number| {
         start(client, kind, number, when).await
     })

@@ -65,7 +65,7 @@ pub async fn together(client: &Client, args: &Args) -> Result<Burst> {
     }
     let begun = Instant::now();
     let (when, left) = after(args.making)?;
-    start_all(client, "t.now", args.timers, Some(&when)).await?;
+    start_all(client, "t.now", 0..args.timers, Some(&when)).await?;
     say(format_args!(
         "{} timers made in {} ({})",
         args.timers,
@@ -100,7 +100,7 @@ pub async fn run(args: &Args) -> Result<bool> {
 
     let (when, left) = after(args.making)?;
     let begun = Instant::now();
-    start_all(&client, "t.later", args.timers, Some(&when)).await?;
+    start_all(&client, "t.later", 0..args.timers, Some(&when)).await?;
     ensure!(
         begun.elapsed() < left,
         "making them took too long: give --making"
