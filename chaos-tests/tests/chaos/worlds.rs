@@ -107,31 +107,28 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
 
 #[test]
 fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
-    let ended = world::run(&Plan::of_shards(1879))?;
-    ensure!(
-        ended.verdict == Verdict::Clean,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed 1879 --of shards --verbose"
-    );
-    Ok(())
+    ends_clean(&Plan::of_shards(1879))
 }
 
 #[test]
 fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<()> {
-    let ended = world::run(&Plan::of(9773))?;
-    ensure!(
-        ended.verdict == Verdict::Clean,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed 9773 --of lists --verbose"
-    );
-    Ok(())
+    ends_clean(&Plan::of(9773))
 }
 
 #[test]
 #[ignore = "takes a minute"]
 fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
-    let ended = world::run(&Plan::of_shards(7628))?;
+    ends_clean(&Plan::of_shards(7628))
+}
+
+/// Runs a seed's unmodified plan.
+fn ends_clean(plan: &Plan) -> Result<()> {
+    let ended = world::run(plan)?;
     ensure!(
         ended.verdict == Verdict::Clean,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed 7628 --of shards --verbose"
+        "{ended:?}; again: cargo run -p chaos-tests -- --seed {} --of {} --verbose",
+        plan.seed,
+        format!("{:?}", plan.of).to_lowercase()
     );
     Ok(())
 }
