@@ -422,17 +422,21 @@ impl Replica {
                 || waiting >= self.bounds.waiting_bytes.saturating_mul(2))
     }
 
-    /// At the hard bound, applying waits for a checkpoint.
+    /// At the hard bound, applying waits until a checkpoint has been made or the group closes.
     async fn wait_for_room(&self) {
         if !self.live.load(Ordering::Acquire) || !self.is_over() {
             return;
         }
         self.held_back.store(true, Ordering::Relaxed);
-        let mut attempts = self.attempts.subscribe();
-        while self.is_over() && !*self.ending.borrow() {
+        let (mut attempts, mut ending) = (self.attempts.subscribe(), self.ending());
+        while self.is_over() {
             (self.ask)();
-            // Cannot fail: this replica holds the sender.
-            drop(attempts.changed().await);
+            // A closing group makes no further attempts, and cannot be reopened or deleted until this wait has ended.
+            tokio::select! {
+                biased;
+                _ = ending.wait_for(|ending| *ending) => break,
+                _ = attempts.changed() => {}
+            }
             if self.state.lock().failed.is_some() {
                 tokio::time::sleep(RETRY_AFTER).await;
             }

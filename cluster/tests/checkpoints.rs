@@ -131,6 +131,38 @@ fn at_the_hard_bound_applying_waits_and_then_goes_on() {
 }
 
 #[test]
+fn a_group_can_be_forgotten_while_applying_waits_for_its_checkpoint() {
+    let dir = tempfile::tempdir().expect("a folder");
+    killed(async {
+        let (host, slow, ledger) = own_shard(HostConfig {
+            checkpoint_log_bytes: 20_000,
+            ..config(dir.path())
+        })
+        .await;
+        let id = GroupId(2);
+        let leaving = own(&host, id).await;
+        // The host writes one checkpoint at a time, so that of `leaving` is still queued when the group closes.
+        *ledger.gate.0.lock() = true;
+        let stuck = slow.checkpoint_now();
+        let proposals = tokio::spawn({
+            let leaving = leaving.clone();
+            async move { say_some(&leaving, 400).await }
+        });
+        until("applying is held back", || leaving.figures().held_back).await;
+        leaving.close().await;
+        proposals.await.expect("ends");
+        *ledger.gate.0.lock() = false;
+        ledger.gate.1.notify_all();
+        stuck.await.expect("done").expect("a checkpoint");
+
+        host.forget_group(id).await.expect("forgotten");
+        assert!(host.group(id).is_none());
+        assert_eq!(join(&host, id, &Ledger::new()).await.id(), id);
+        host.close().await;
+    });
+}
+
+#[test]
 fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
