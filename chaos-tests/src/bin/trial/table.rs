@@ -133,6 +133,12 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     machine::quartiles(values)[1]
 }
 
+/// The median of each build's rounds.
+fn medians(builds: Vec<Vec<f64>>) -> Vec<f64> {
+    let rounds = builds.into_iter().map(Vec::into_iter);
+    rounds.map(median).collect()
+}
+
 pub async fn run(args: &Args) -> Result<bool> {
     ensure!(
         !cfg!(debug_assertions),

@@ -1,12 +1,12 @@
 //! Memory, and recovery from a crash.
 
-use super::{Args, Page, Target, median};
+use super::{Args, Page, Target, medians};
 use crate::gaps;
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::process::Server;
 use std::time::Duration;
 
-const RESTARTS: usize = 3;
+const RESTARTS: usize = 9;
 
 /// A server's resident memory, in bytes.
 fn resident(server: &Server) -> Result<f64> {
@@ -29,18 +29,22 @@ pub(super) async fn memory(args: &Args, page: &mut Page) -> Result<()> {
         servers.push((server, empty));
     }
     tokio::time::sleep(Duration::from_secs(args.idle)).await;
-    let (mut bytes, mut seconds) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
     for (server, empty) in &servers {
         bytes.push((resident(server)? - empty) / args.executions as f64);
     }
+    // Only one server runs at a time, so that neither competes with the other's background work.
     for (server, _) in &mut servers {
-        let mut starts = Vec::new();
-        for _ in 0..RESTARTS {
-            server.kill()?;
-            starts.push(server.again().await?.as_secs_f64());
-        }
-        seconds.push(median(starts.into_iter()));
+        server.kill()?;
     }
+    let mut starts = vec![Vec::new(); servers.len()];
+    for _ in 0..RESTARTS {
+        for ((server, _), starts) in servers.iter_mut().zip(&mut starts) {
+            starts.push(server.again().await?.as_secs_f64());
+            server.kill()?;
+        }
+    }
+    let seconds = medians(starts);
     let what = format!("{count} idle executions: bytes of memory each");
     page.row(&what, &bytes, Target::AtMost(450.0))?;
     let what = "The same, seconds to start after `kill -9`";

@@ -2,7 +2,7 @@
 
 use super::bench::{Rounds, Subject};
 use super::rates::STREAMED;
-use super::{Args, Page, Target, median};
+use super::{Args, Page, Target, median, medians};
 use crate::{cost, timers};
 use anyhow::{Result, bail};
 use sojourn_chaos_tests::process::Server;
@@ -29,17 +29,21 @@ pub(super) async fn tail(args: &Args, page: &mut Page) -> Result<()> {
 }
 
 pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
-    let (mut costs, mut times) = (Vec::new(), Vec::new());
-    // One long round each, because a round first starts all of its customers.
-    let seconds = args.seconds * u64::from(args.rounds);
-    for setup in args.builds() {
-        let subject = Subject::start(1, setup).await?;
-        let warm = subject.round(seconds, STREAMED).await?;
-        let flags = format!("{STREAMED} --customers {}", args.executions);
-        let cold = subject.round(seconds, &flags).await?;
-        costs.push(cold.cpu);
-        times.push(cold.cpu / warm.cpu);
+    let mut costs = vec![Vec::new(); args.builds().len()];
+    let mut times = costs.clone();
+    // A round first starts all of its customers, so each gets a new node and runs long enough to span checkpoints.
+    let seconds = 3 * args.seconds;
+    let flags = format!("{STREAMED} --customers {}", args.executions);
+    for _ in 0..args.rounds {
+        for (build, setup) in args.builds().into_iter().enumerate() {
+            let subject = Subject::start(1, setup).await?;
+            let warm = subject.round(seconds, STREAMED).await?;
+            let cold = subject.round(seconds, &flags).await?;
+            costs[build].push(cold.cpu);
+            times[build].push(cold.cpu / warm.cpu);
+        }
     }
+    let (costs, times) = (medians(costs), medians(times));
     let what = format!(
         "Streamed to {} customers: µs of CPU per signal",
         args.executions
