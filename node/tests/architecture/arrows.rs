@@ -270,7 +270,7 @@ fn only_the_servers_own_commands_use_the_cli() {
 #[test]
 fn action_kinds_are_never_compared() {
     let mut found = Vec::new();
-    for folder in ["journey/src", "engine/src", "node/src", "cli/src"] {
+    for folder in ["journey/src", "engine/src", "node/src", "client/cli/src"] {
         for path in crate::files(&root().join(folder), &[".rs"]) {
             let text = std::fs::read_to_string(&path).expect("a source file");
             let compares = |line: &&str| {

@@ -1,7 +1,7 @@
 //! Every target for a moment, without libFuzzer: its seeds, and what slips of a finger make of them. The slips follow from a
 //! fixed number, so a failure comes again; the long runs are libFuzzer's, see `docs/testing.md`.
 
-#[path = "../../chaos-tests/src/scale.rs"]
+#[path = "../../src/scale.rs"]
 mod scale;
 
 use rand::rngs::SmallRng;

@@ -366,7 +366,7 @@ mod tests {
 
     #[test]
     fn customers_are_placed_as_the_vectors_say() {
-        let vectors = include_str!("../../proto/vectors/customer-hash.json");
+        let vectors = include_str!("../../../proto/vectors/customer-hash.json");
         let vectors: serde_json::Value = serde_json::from_str(vectors).expect("it is json");
         let mut seen = 0;
         for v in vectors["vectors"].as_array().expect("a list") {
