@@ -7,7 +7,7 @@ mod reading;
 pub use listen::{ClientTls, Listen, PeerTls};
 
 use figment::Figment;
-use figment::providers::{Env, Format, Serialized, Toml};
+use figment::providers::{Env, Format, Serialized};
 use serde::{Deserialize, Serialize};
 use sojourn_engine::actions::email::{Relay, RelayConfig, is_host_name};
 use sojourn_journey::time::Span;
@@ -312,7 +312,7 @@ impl Config {
                     file.display()
                 ));
             }
-            figment = figment.merge(Toml::file_exact(file));
+            figment = figment.merge(reading::Toml::file_exact(file));
         }
         figment = figment.merge(
             Env::prefixed("SOJOURN_")

@@ -1,10 +1,24 @@
 //! Parses configuration values and describes errors in them.
 
 use figment::error::Kind;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use std::net::{SocketAddr, ToSocketAddrs};
 
-/// An address to listen on; of those of a name, one of IPv4 if there is any.
+/// Lets figment read TOML with the parser that the rest of the program uses, instead of compiling a second one.
+pub(super) struct Toml;
+
+impl figment::providers::Format for Toml {
+    type Error = toml::de::Error;
+
+    const NAME: &'static str = "TOML";
+
+    fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, Self::Error> {
+        toml::from_str(text)
+    }
+}
+
+/// Resolves an address to listen on, preferring IPv4.
 pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
     let found = text
         .to_socket_addrs()
