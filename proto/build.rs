@@ -61,6 +61,7 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
                     type Shape = super::{shape};
                     type Request = {request};
                     type Response = {response};
+                    conversions!();
                 }}"
             )?;
             paths.push(path);

@@ -17,6 +17,8 @@ use crate::sender::{
 use crate::signal::{Identifier, Signal};
 use crate::topology;
 use crate::transport::Channel;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use prost::Message as _;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
@@ -266,11 +268,33 @@ impl Client {
 
     async fn attempts<R: Rpc<Shape = Unary>>(
         &self,
-        method: R,
+        _: R,
         place: Option<u64>,
         request: R::Request,
         policy: RetryPolicy,
     ) -> Result<R::Response, Error> {
+        let response = self.boxed_attempts(R::PATH, place, R::encode_request(&request), policy);
+        R::decode_response(response.await?).map_err(|status| Error::of_status(&status))
+    }
+
+    /// An async function is compiled in each crate that awaits it. Behind this box, the retries are compiled once.
+    fn boxed_attempts(
+        &self,
+        path: &'static str,
+        place: Option<u64>,
+        request: Bytes,
+        policy: RetryPolicy,
+    ) -> BoxFuture<'_, Result<Bytes, Error>> {
+        Box::pin(self.encoded_attempts(path, place, request, policy))
+    }
+
+    async fn encoded_attempts(
+        &self,
+        path: &'static str,
+        place: Option<u64>,
+        request: Bytes,
+        policy: RetryPolicy,
+    ) -> Result<Bytes, Error> {
         let until = Instant::now() + self.deadline;
         let twice = policy != RetryPolicy::Once;
         let mut attempts = 0;
@@ -294,7 +318,7 @@ impl Client {
             let lost = presence::lost(channel.clone(), presence::WHILE_WAITING);
             let asked = Instant::now();
             let answered = tokio::select! {
-                answered = tokio::time::timeout(within, rpc::call(method, channel, once)) => answered.ok(),
+                answered = tokio::time::timeout(within, rpc::call_encoded(path, channel, once)) => answered.ok(),
                 () = lost => None,
             };
             let error = match answered {
