@@ -41,7 +41,7 @@ const LISTS: u64 = 3;
 /// How openraft 0.9 ends a group's task when a leader is deposed while it reads a snapshot: nothing is wrong with what the
 /// replica keeps, and the node opens it again (of the catalog it does not).
 const RACE: &str = "when Read Snapshot(None): replication channel closed";
-/// A node opens a replica again that often at most, in microseconds (`node/src/membership/replica_manager.rs`).
+/// A node opens a replica again that often at most, in microseconds (`node/runtime/src/membership/replica_manager.rs`).
 const REOPEN_AFTER: u64 = 10_000_000;
 
 /// How a world ended.

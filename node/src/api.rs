@@ -1,40 +1,14 @@
-//! The gRPC services. Each validates and converts a request, calls the engine, and converts the result.
+//! The paths at which earlier releases had the gRPC services. New code uses the crates that hold them.
 
-mod access;
-mod alerts;
-mod audiences;
-mod audit;
-pub mod backups;
-mod batches;
-mod catalogue;
-pub mod cluster;
-pub mod common;
-pub mod customers;
-mod dashboards;
-mod dispatch;
-mod event_logs;
-pub mod executions;
-mod experiments;
-mod exports;
-pub mod hooks;
-mod integrations;
-pub mod journeys;
-pub mod linking;
-pub(crate) mod migrations;
-pub mod paths;
-mod people;
-mod privacy;
-mod setup;
-pub mod signals;
-pub mod suppressions;
-mod table;
-mod tasks;
-mod templates;
-mod views;
-mod workers;
-mod workspaces;
+pub use sojourn_node_admin::backups::service as backups;
+pub use sojourn_node_admin::cluster;
+pub use sojourn_node_insight::paths;
+pub use sojourn_node_intake::{hooks, signals};
+pub use sojourn_node_journeys::{customers, executions, journeys, linking};
+pub use sojourn_node_messaging::suppressions;
+pub use sojourn_node_runtime::cluster_key::{cluster_key, keep_cluster_key};
 
-pub(crate) use access::state::enable as enable_access;
-pub use common::key::{cluster_key, keep_cluster_key};
-pub use journeys::endpoints::disable_gone;
-pub use table::{RULES, routes as services};
+/// Helpers that several services use.
+pub mod common {
+    pub use sojourn_node_runtime::fields;
+}

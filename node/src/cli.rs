@@ -9,8 +9,8 @@ pub mod run;
 pub mod several;
 mod stop_signal;
 
-use crate::config::{Config, Flags};
 use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_node_runtime::config::{Config, Flags};
 use std::path::PathBuf;
 use std::sync::LazyLock;
 

@@ -1,39 +1,31 @@
-//! The Sojourn server, which combines the rules, replication and the network API.
+//! The Sojourn server: starts the runtime with every feature, and implements the server's commands.
 
-pub mod access;
-mod alerts;
 pub mod api;
-pub mod audit;
-mod backup;
-mod batches;
-mod bootstrap;
-pub mod catalogue;
 pub mod cli;
-mod coalescing;
-pub mod config;
-mod connections;
-pub mod context;
-mod dashboards;
-pub mod errors;
-pub mod folder;
-pub mod forward;
-mod grpc;
-pub mod health;
-pub mod http;
-pub mod identity;
-pub mod limits;
-pub mod linking;
-pub mod listeners;
-pub mod membership;
-pub mod metrics;
+mod console;
+mod features;
 pub mod node;
-mod node_error;
-pub mod notify;
-pub mod people;
 
-pub mod privacy;
-pub mod secrets;
-mod service;
-mod service_manager;
-mod watchdogs;
-mod workspaces;
+// Programs that use this crate find the server's modules where they have always been.
+pub use sojourn_node_admin::{people, privacy};
+pub use sojourn_node_insight::notify;
+pub use sojourn_node_runtime::signal_types as catalogue;
+pub use sojourn_node_runtime::{
+    access, audit, config, context, errors, folder, forward, health, http, identity, listeners,
+    membership, metrics, secrets,
+};
+
+/// The limits of the server and of all its features.
+pub mod limits {
+    pub use sojourn_node_admin::limits::*;
+    pub use sojourn_node_insight::limits::*;
+    pub use sojourn_node_intake::limits::*;
+    pub use sojourn_node_journeys::limits::*;
+    pub use sojourn_node_messaging::limits::*;
+}
+
+/// Routes requests to customers whose identifiers are linked, and changes those links.
+pub mod linking {
+    pub use sojourn_node_journeys::linking::commands::*;
+    pub use sojourn_node_runtime::router::*;
+}

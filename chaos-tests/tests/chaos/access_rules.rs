@@ -11,12 +11,21 @@ use sojourn_chaos_tests::raw;
 use sojourn_engine::access::Permission;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, HashMap};
+use std::path::PathBuf;
+use std::sync::LazyLock;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
-const RPC_TABLE: &str = include_str!("../../../node/src/api/table.rs");
-const ROUTE_TABLE: &str = include_str!("../../../node/src/access/routes.rs");
+/// The text of every feature's `register.rs`, and of the file with the runtime's own HTTP routes.
+static REGISTRATIONS: LazyLock<String> = LazyLock::new(|| {
+    let node = sojourn_chaos_tests::binary::workspace().join("node");
+    let inside = |dir: PathBuf| std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let features = inside(node.clone()).flat_map(|member| inside(member.path().join("src")));
+    let files = features.map(|feature| feature.path().join("register.rs"));
+    let files = files.chain([node.join("runtime/src/http.rs")]);
+    files.flat_map(std::fs::read_to_string).collect()
+});
 
 /// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is repeated here.
 const PUBLIC: &[&str] = &[
@@ -54,12 +63,14 @@ impl Rpc {
 /// The rule of each row, by the service's name in lower case and the method's name.
 fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
     let (mut service, mut rules) = ("", HashMap::new());
-    for line in RPC_TABLE.lines().skip_while(|line| *line != "rpcs! {") {
-        if let Some((method, row)) = line.trim().split_once(" => ") {
-            let rule = row.trim_end_matches(';').split(", ").nth(2);
-            rules.insert((service, method), rule.unwrap_or_default());
-        } else if let Some((name, _)) = line.trim().split_once(": ") {
-            service = name;
+    for line in REGISTRATIONS.lines().map(str::trim) {
+        let Some((left, right)) = line.split_once(" => ") else {
+            continue;
+        };
+        if left.starts_with("rpcs!(") {
+            service = right.trim_end_matches(" {");
+        } else if let Some(rule) = right.trim_end_matches(';').split(", ").nth(2) {
+            rules.insert((service, left), rule);
         }
     }
     rules
@@ -241,9 +252,9 @@ async fn every_route_holds() -> Result<()> {
         ("GET /metrics", "*", Permission::MetricsRead, ""),
         ("POST /events", "acme", Permission::SignalsSend, event),
     ];
-    let guarded_routes = ROUTE_TABLE
-        .lines()
-        .filter(|line| line.trim().starts_with("(\"/") && !line.contains("Rule::Public"));
+    let guarded_routes = REGISTRATIONS.lines().filter(|line| {
+        line.contains("(\"/") && line.contains("Rule::") && !line.contains("Rule::Public")
+    });
     ensure!(
         guarded_routes.count() == routes.len(),
         "add the new route here"

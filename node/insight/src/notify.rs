@@ -1,9 +1,9 @@
 //! Sends messages to a workspace's staff, outside any journey. Callers remember what has been sent, and retry.
 //! The messages of a sandbox are captured in its inbox instead.
 
-use crate::context::ApiContext;
 use sojourn_engine::actions::Notice;
 use sojourn_engine::actions::email::{notice, preview};
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
 use std::time::Duration;
 

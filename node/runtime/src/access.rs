@@ -5,6 +5,7 @@ mod authenticate;
 mod caller;
 mod change;
 mod connection;
+pub mod cookie;
 pub mod first_start;
 pub mod routes;
 pub mod rule;

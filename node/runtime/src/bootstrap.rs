@@ -35,6 +35,7 @@ pub struct NodeInfo {
     grpc: String,
     http: String,
     public: Option<String>,
+    /// The address at which other nodes reach it.
     pub peer: String,
     /// What would keep it from starting in a guarded cluster.
     obstacles: Vec<String>,
@@ -68,7 +69,7 @@ impl NodeInfo {
     ///
     /// # Errors
     /// A listener that has no address.
-    pub fn of(config: &Config, ports: &Ports) -> Result<NodeInfo, NodeError> {
+    pub(crate) fn of(config: &Config, ports: &Ports) -> Result<NodeInfo, NodeError> {
         let host = rustix::system::uname();
         let host = host.nodename().to_string_lossy().into_owned();
         let address = |local: SocketAddr| match &config.listen.advertise {

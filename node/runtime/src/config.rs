@@ -2,9 +2,11 @@
 //! defaults.
 
 mod listen;
+mod location;
 mod reading;
 
 pub use listen::{ClientTls, Listen, PeerTls};
+pub use location::Location;
 
 use figment::Figment;
 use figment::providers::{Env, Format, Serialized};
@@ -299,6 +301,11 @@ pub struct Flags {
 }
 
 impl Config {
+    /// Whether emails may contain links back to this node.
+    pub fn has_email_links(&self) -> bool {
+        self.listen.public_url.is_some() || self.email.local_tracking
+    }
+
     /// Reads everything and checks it.
     ///
     /// # Errors
@@ -390,8 +397,7 @@ impl Config {
         }
         self.listen.check()?;
         if let Some(place) = &self.backup.to {
-            crate::backup::archive::Location::parse(place)
-                .map_err(|why| format!("backup.to: {why}"))?;
+            Location::parse(place).map_err(|why| format!("backup.to: {why}"))?;
         }
         if self
             .retention

@@ -4,10 +4,10 @@ use crate::errors;
 use crate::forward::context::CallContext;
 use crate::forward::queue::{ForwardQueue, submit_here};
 use crate::forward::to_owner::Owners;
-use crate::linking::signals::SignalRouter;
 use crate::membership::ClusterContext;
 use crate::membership::shards::Shards;
 use crate::membership::topology::Topology;
+use crate::router::signals::SignalRouter;
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
@@ -19,38 +19,36 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
 /// What a restored cluster answers to signals and commands until it begins.
-pub(crate) const SUSPENDED: Reply = Reply::Overloaded {
+pub const SUSPENDED: Reply = Reply::Overloaded {
     cause: "suspended",
     retry_after: std::time::Duration::from_secs(1),
 };
 
-/// What the services share.
+/// The services that all features share. A feature keeps its own state in its [`service!`](crate::service).
 pub struct ApiContext {
-    /// Its replicas of shards.
+    /// This node's replicas of shards.
     pub shards: Arc<Shards>,
-    /// Who owns which shard.
+    /// Which node owns which shard.
     pub topology: Arc<Topology>,
     /// The catalog.
     pub catalog: Arc<Catalog>,
-    /// The node as a member of its cluster.
+    /// This node as a member of its cluster.
     pub membership: Arc<ClusterContext>,
-    /// Who answers a call, here or elsewhere.
+    /// Runs requests on the owners of shards and of the catalog.
     pub owners: Owners,
     /// Signals on their way to their owners.
     pub queue: Arc<ForwardQueue>,
     /// Finds the customers of signals, across linked identifiers.
     pub router: Arc<SignalRouter>,
-    /// Too few nodes have room on their disks: nothing is admitted.
+    /// Whether inputs are rejected because too few nodes have disk space.
     pub disk_full: Arc<AtomicBool>,
-    /// Room for watches.
+    /// Limits the streams on which clients watch for changes.
     pub watches: Arc<tokio::sync::Semaphore>,
-    /// Room for those that other nodes forward, shard by shard; they were counted there.
-    pub watches_handed: Arc<tokio::sync::Semaphore>,
-    /// Room to run journeys that are tried or replayed.
+    /// Limits the CPU-heavy work that requests start, such as simulating a journey or parsing an upload.
     pub trials: Arc<tokio::sync::Semaphore>,
-    /// Where webhooks go.
+    /// Delivers webhooks.
     pub endpoints: Arc<sojourn_engine::actions::endpoints::Endpoints>,
-    /// Where all actions go.
+    /// Runs actions of all kinds.
     pub actions: Arc<sojourn_engine::actions::attempt::ActionContext>,
     /// The base of hook URLs and email links, without a trailing slash.
     pub public_url: String,
@@ -58,27 +56,15 @@ pub struct ApiContext {
     pub console_url: String,
     /// What this node has observed about its callers.
     pub observed: crate::access::Observed,
-    /// Checks passwords and talks to login providers.
-    pub logins: crate::people::Logins,
     /// The absolute path of `secrets.dir`.
     pub secrets_dir: Option<std::path::PathBuf>,
-    /// What hooks got.
-    pub deliveries: crate::api::hooks::deliveries::Deliveries,
-    /// The paths that reports have read.
-    pub paths: crate::api::paths::PathCache,
     /// Audit rows that wait for their batch.
     pub audit: crate::audit::Collector,
-    /// This node's part in erasures.
-    pub privacy: crate::privacy::Privacy,
-    /// Limits this node's scans for the lists of batches.
-    pub(crate) batch_scans: crate::batches::Scans,
-    /// What is held for backups.
-    pub exports: crate::api::backups::Exports,
     /// Whether this node has caught up since its start.
     pub arrival: crate::health::readiness::Arrival,
-    /// The listeners close: streams take nothing more, answer what they took and end.
+    /// Cancelled when the listeners close. Streams then stop reading, send their remaining responses and end.
     pub closing: CancellationToken,
-    /// The metrics of the node.
+    /// The node's counters.
     pub metrics: Arc<crate::metrics::Metrics>,
 }
 

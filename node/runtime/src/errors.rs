@@ -243,7 +243,7 @@ pub fn item_of(reply: Reply) -> v1::ItemResult {
     let result = match reply {
         Reply::Receipt(receipt) => Item::Receipt(receipt),
         Reply::Error(error) => Item::Error(error),
-        Reply::Link(answer) => Item::Error(crate::linking::peer::answer_as_error(answer)),
+        Reply::Link(answer) => Item::Error(crate::router::peer::answer_as_error(answer)),
         other => Item::Error(item_error(&status_of(other))),
     };
     v1::ItemResult {

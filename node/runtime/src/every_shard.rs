@@ -3,71 +3,83 @@
 use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
+use crate::forward::erased::{Handling, Outgoing, Response, erase};
+use futures::future::BoxFuture;
 use sojourn_engine::owner::Shard;
 use sojourn_proto::rpc::{Rpc, Unary};
-use std::future::Future;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// Shards of this node that one call looks through at the same time: the others' signals need a processor too.
+/// How many of this node's shards one call scans at once. The other shards' signals need a processor too.
 const AT_ONCE: usize = 2;
 
-/// Has the owner of each shard that a call concerns answer a request: `here` with this node's replica and until when it may
-/// look, or by calling `method` on it. Names the shards without an owner; a call of a single shard fails then.
+/// Runs a request on the owner of each shard that a call concerns. On this node, `here` gets the replica and the time at
+/// which its scan must stop. Returns the responses, and the shards that have no owner.
 ///
 /// # Errors
-/// The first error of a shard that has an owner.
-pub(crate) async fn every_shard<R: Rpc<Shape = Unary>, H>(
+/// The first error of a shard that has an owner. A call for a single shard also fails if that shard has none.
+pub async fn every_shard<R: Rpc<Shape = Unary>, H>(
     api: &ApiContext,
     call: &CallContext,
     request: &R::Request,
-    here: impl Fn(Arc<Shard>, std::time::Instant) -> H,
-    method: R,
+    here: impl Fn(Arc<Shard>, std::time::Instant) -> H + Sync,
+    _: R,
 ) -> Result<(Vec<R::Response>, Vec<u32>), Status>
 where
-    H: Future<Output = Result<R::Response, Status>>,
+    H: Future<Output = Result<R::Response, Status>> + Send,
 {
-    let now = Instant::now();
-    // the node that was asked leaves time to answer without those that are missing
-    let until = match call.shard {
-        Some(_) => call.until,
-        None => now + call.until.saturating_duration_since(now) * 3 / 4,
-    };
-    let look_until = now + until.saturating_duration_since(now) * 3 / 4;
-    let turns = Semaphore::new(AT_ONCE);
-    let (here, turns) = (&here, &turns);
-    let looked = |shard: Arc<Shard>| async move {
-        // never closed
-        let _turn = turns.acquire().await;
-        here(shard, look_until.into_std()).await
-    };
-    let looked = &looked;
-    let asked = call.shards(0, api.shards.count()).map(|number| async move {
-        let call = CallContext {
-            until,
-            ..call.of_shard(number)
+    let (path, encode) = (R::PATH, &|| R::encode_request(request));
+    let here = |shard, until| erase(here(shard, until));
+    let (parts, missing) = query(api, call, Outgoing { path, encode }, &here).await?;
+    let parts = parts.into_iter().map(Response::into_typed::<R>);
+    Ok((parts.collect::<Result<_, _>>()?, missing))
+}
+
+/// The responses, and the shards without an owner.
+type Parts = (Vec<Response>, Vec<u32>);
+
+fn query<'a, 'h: 'a>(
+    api: &'a ApiContext,
+    call: &'a CallContext,
+    request: Outgoing<'a>,
+    here: &'a (dyn Fn(Arc<Shard>, std::time::Instant) -> Handling<'h> + Sync),
+) -> BoxFuture<'a, Result<Parts, Status>> {
+    Box::pin(async move {
+        let now = Instant::now();
+        // The receiving node keeps enough time to respond without the missing shards.
+        let until = match call.shard {
+            Some(_) => call.until,
+            None => now + call.until.saturating_duration_since(now) * 3 / 4,
         };
-        let answer = api.owners.read(
-            &call,
-            number,
-            request,
-            None,
-            |shard, _| looked(shard),
-            method,
-        );
-        (number, answer.await)
-    });
-    let (mut parts, mut missing) = (Vec::new(), Vec::new());
-    for (number, answer) in futures::future::join_all(asked).await {
-        match answer {
-            Ok(part) => parts.push(part),
-            Err(status) if call.shard.is_none() && errors::is_not_owner(&status) => {
-                missing.push(number.into());
+        let scan_until = now + until.saturating_duration_since(now) * 3 / 4;
+        let turns = &Semaphore::new(AT_ONCE);
+        let scan = &|shard, _| -> Handling<'_> {
+            Box::pin(async move {
+                // The semaphore is never closed.
+                let _turn = turns.acquire().await;
+                here(shard, scan_until.into_std()).await
+            })
+        };
+        let reads = call.shards(0, api.shards.count()).map(|number| async move {
+            let call = CallContext {
+                until,
+                ..call.of_shard(number)
+            };
+            let response = api.owners.run_read(&call, number, request, None, scan);
+            (number, response.await)
+        });
+        let (mut parts, mut missing) = (Vec::new(), Vec::new());
+        for (number, response) in futures::future::join_all(reads).await {
+            match response {
+                Ok(part) => parts.push(part),
+                Err(status) if call.shard.is_none() && errors::is_not_owner(&status) => {
+                    missing.push(number.into());
+                }
+                Err(status) => return Err(status),
             }
-            Err(status) => return Err(status),
         }
-    }
-    Ok((parts, missing))
+        Ok((parts, missing))
+    })
 }

@@ -1,6 +1,7 @@
 //! Validates the fields that many requests share.
 
 use crate::errors;
+use crate::membership::ClusterContext;
 use sojourn_engine::convert::value::identifier_from;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
@@ -53,4 +54,21 @@ pub fn actor(actor: &str) -> Result<&str, Status> {
         return Err(errors::invalid_field("actor", "expected at most 256 bytes"));
     }
     Ok(actor)
+}
+
+/// Checks a shard number.
+///
+/// # Errors
+/// The cluster has no such shard.
+pub fn shard_of(membership: &ClusterContext, shard: u32) -> Result<u16, Status> {
+    let count = membership.shards.count();
+    u16::try_from(shard)
+        .ok()
+        .filter(|n| *n < count)
+        .ok_or_else(|| {
+            errors::invalid_field(
+                "shard",
+                format!("found {shard}, expected 0 to {}", count.saturating_sub(1)),
+            )
+        })
 }

@@ -261,7 +261,7 @@ pub(crate) fn write_durably(dir: &Path, name: &str, text: &str) -> std::io::Resu
 }
 
 /// A new id of a cluster.
-pub(crate) fn uuid() -> String {
+pub fn uuid() -> String {
     // made once, when a folder is made: no world has to make the same one again
     #[allow(clippy::disallowed_methods)]
     let id = rand::random::<u128>();
@@ -269,7 +269,7 @@ pub(crate) fn uuid() -> String {
 }
 
 /// Copies a folder with all that is in it.
-pub(crate) fn copy_durably(from: &Path, to: &Path) -> std::io::Result<()> {
+pub fn copy_durably(from: &Path, to: &Path) -> std::io::Result<()> {
     if fs::metadata(from)?.is_dir() {
         fs::create_dir_all(to)?;
         for entry in fs::read_dir(from)? {

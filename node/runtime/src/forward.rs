@@ -6,6 +6,7 @@
 
 pub mod connections;
 pub mod context;
+pub(crate) mod erased;
 pub mod late_routes;
 pub mod own_signals;
 pub mod queue;

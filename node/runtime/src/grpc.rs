@@ -5,11 +5,13 @@ use crate::context::ApiContext;
 use crate::health::readiness;
 use crate::http::OwnPages;
 use crate::listeners::GrpcPorts;
+use sojourn_cluster::transport::dial::chain;
 use sojourn_proto::DESCRIPTORS;
 use sojourn_proto::rpc::SERVICES;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
@@ -23,12 +25,24 @@ const OF_GRPC: [&str; 3] = [
 /// How often health is compared with readiness.
 const HEALTH_EVERY: Duration = Duration::from_millis(500);
 
-/// Serves until `closing`.
-///
-/// # Errors
-/// The port cannot be served.
-pub(crate) async fn serve(
+/// Serves the public services until `closing` is cancelled.
+pub fn listen(
+    registry: &crate::registry::Registry<'_>,
+    ports: GrpcPorts,
+    pages: OwnPages,
+    closing: CancellationToken,
+) -> futures::future::BoxFuture<'static, ()> {
+    let (api, services) = (registry.api.clone(), registry.public_services());
+    Box::pin(async move {
+        if let Err(error) = serve(&api, services, ports, pages, closing).await {
+            tracing::error!(error = chain(error.as_ref()), "the gRPC listener closed");
+        }
+    })
+}
+
+async fn serve(
     api: &Arc<ApiContext>,
+    services: Routes,
     ports: GrpcPorts,
     pages: OwnPages,
     closing: CancellationToken,
@@ -44,7 +58,7 @@ pub(crate) async fn serve(
         .layer(ports.require_tls)
         .layer(pages)
         .layer(tonic_web::GrpcWebLayer::new())
-        .add_routes(crate::api::services(api))
+        .add_routes(services)
         .add_service(health_service)
         .add_service(InterceptedService::new(
             reflection().build_v1()?,

@@ -39,7 +39,7 @@ pub async fn log_changes(membership: Arc<ClusterContext>) {
 }
 
 /// `shard 3`, `shards 3, 4`.
-pub(crate) fn listed(what: &str, numbers: &[impl ToString]) -> String {
+pub fn listed(what: &str, numbers: &[impl ToString]) -> String {
     let numbers: Vec<String> = numbers.iter().map(ToString::to_string).collect();
     format!(
         "{what}{} {}",

@@ -1,71 +1,85 @@
-//! The HTTP port: the web console and the services that it calls, liveness, node and cluster readiness, and metrics.
+//! The HTTP port: the public services as gRPC-Web and JSON, the features' routes, liveness, readiness and metrics.
 
-mod answer;
-mod console;
-mod events;
-mod hooks;
 mod json;
 mod late_pages;
-mod mail;
 mod own_pages;
-mod segment;
-mod unsubscribe;
 
-pub use hooks::KeySets;
 pub use late_pages::LatePages;
 pub use own_pages::OwnPages;
 
+use crate::access::Rule;
 use crate::access::{Caller, Via};
 use crate::context::ApiContext;
 use crate::errors::with_reason;
 use crate::health::readiness;
-use crate::limits;
+use crate::metrics::Collector;
+use crate::registry::Registry;
 use axum::Router;
-use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
-use sojourn_cluster::Host;
-use sojourn_engine::actions::email::links::PREVIEW_PATH;
+use axum::routing::get;
+use sojourn_engine::access::Permission;
 use std::sync::Arc;
 use tonic_web::GrpcWebLayer;
 
 /// The answer of `/health`.
 const ALIVE: &str = "ok\n";
 
+/// The access rules of the routes in this file. The fallback is public.
+const RULES: [(&str, Rule); 6] = [
+    ("/health", Rule::Public),
+    ("/ready", Rule::Public),
+    ("/ready/node", Rule::Public),
+    ("/metrics", Rule::Needs(Permission::MetricsRead)),
+    // The table of RPCs guards these.
+    ("/sojourn.v1.*", Rule::Public),
+    ("/api/*", Rule::Public),
+];
+
 #[derive(Clone)]
 struct Http {
     api: Arc<ApiContext>,
-    host: Arc<Host>,
+    collectors: Arc<[Collector]>,
 }
 
-/// The routes. The page and its calls have one origin.
-pub fn routes(api: Arc<ApiContext>, host: Arc<Host>, pages: OwnPages) -> Router {
-    let calls = crate::api::services(&api)
+/// The routes of the HTTP port. The fallback serves the console, which therefore has the same origin as its calls.
+pub(crate) fn routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
+    let calls = registry
+        .public_services()
         .into_axum_router()
         .layer(GrpcWebLayer::new())
         .reset_fallback();
-    let (open, guarded) = (cross_site(&api), api.clone());
+    let state = Http {
+        api: registry.api.clone(),
+        collectors: registry.collectors.clone().into(),
+    };
     let own = Router::new()
         .route("/health", get(|| async { ALIVE }))
         .route("/ready", get(cluster_ready))
         .route("/ready/node", get(node_ready))
         .route("/metrics", get(metrics))
-        .with_state(Http { api, host })
-        .merge(intake(&guarded))
+        .with_state(state)
+        .merge(registry.for_programs.clone())
         .merge(calls)
-        .merge(json::routes(&guarded))
-        .fallback_service(get(console::serve))
-        .layer(from_fn(crate::people::cookie::exchange))
+        .merge(json::routes(registry))
+        .fallback_service(registry.fallback.clone())
+        .layer(from_fn(crate::access::cookie::exchange))
         .layer(pages);
-    crate::access::routes::guard(&guarded, open.merge(own))
+    guard(registry, registry.cross_site.clone().merge(own))
 }
 
 /// The routes of the public port, which is safe to expose to the internet.
-pub fn public_routes(api: &Arc<ApiContext>, pages: OwnPages) -> Router {
-    let routes = cross_site(api).merge(intake(api).layer(pages));
-    crate::access::routes::guard(api, routes.route_layer(from_fn(require_credentials)))
+pub(crate) fn public_routes(registry: &Registry<'_>, pages: OwnPages) -> Router {
+    let for_programs = registry.for_programs.clone().layer(pages);
+    let routes = registry.cross_site.clone().merge(for_programs);
+    guard(registry, routes.route_layer(from_fn(require_credentials)))
+}
+
+fn guard(registry: &Registry<'_>, routes: Router) -> Router {
+    let rules = RULES.iter().chain(&registry.route_rules).copied();
+    crate::access::routes::guard(&registry.api, rules.collect(), routes)
 }
 
 /// Even in an open cluster, the public port refuses anonymous requests to routes whose URL holds no secret.
@@ -77,29 +91,6 @@ async fn require_credentials(request: Request, next: Next) -> Response {
         return crate::access::routes::refusal(&status);
     }
     next.run(request).await
-}
-
-/// The routes that accept signals from programs.
-fn intake(api: &Arc<ApiContext>) -> Router {
-    Router::new()
-        .route("/events", post(events::take).options(events::may_send))
-        .layer(DefaultBodyLimit::max(limits::BATCH_BYTES))
-        .with_state(api.clone())
-        .merge(hooks::routes(api.clone()))
-}
-
-/// The routes that other sites' pages may use. Each request carries its own proof.
-fn cross_site(api: &Arc<ApiContext>) -> Router {
-    Router::new()
-        .route("/mail/o/{token}", get(mail::opened))
-        .route("/mail/c/{token}", get(mail::clicked))
-        .route(PREVIEW_PATH, get(mail::preview).post(mail::preview))
-        .route(
-            "/mail/u/{token}",
-            get(unsubscribe::ask).post(unsubscribe::confirm),
-        )
-        .with_state(api.clone())
-        .merge(segment::routes(api.clone()))
 }
 
 /// A state as a probe reads it.
@@ -119,6 +110,6 @@ async fn cluster_ready(State(http): State<Http>) -> impl IntoResponse {
 }
 
 async fn metrics(State(http): State<Http>) -> impl IntoResponse {
-    let text = http.api.metrics.render(&http.api, &http.host);
+    let text = http.api.metrics.render(&http.api, &http.collectors);
     ([("content-type", "text/plain; version=0.0.4")], text)
 }

@@ -67,6 +67,10 @@ pub struct ClusterContext {
     pub search: Arc<crate::identity::search::Search>,
     /// Why the last planned backup of this node failed.
     pub backup_failure: parking_lot::Mutex<Option<String>>,
+    /// The state of its background jobs.
+    pub jobs: Arc<crate::jobs::JobMonitor>,
+    /// Why it cannot open or remove a replica, by shard.
+    pub replica_failures: replica_manager::ReplicaFailures,
     /// The feature level of its data folder, which every other node must support.
     pub folder_level: Arc<crate::folder::FolderLevel>,
 }
@@ -112,6 +116,12 @@ impl ClusterContext {
     /// The damage that this node has found in its history.
     pub fn history_damage(&self) -> Option<&str> {
         self.catalog.history().damage()
+    }
+
+    /// Whether this node runs the cluster-wide jobs: it owns the catalog, and the cluster is not suspended. A restored
+    /// cluster that is only being inspected must not send, erase or back up anything.
+    pub fn coordinates(&self) -> bool {
+        self.owns_catalog() && !self.topology.is_suspended()
     }
 
     /// Whether this node owns the catalog.

@@ -1,25 +1,29 @@
 //! Prometheus metrics. Receipts and rejections are counted here, and everything else is read at scrape time.
 
-mod alerts;
 mod cluster;
 mod deprecated;
 mod health;
+mod jobs;
 mod listeners;
 mod quotas;
 mod scrape;
 
+pub use scrape::Scrape;
+
 use crate::context::ApiContext;
 use prometheus::{IntCounterVec, Opts, Registry, TextEncoder};
-use sojourn_cluster::Host;
 use sojourn_engine::request::Reply;
 use sojourn_proto::v1;
+use std::sync::Arc;
+
+/// Adds a feature's metrics to a scrape.
+pub(crate) type Collector = Arc<dyn Fn(&mut Scrape) + Send + Sync>;
 
 /// The metrics of a node.
 pub struct Metrics {
     registry: Registry,
     receipts: IntCounterVec,
     refused: IntCounterVec,
-    alert_checks: IntCounterVec,
 }
 
 impl Metrics {
@@ -40,30 +44,18 @@ impl Metrics {
             ),
             &["cause"],
         )?;
-        let alert_checks = IntCounterVec::new(
-            Opts::new("sojourn_alert_checks_total", "Checks for alerts, by result"),
-            &["result"],
-        )?;
-        registry.register(Box::new(alert_checks.clone()))?;
         registry.register(Box::new(receipts.clone()))?;
         registry.register(Box::new(refused.clone()))?;
         Ok(Metrics {
             registry,
             receipts,
             refused,
-            alert_checks,
         })
     }
 
     /// Counts a signal with an invalid field.
     pub fn invalid(&self) {
         self.refused.with_label_values(&["invalid"]).inc();
-    }
-
-    /// Counts a check for alerts, which is skipped if any data is missing.
-    pub fn alert_check(&self, is_complete: bool) {
-        let result = if is_complete { "complete" } else { "skipped" };
-        self.alert_checks.with_label_values(&[result]).inc();
     }
 
     /// Counts a reply.
@@ -108,12 +100,13 @@ impl Metrics {
     }
 
     /// Returns all metrics in Prometheus' text format.
-    pub fn render(&self, api: &ApiContext, host: &Host) -> String {
-        let stats = host.stats();
+    pub(crate) fn render(&self, api: &ApiContext, features: &[Collector]) -> String {
+        let stats = api.membership.host.stats();
         let mut current = scrape::Scrape::default();
-        alerts::collect(&mut current, api);
+        features.iter().for_each(|collect| collect(&mut current));
         cluster::collect(&mut current, api, &stats);
         health::collect(&mut current, api);
+        jobs::collect(&mut current, api);
         listeners::collect(&mut current, api);
         quotas::collect(&mut current, api);
         let mut old = deprecated::derive(&current);

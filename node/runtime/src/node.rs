@@ -7,14 +7,15 @@ mod start;
 use crate::config::Config;
 use crate::context::ApiContext;
 use crate::folder::Folder;
-use crate::http::OwnPages;
-use crate::listeners::{AdminSocket, GrpcPorts};
+use crate::jobs::Jobs;
+use crate::listeners::AdminSocket;
 use crate::membership::shards::Shards;
 use crate::membership::{ClusterContext, leader_balancer};
-pub use crate::node_error::NodeError;
+use crate::node_error::NodeError;
+use crate::registry::Registry;
 use ractor::ActorCell;
-use sojourn_cluster::transport::dial::chain;
 use sojourn_cluster::{Env, Failure, Host, HostConfig, NodeId, OpenError, OpenReport};
+use sojourn_engine::actions::gate::Authority;
 use sojourn_engine::history::Store;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,15 +38,16 @@ pub struct Node {
     pub id: NodeId,
     /// The id of its cluster.
     pub cluster: String,
-    pub(crate) api: Arc<ApiContext>,
-    pub(crate) host: Arc<Host>,
+    /// The services that its features share.
+    pub api: Arc<ApiContext>,
+    host: Arc<Host>,
     membership: Arc<ClusterContext>,
     stop: CancellationToken,
     closing: CancellationToken,
     /// Closes the ports for clients; their tasks end when all calls are answered.
     unlisten: CancellationToken,
     listeners: JoinSet<()>,
-    tasks: JoinSet<()>,
+    jobs: Jobs,
     supervisor: ActorCell,
     failed: watch::Receiver<Option<Failure>>,
     /// Why the cluster does not want this node, once it is known.
@@ -70,45 +72,29 @@ const LAST_AUDIT_ROWS: Duration = Duration::from_secs(2);
 /// How long a node that stops waits for its last checkpoints; all of them together.
 const LAST_CHECKPOINTS: Duration = Duration::from_secs(60);
 
-type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
+/// Creates a simulated environment, in which tests can inject faults.
+pub type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
+
+/// What the features contribute to the start of a node.
+pub struct Features {
+    /// Answers the cluster-wide questions of actions. It must exist before the replicas open.
+    pub authority: Arc<dyn Authority>,
+    /// Adds the features, once the shared services exist.
+    pub register: Box<dyn FnOnce(&mut Registry<'_>)>,
+}
 
 impl Node {
     /// Starts a node, and returns once its replicas are open and it owns the shards that no other node can.
     ///
-    /// # Errors
-    /// If the data directory is in use, damaged, read-only, or new without `--bootstrap` or `--join`; if an address is taken;
-    /// or if no node accepts this one.
-    pub async fn start(config: &Config) -> Result<Node, NodeError> {
-        Node::start_boxed(config, None).await
-    }
-
-    /// Starts a node in a simulated environment, so that tests can inject faults.
-    ///
-    /// # Errors
-    /// As [`Node::start`], and any error from `env`.
-    pub async fn start_with(
-        config: &Config,
-        env: impl FnOnce(&HostConfig) -> Result<Env, OpenError> + 'static,
-    ) -> Result<Node, NodeError> {
-        Node::start_boxed(config, Some(Box::new(env))).await
-    }
-
-    /// Boxed, so that the server is compiled here and not again in each crate that starts one.
-    fn start_boxed(
+    /// It fails if the data directory is in use, damaged, read-only, or new without `--bootstrap` or `--join`; if an address
+    /// is taken; or if no node accepts this one.
+    pub fn start(
         config: &Config,
         env: Option<MakeEnv>,
+        features: Features,
     ) -> futures::future::LocalBoxFuture<'_, Result<Node, NodeError>> {
-        Box::pin(start::start(config, env))
-    }
-
-    fn listen(mut self, grpc: GrpcPorts, pages: OwnPages) -> Node {
-        let (api, closing) = (self.api.clone(), self.unlisten.clone());
-        self.listeners.spawn(async move {
-            if let Err(error) = crate::grpc::serve(&api, grpc, pages, closing).await {
-                tracing::error!(error = chain(error.as_ref()), "the gRPC listener closed");
-            }
-        });
-        self
+        // Boxed, so that the server is compiled here and not again in each crate that starts one.
+        Box::pin(start::start(config, env, features))
     }
 
     /// Waits until the node must stop by itself.
@@ -125,6 +111,7 @@ impl Node {
             failure = log.wait_for(Option::is_some) => failure.ok().and_then(|f| f.clone()),
             failure = history.wait_for(Option::is_some) => failure.ok().and_then(|f| f.clone()),
             why = unwanted => return NodeError::Other(why),
+            why = self.jobs.monitor().fatal() => return NodeError::Other(why),
             refusal = self.membership.search.introductions.refused() => return refusal,
         };
         failure.map_or_else(
@@ -156,7 +143,11 @@ impl Node {
     }
 
     /// Hands over, closes the listeners, ends the streams, answers what is in flight, checkpoints and stops.
-    pub async fn stop(mut self) {
+    pub fn stop(self) -> futures::future::BoxFuture<'static, ()> {
+        Box::pin(self.shut_down())
+    }
+
+    async fn shut_down(mut self) {
         self.membership.stopping.cancel();
         // the others hear of it, and take over before the listeners close
         self.membership.topology.own_changed();
@@ -233,10 +224,10 @@ impl Node {
                 }
             }
         }
-        if let Err(error) = self.api.shards.catalogue.save().await {
+        if let Err(error) = self.api.shards.signal_types.save().await {
             tracing::warn!(%error, "the signal catalogue was not saved");
         }
         self.host.close().await;
-        self.tasks.shutdown().await;
+        self.jobs.shutdown().await;
     }
 }

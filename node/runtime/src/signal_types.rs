@@ -8,6 +8,7 @@ mod describe;
 mod feed;
 mod store;
 pub mod sync;
+pub mod titles;
 
 use feed::Feed;
 use parking_lot::Mutex;
@@ -30,7 +31,7 @@ const FILE: &str = "signal-catalogue";
 const SHAPES: usize = 4_096;
 
 /// The signals that this node knows of.
-pub struct Catalogue {
+pub struct SignalTypes {
     file: PathBuf,
     retention: Option<Span>,
     /// Hashes of a shape and the second in which it was recorded. Further signals of that shape in that second are skipped.
@@ -42,7 +43,7 @@ pub struct Catalogue {
     saved: Mutex<i64>,
 }
 
-impl ReceiptObserver for Catalogue {
+impl ReceiptObserver for SignalTypes {
     fn observe(&self, space: &Arc<str>, signal: &Signal, sent: &v1::Signal, receipt: &v1::Receipt) {
         if sent.history() == v1::History::End {
             return;
@@ -63,9 +64,9 @@ impl ReceiptObserver for Catalogue {
     }
 }
 
-impl Catalogue {
+impl SignalTypes {
     /// Loads the catalogue of a data directory. A damaged file is replaced, because signals and other nodes refill it.
-    pub fn open(dir: &Path, retention: Option<Span>) -> Arc<Catalogue> {
+    pub fn open(dir: &Path, retention: Option<Span>) -> Arc<SignalTypes> {
         let file = dir.join(FILE);
         let started = clock::wall().0;
         let mut store = Store::new(started);
@@ -76,7 +77,7 @@ impl Catalogue {
                 tracing::warn!(file = %file.display(), %error, "the signal catalogue cannot be read and starts empty");
             }
         }
-        Arc::new(Catalogue {
+        Arc::new(SignalTypes {
             file,
             retention,
             recorded: (0..SHAPES).map(|_| AtomicU64::new(0)).collect(),

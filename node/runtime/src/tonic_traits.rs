@@ -3,8 +3,9 @@
 
 /// Implements each method of a service by calling the type's own method of that name.
 ///
-/// Unlike `#[tonic::async_trait]`, this lets the compiler cache its proofs that the futures are `Send`, which saves a
-/// third of this crate's build time.
+/// Unlike `#[tonic::async_trait]`, this lets the compiler cache its proofs that the futures are `Send`, which saves
+/// build time.
+#[macro_export]
 macro_rules! serve {
     (impl $($trait:ident)::+ for $service:ty {
         $(type $stream:ident = $item:ty;)*
@@ -15,7 +16,7 @@ macro_rules! serve {
             $(fn $method<'a, 'b>(
                 &'a self,
                 request: tonic::Request<$request>,
-            ) -> $crate::service::Answer<'b, $response>
+            ) -> $crate::tonic_traits::Answer<'b, $response>
             where
                 'a: 'b,
                 Self: 'b,
@@ -23,7 +24,7 @@ macro_rules! serve {
                 fn answer(
                     service: $service,
                     request: tonic::Request<$request>,
-                ) -> $crate::service::Answer<'static, $response> {
+                ) -> $crate::tonic_traits::Answer<'static, $response> {
                     Box::pin(async move { <$service>::$method(&service, request).await })
                 }
                 answer(self.clone(), request)
@@ -31,8 +32,6 @@ macro_rules! serve {
         }
     };
 }
-pub(crate) use serve;
 
 /// What a method of tonic's traits returns.
-pub(crate) type Answer<'a, T> =
-    futures::future::BoxFuture<'a, Result<tonic::Response<T>, tonic::Status>>;
+pub type Answer<'a, T> = futures::future::BoxFuture<'a, Result<tonic::Response<T>, tonic::Status>>;

@@ -1,9 +1,8 @@
 //! Decides which workspaces exist and are open, and applies the quotas that are checked when a request arrives.
 //! [`sojourn_engine::quota`] applies the daily ones.
 
-pub(crate) mod exchange;
-pub(crate) mod upkeep;
-pub(crate) mod usage;
+pub mod exchange;
+pub mod usage;
 
 use crate::access;
 use crate::context::ApiContext;
@@ -21,13 +20,15 @@ use std::time::Duration;
 use tonic::{Code, Status};
 
 /// Every workspace that the catalog names or that has received signals, including deleted ones.
-pub(crate) fn names(api: &ApiContext, state: &CatalogState) -> BTreeSet<String> {
+pub fn names(api: &ApiContext, state: &CatalogState) -> BTreeSet<String> {
     let defined = state.workspace_names().into_iter().map(str::to_owned);
-    defined.chain(api.shards.catalogue.workspaces()).collect()
+    defined
+        .chain(api.shards.signal_types.workspaces())
+        .collect()
 }
 
 /// Whether a workspace has been created, explicitly or by using its name.
-pub(crate) fn exists(api: &ApiContext, state: &CatalogState, name: &str) -> bool {
+pub fn exists(api: &ApiContext, state: &CatalogState, name: &str) -> bool {
     name == DEFAULT || state.workspaces.get(name).is_some() || names(api, state).contains(name)
 }
 
@@ -35,11 +36,7 @@ pub(crate) fn exists(api: &ApiContext, state: &CatalogState, name: &str) -> bool
 ///
 /// # Errors
 /// The cluster is guarded and the workspace does not exist.
-pub(crate) fn find(
-    api: &ApiContext,
-    state: &CatalogState,
-    name: &str,
-) -> Result<v1::Workspace, Status> {
+pub fn find(api: &ApiContext, state: &CatalogState, name: &str) -> Result<v1::Workspace, Status> {
     match state.workspaces.get(name) {
         Some(record) => Ok(record.clone()),
         None if !state.access.guarded || exists(api, state, name) => Ok(with_defaults(name)),
@@ -51,7 +48,7 @@ pub(crate) fn find(
 ///
 /// # Errors
 /// It has been deleted, or the cluster is guarded and it does not exist.
-pub(crate) fn require_open(api: &ApiContext, name: &str) -> Result<(), Status> {
+pub fn require_open(api: &ApiContext, name: &str) -> Result<(), Status> {
     let state = api.catalog.state();
     match state.workspaces.get(name) {
         Some(record) if is_closed(record) => Err(closed(record)),
@@ -88,13 +85,13 @@ pub(crate) fn require_usable(
 }
 
 /// Whether a deleted workspace can still be restored.
-pub(crate) fn is_restorable(record: &v1::Workspace) -> bool {
+pub fn is_restorable(record: &v1::Workspace) -> bool {
     record.state() == v1::WorkspaceState::Deleted
         && record.erase_at.is_some_and(|at| clock::wall().0 < at)
 }
 
 /// The error for using a deleted workspace.
-pub(crate) fn closed(record: &v1::Workspace) -> Status {
+pub fn closed(record: &v1::Workspace) -> Status {
     let name = &record.name;
     let remedy = if is_restorable(record) {
         format!("a super administrator can undo that with `sojourn workspace restore {name}`")
@@ -110,7 +107,7 @@ pub(crate) fn closed(record: &v1::Workspace) -> Status {
 ///
 /// # Errors
 /// The reply for each signal, if the workspace is deleted or over its quota of signals per second.
-pub(crate) fn admit(
+pub fn admit(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
@@ -147,7 +144,7 @@ fn over_quota(workspace: &str, limit: u64, quota: &str) -> String {
 ///
 /// # Errors
 /// Its quota is reached.
-pub(crate) fn check_journey_quota(state: &CatalogState, workspace: &str) -> Result<(), String> {
+pub fn check_journey_quota(state: &CatalogState, workspace: &str) -> Result<(), String> {
     let limit = usage::quotas(state, workspace).journeys;
     if limit > 0 && usage::journeys(state, workspace) >= limit {
         return Err(over_quota(workspace, limit, "journeys"));

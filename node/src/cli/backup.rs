@@ -2,15 +2,15 @@
 
 use super::ServerExit;
 use super::run::say;
-use crate::backup::archive::{Archive, Location};
-use crate::backup::manifest::Manifest;
-use crate::backup::new_cluster::{Access, Restored};
-use crate::backup::select::{Backups, Selected};
-use crate::backup::{self, BackupError};
-use crate::config::{Config, Flags};
 use serde_json::{Value, json};
 use sojourn_cli::GlobalOpts;
 use sojourn_cli::table::{Align, Table};
+use sojourn_node_admin::backups::archive::{Archive, Location};
+use sojourn_node_admin::backups::manifest::Manifest;
+use sojourn_node_admin::backups::new_cluster::{Access, Restored};
+use sojourn_node_admin::backups::select::{Backups, Selected};
+use sojourn_node_admin::backups::{self, BackupError};
+use sojourn_node_runtime::config::{Config, Flags};
 use sojourn_sdk::Client;
 use std::path::{Path, PathBuf};
 
@@ -112,7 +112,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
         match Location::parse(&args.from).map_err(BackupError::Usage)? {
             Location::Folder(folder) if folder.join("FORMAT").exists() => {
                 match args.at.or(args.cluster) {
-                    None => backup::salvage::salvage(&folder, &args.data, access).await,
+                    None => backups::salvage::salvage(&folder, &args.data, access).await,
                     Some(_) => Err(BackupError::Usage(format!(
                         "--at and --cluster select a backup, but {} is a node's data directory",
                         args.from
@@ -129,7 +129,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
                 let Selected { id, previous } = backups.select(at, cluster)?;
                 let restored = async {
                     let manifest = archive.manifest(&id).await?;
-                    backup::restore::restore(&archive, &manifest, &args.data, access).await
+                    backups::restore::restore(&archive, &manifest, &args.data, access).await
                 };
                 let advice = previous.map_or_else(String::new, |id| {
                     format!("; try the previous backup: --at {id}")
@@ -175,7 +175,7 @@ async fn now(archive: &Archive, global: &GlobalOpts, full: bool, keep_days: u16)
         .deadline(global.deadline)
         .connect()
         .await?;
-    let made = Box::pin(backup::make::make(&client, archive, full, keep_days)).await?;
+    let made = Box::pin(backups::make::make(&client, archive, full, keep_days)).await?;
     for warning in &made.warnings {
         eprintln!("warning: {warning}");
     }
@@ -253,7 +253,7 @@ async fn check(
     if restore {
         let scratch = tempfile::tempdir()
             .map_err(|e| BackupError::Store(format!("cannot create a temporary directory: {e}")))?;
-        backup::restore::restore(archive, &manifest, scratch.path(), Access::Keep).await?;
+        backups::restore::restore(archive, &manifest, scratch.path(), Access::Keep).await?;
         text += &format!(
             "; restored it and verified the hashes of all {} shards",
             manifest.shards.len()

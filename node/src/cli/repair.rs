@@ -6,12 +6,12 @@ mod stores;
 
 use super::run::say;
 use super::{RepairArgs, ServerExit, load};
-use crate::config::Flags;
-use crate::folder::{Folder, Found};
-use crate::node_error::NodeError;
 use serde::Serialize;
 use sojourn_cluster::repair::{self, Report};
 use sojourn_cluster::{GroupId, OpenError, Rest, ShardId};
+use sojourn_node_runtime::config::Flags;
+use sojourn_node_runtime::folder::{Folder, Found};
+use sojourn_node_runtime::node_error::NodeError;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

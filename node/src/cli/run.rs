@@ -3,11 +3,12 @@
 use super::several::Several;
 use super::stop_signal::StopSignal;
 use super::{DevArgs, ServeArgs, ServerExit, load_with};
-use crate::config::Config;
-use crate::listeners::{Listeners, rules};
-use crate::node::{Node, NodeError};
-use crate::service_manager;
+use crate::node::Node;
 use sojourn_cluster::transport::dial::chain;
+use sojourn_node_runtime::config::Config;
+use sojourn_node_runtime::listeners::{Listeners, rules};
+use sojourn_node_runtime::node_error::NodeError;
+use sojourn_node_runtime::service_manager;
 use sojourn_sdk::Client;
 use std::path::Path;
 
@@ -88,7 +89,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
 
 /// Reads the certificates and applies the rules for listening beyond loopback.
 fn check_listeners(config: &Config) -> Result<(), NodeError> {
-    crate::bootstrap::seeds(config)?;
+    sojourn_node_runtime::bootstrap::seeds(config)?;
     Listeners::load(config)?;
     let warnings = rules::check(config, rules::is_known_guarded(config));
     for warning in warnings.map_err(NodeError::Usage)? {

@@ -2,7 +2,7 @@
 //!
 //! It manages them from outside, by reading their output, calling their API and sending them signals.
 
-use crate::config::Config;
+use sojourn_node_runtime::config::Config;
 use sojourn_proto::v1;
 use sojourn_proto::v1::cluster_client::ClusterClient;
 use std::net::SocketAddr;

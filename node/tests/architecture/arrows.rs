@@ -1,94 +1,45 @@
-//! Arrows go down only: each crate knows those below it and no other.
+//! Dependencies run in one direction: each crate uses only those below it.
 
 use crate::root;
-use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
+use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::process::Command;
 
-/// What each of our crates may know of ours, whatever for: building and testing count too.
-const ALLOWED: [(&str, &[&str]); 13] = [
-    ("sojourn-proto", &[]),
-    ("sojourn-journey", &[]),
-    ("sojourn-paths", &["sojourn-proto"]),
-    ("sojourn-cluster", &["sojourn-proto"]),
-    ("sojourn-console", &[]),
-    ("sojourn-sdk", &["sojourn-proto", "sojourn-journey"]),
-    (
-        "sojourn-formats",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-sdk",
-        ],
-    ),
-    (
-        "sojourn-cli",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-sdk",
-            "sojourn-formats",
-        ],
-    ),
-    (
-        "sojourn-client",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-sdk",
-            "sojourn-formats",
-            "sojourn-cli",
-        ],
-    ),
-    (
-        "sojourn-engine",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-cluster",
-        ],
-    ),
-    (
-        "sojourn-node",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-cluster",
-            "sojourn-console",
-            "sojourn-engine",
-            "sojourn-sdk",
-            "sojourn-formats",
-            "sojourn-cli",
-            "sojourn-client",
-        ],
-    ),
-    (
-        "chaos-tests",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-cluster",
-            "sojourn-client",
-            "sojourn-engine",
-        ],
-    ),
-    (
-        "sojourn-fuzz",
-        &[
-            "sojourn-proto",
-            "sojourn-journey",
-            "sojourn-paths",
-            "sojourn-cluster",
-            "sojourn-client",
-            "sojourn-engine",
-        ],
-    ),
+/// The crates of ours that each one may use, including to build and to test. All names but `chaos-tests` have the prefix
+/// `sojourn-`.
+#[rustfmt::skip]
+const ALLOWED: [(&str, &str); 19] = [
+    ("proto", ""),
+    ("journey", ""),
+    ("paths", "proto"),
+    ("cluster", "proto"),
+    ("console", ""),
+    ("sdk", "proto journey"),
+    ("formats", "proto journey paths sdk"),
+    ("cli", "proto journey paths sdk formats"),
+    ("client", "proto journey paths sdk formats cli"),
+    ("engine", "proto journey paths cluster"),
+    ("node-runtime", "proto journey cluster engine sdk"),
+    ("node-journeys", "proto journey paths cluster engine formats node-runtime"),
+    // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces that a vendor reports
+    // to the suppression list.
+    ("node-intake", "proto journey engine sdk formats node-runtime node-journeys node-messaging"),
+    ("node-messaging", "proto journey engine formats node-runtime node-journeys"),
+    ("node-insight", "proto journey paths cluster engine formats node-runtime node-journeys"),
+    ("node-admin", "proto journey cluster engine sdk formats node-runtime node-journeys"),
+    ("node", "proto journey cluster console engine sdk formats cli client node-runtime node-journeys node-intake \
+              node-messaging node-insight node-admin"),
+    ("chaos-tests", "proto journey paths cluster client engine"),
+    ("fuzz", "proto journey paths cluster client engine"),
 ];
+
+fn full_name(name: &str) -> String {
+    match name {
+        "chaos-tests" => name.to_owned(),
+        _ => format!("sojourn-{name}"),
+    }
+}
 
 /// Libraries that the rules may use: none of them touches the world. Who adds one adds it here, on purpose.
 const PURE: [&str; 12] = [
@@ -106,32 +57,85 @@ const PURE: [&str; 12] = [
     "xxhash-rust",
 ];
 
+#[derive(Deserialize)]
+struct Metadata {
+    packages: Vec<Package>,
+}
+
+#[derive(Deserialize)]
+struct Package {
+    name: String,
+    dependencies: Vec<Dependency>,
+}
+
+#[derive(Deserialize)]
+struct Dependency {
+    name: String,
+    /// `dev`, `build` or none.
+    kind: Option<String>,
+}
+
+/// Runs Cargo on the workspace and returns its output.
+fn cargo(arguments: &[&str]) -> String {
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let output = cargo.current_dir(root()).args(arguments).output();
+    let output = output.expect("cargo can be started");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
 fn metadata() -> Metadata {
-    MetadataCommand::new()
-        .manifest_path(root().join("Cargo.toml"))
-        .no_deps()
-        .exec()
-        .expect("cargo metadata of this workspace")
+    let json = cargo(&["metadata", "--no-deps", "--format-version", "1"]);
+    serde_json::from_str(&json).expect("the format is stable")
 }
 
 fn packages(metadata: &Metadata) -> BTreeMap<&str, &Package> {
-    metadata
-        .workspace_packages()
+    let packages = metadata.packages.iter();
+    packages.map(|p| (p.name.as_str(), p)).collect()
+}
+
+/// The dependencies that are not allowed, as `from -> to`.
+fn wrong<'a>(arrows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<String> {
+    let is_allowed = |from: &str, to: &str| {
+        let row = ALLOWED.iter().find(|(name, _)| full_name(name) == from);
+        row.is_some_and(|(_, below)| below.split_whitespace().any(|name| full_name(name) == to))
+    };
+    arrows
         .into_iter()
-        .map(|p| (p.name.as_str(), p))
+        .filter(|(_, to)| *to == "chaos-tests" || to.starts_with("sojourn"))
+        .filter(|(from, to)| !is_allowed(from, to))
+        .map(|(from, to)| format!("{from} -> {to}"))
         .collect()
 }
 
-/// The arrows that are not allowed, as `from -> to`.
-fn wrong<'a>(arrows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<String> {
-    let allowed: BTreeMap<&str, &[&str]> = ALLOWED.into_iter().collect();
-    let ours: BTreeSet<&str> = allowed.keys().copied().collect();
-    arrows
-        .into_iter()
-        .filter(|(_, to)| ours.contains(to) || to.starts_with("sojourn"))
-        .filter(|(from, to)| !allowed.get(from).is_some_and(|a| a.contains(to)))
-        .map(|(from, to)| format!("{from} -> {to}"))
-        .collect()
+/// The source files of all of the server's crates.
+fn server_sources() -> Vec<PathBuf> {
+    let node = root().join("node");
+    let mut files = crate::files(&node, &[".rs"]);
+    files.retain(|file| !file.starts_with(node.join("tests")));
+    files
+}
+
+/// A feature that only tests turn on would make `cargo test` compile a library again after `cargo run` has built it, along
+/// with everything that uses it.
+#[test]
+fn the_tests_reuse_the_build_of_the_demo() {
+    let tree = |edges| {
+        let format = ["--prefix", "none", "--format", "{p} {f}"];
+        cargo(&[&["tree", "--workspace", "--edges", edges], &format[..]].concat())
+    };
+    let (demo, tests) = (tree("normal,build"), tree("normal,build,dev"));
+    let lines = |tree: &str| -> BTreeSet<String> {
+        let lines = tree.lines().map(|line| line.trim_end_matches(" (*)"));
+        lines.map(str::to_owned).collect()
+    };
+    let (demo, tests) = (lines(&demo), lines(&tests));
+    let rebuilt: Vec<_> = demo.difference(&tests).collect();
+    assert!(demo.len() > 100, "{demo:?}");
+    assert!(
+        rebuilt.is_empty(),
+        "a dev-dependency changes the features of these crates: {rebuilt:#?}"
+    );
 }
 
 #[test]
@@ -158,7 +162,7 @@ fn arrows_only_go_down() {
     let metadata = metadata();
     let packages = packages(&metadata);
     let known: Vec<&str> = packages.keys().copied().collect();
-    let mut expected: Vec<&str> = ALLOWED.iter().map(|(name, _)| *name).collect();
+    let mut expected: Vec<String> = ALLOWED.iter().map(|(name, _)| full_name(name)).collect();
     expected.sort_unstable();
     assert_eq!(
         known, expected,
@@ -181,6 +185,8 @@ fn an_arrow_that_goes_up_or_across_is_found() {
         ("sojourn-client", "sojourn-node"),
         ("sojourn-engine", "sojourn-node"),
         ("sojourn-node", "sojourn-later"),
+        ("sojourn-node-runtime", "sojourn-node-journeys"),
+        ("sojourn-node-admin", "sojourn-node-insight"),
         ("sojourn-cluster", "sojourn-proto"),
         ("sojourn-cluster", "tokio"),
     ]);
@@ -192,6 +198,8 @@ fn an_arrow_that_goes_up_or_across_is_found() {
             "sojourn-client -> sojourn-node",
             "sojourn-engine -> sojourn-node",
             "sojourn-node -> sojourn-later",
+            "sojourn-node-runtime -> sojourn-node-journeys",
+            "sojourn-node-admin -> sojourn-node-insight",
         ]
     );
 }
@@ -203,7 +211,7 @@ fn the_rules_cannot_touch_the_world() {
     let used: BTreeSet<&str> = packages["sojourn-journey"]
         .dependencies
         .iter()
-        .filter(|d| d.kind != DependencyKind::Development)
+        .filter(|d| d.kind.as_deref() != Some("dev"))
         .map(|d| d.name.as_str())
         .collect();
     let strange: Vec<&&str> = used.iter().filter(|d| !PURE.contains(d)).collect();
@@ -233,7 +241,10 @@ fn the_rules_cannot_touch_the_world() {
 #[test]
 fn the_node_reads_the_wall_clock_in_one_place() {
     let root = root();
-    let both = ["engine/src", "node/src"].map(|src| crate::files(&root.join(src), &[".rs"]));
+    let both = [
+        crate::files(&root.join("engine/src"), &[".rs"]),
+        server_sources(),
+    ];
     let readers: Vec<String> = both
         .into_iter()
         .flatten()
@@ -270,8 +281,9 @@ fn only_the_servers_own_commands_use_the_cli() {
 #[test]
 fn action_kinds_are_never_compared() {
     let mut found = Vec::new();
-    for folder in ["journey/src", "engine/src", "node/src", "client/cli/src"] {
-        for path in crate::files(&root().join(folder), &[".rs"]) {
+    for folder in ["journey/src", "engine/src", "node", "client/cli/src"] {
+        let files = crate::files(&root().join(folder), &[".rs"]).into_iter();
+        for path in files.filter(|path| !path.starts_with(root().join("node/tests"))) {
             let text = std::fs::read_to_string(&path).expect("a source file");
             let compares = |line: &&str| {
                 line.contains("== ActionKind::")

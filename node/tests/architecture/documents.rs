@@ -320,9 +320,11 @@ fn names_after<'a>(text: &'a str, mark: &str) -> BTreeSet<&'a str> {
 
 #[test]
 fn every_metric_of_guide_and_dashboard_is_one() {
-    let sources: String = files(&root().join("node/src"), &[".rs"])
+    let sources: String = files(&root().join("node"), &[".rs"])
         .iter()
-        .filter(|path| path.to_string_lossy().contains("metrics"))
+        .filter(|path| {
+            path.to_string_lossy().contains("/src/") && path.to_string_lossy().contains("metrics")
+        })
         .map(|path| std::fs::read_to_string(path).expect("it can be read"))
         .collect();
     let dashboard = read("docs/grafana/sojourn.json").replace('\\', "");

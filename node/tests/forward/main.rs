@@ -6,6 +6,7 @@ mod clients;
 mod divergence;
 mod find;
 mod http;
+mod jobs;
 mod killed;
 mod moving;
 mod prove;

@@ -62,7 +62,20 @@ pub(super) fn node(node: &v1::NodeStatus) -> Value {
         "disk_short": node.disk_short, "warnings": node.warnings, "relay": node.relay.as_ref().map(relay),
         "certificate_until": since(node.certificate_until), "max_feature_level": number(node.max_feature_level.into()),
         "history_damage": word(&node.history_damage),
+        "job_failures": node.job_failures.iter().map(job_failure).collect::<Vec<_>>(),
+        "replica_failures": node.replica_failures.iter().map(replica_failure).collect::<Vec<_>>(),
     })
+}
+
+fn job_failure(failure: &v1::JobFailure) -> Value {
+    json!({
+        "job": failure.job, "error": failure.error, "at": since(failure.at), "panics": failure.panics,
+        "running": failure.running,
+    })
+}
+
+fn replica_failure(failure: &v1::ReplicaFailure) -> Value {
+    json!({ "shard": failure.shard, "error": failure.error })
 }
 
 fn relay(relay: &v1::RelayState) -> Value {

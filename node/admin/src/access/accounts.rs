@@ -1,14 +1,14 @@
 //! Service accounts.
 
 use super::{line, names, place, refused, slug};
-use crate::access;
-use crate::api::common::fields::actor;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL, expiry};
 use sojourn_engine::clock;
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Account, Principal};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -47,7 +47,7 @@ fn described(state: &AccessState, space: &str) -> Vec<v1::ServiceAccount> {
     accounts
 }
 
-pub(in crate::api) async fn list(
+pub(crate) async fn list(
     api: &ApiContext,
     _: CallContext,
     request: v1::ListAccountsRequest,
@@ -87,7 +87,7 @@ fn grants(space: &str, given: &[v1::Grant]) -> Result<Vec<v1::Grant>, Status> {
     Ok(grants)
 }
 
-pub(in crate::api) async fn put(
+pub(crate) async fn put(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::PutAccountRequest,
@@ -114,7 +114,7 @@ pub(in crate::api) async fn put(
         let is_new = |grant: &&v1::Grant| old.is_none_or(|old| !old.grants.contains(grant));
         for grant in grants.iter().filter(is_new) {
             if grant.workspace != EVERYWHERE {
-                crate::workspaces::require_open(api, &grant.workspace)?;
+                sojourn_node_runtime::workspaces::require_open(api, &grant.workspace)?;
             }
         }
         let id = old.map_or_else(|| state.next_principal(), |old| old.id);
@@ -159,7 +159,7 @@ pub(in crate::api) async fn put(
     })
 }
 
-pub(in crate::api) async fn delete(
+pub(crate) async fn delete(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::DeleteAccountRequest,

@@ -1,16 +1,20 @@
 //! The Access service: service accounts, tokens, profiles, and whether the cluster is guarded.
 
 pub(super) mod accounts;
+mod configured;
 pub(super) mod profiles;
-pub(super) mod state;
+mod register;
+pub mod state;
 pub(super) mod tokens;
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
 use sojourn_engine::access::{EVERYWHERE, Permission, Permissions};
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 

@@ -1,20 +1,20 @@
 //! Built-in and custom profiles. A custom profile of `*` can be granted in every workspace.
 
 use super::{line, permissions, place, refused, slug};
-use crate::access;
-use crate::api::common::fields::actor;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::access::{
     AccessState, BUILT_IN, EVERYWHERE, Permission, Permissions, built_in,
 };
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1;
 use tonic::Status;
 
-pub(in crate::api) async fn list(
+pub(crate) async fn list(
     api: &ApiContext,
     _: CallContext,
     request: v1::ListProfilesRequest,
@@ -69,7 +69,7 @@ fn editable<'a>(
     Ok(None)
 }
 
-pub(in crate::api) async fn put(
+pub(crate) async fn put(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::PutProfileRequest,
@@ -116,7 +116,7 @@ pub(in crate::api) async fn put(
     })
 }
 
-pub(in crate::api) async fn delete(
+pub(crate) async fn delete(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::DeleteProfileRequest,

@@ -1,20 +1,20 @@
 //! Describes the caller and the state of access control, and turns access control on.
 
 use super::refused;
-use crate::access::{self, Via};
-use crate::api::common::fields::actor;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::access::EVERYWHERE;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::access::{self, Via};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use tonic::Status;
 
-pub(in crate::api) async fn who_am_i(
+pub(crate) async fn who_am_i(
     api: &ApiContext,
     call: CallContext,
     _: v1::WhoAmIRequest,
@@ -108,7 +108,7 @@ async fn report(api: &ApiContext, call: &CallContext) -> v1::AccessReport {
     report
 }
 
-pub(in crate::api) async fn get(
+pub(crate) async fn get(
     api: &ApiContext,
     call: CallContext,
     _: v1::GetAccessStateRequest,
@@ -118,7 +118,7 @@ pub(in crate::api) async fn get(
     })
 }
 
-pub(crate) async fn enable(
+pub async fn enable(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::EnableAccessRequest,

@@ -1,15 +1,15 @@
 //! The tokens of service accounts. Whoever manages a token must have all of its account's permissions.
 
 use super::{line, names, permissions, place, refused};
-use crate::access;
-use crate::api::common::fields::actor;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::access::token::{self, CredentialId, TokenKind};
 use sojourn_engine::access::{AccessState, EVERYWHERE, Permissions, expiry};
 use sojourn_engine::clock;
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -144,7 +144,7 @@ fn check_scope(
     Ok(())
 }
 
-pub(in crate::api) async fn list(
+pub(crate) async fn list(
     api: &ApiContext,
     _: CallContext,
     request: v1::ListTokensRequest,
@@ -164,7 +164,7 @@ pub(in crate::api) async fn list(
     Ok(v1::ListTokensResponse { tokens })
 }
 
-pub(in crate::api) async fn create(
+pub(crate) async fn create(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::CreateTokenRequest,
@@ -204,7 +204,7 @@ pub(in crate::api) async fn create(
     })
 }
 
-pub(in crate::api) async fn rotate(
+pub(crate) async fn rotate(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::RotateTokenRequest,
@@ -253,7 +253,7 @@ pub(in crate::api) async fn rotate(
     Ok(v1::RotateTokenResponse { secret, ..response })
 }
 
-pub(in crate::api) async fn revoke(
+pub(crate) async fn revoke(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::RevokeTokenRequest,

@@ -1,15 +1,18 @@
 //! The Audit service.
 
 mod reader;
+mod register;
+
+pub(crate) use register::register;
 
 use self::reader::Reader;
-use crate::api::dispatch::service;
-use crate::errors;
-use crate::forward::context::CallContext;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use sojourn_engine::clock;
 use sojourn_formats::audit::{Header, Writer};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::v1;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
@@ -39,7 +42,7 @@ impl AuditService {
             request.oldest_first,
         )?;
         reader.resume("page_token", &request.page_token)?;
-        crate::audit::flush(&self.api).await?;
+        sojourn_node_runtime::audit::flush(&self.api).await?;
         let limit = match request.limit {
             0 => PAGE_ROWS,
             limit => limit.min(PAGE_ROWS_MAX),
@@ -97,7 +100,7 @@ impl AuditService {
     ) -> Result<BoxStream<'static, Result<v1::ExportAuditResponse, Status>>, Status> {
         let permit = self.stream_permit()?;
         let reader = Reader::new(&self.api, &request.workspace, request.filter, true)?;
-        crate::audit::flush(&self.api).await?;
+        sojourn_node_runtime::audit::flush(&self.api).await?;
         let mut writer = Writer::default();
         let lines = writer.header(Header::new(
             reader.workspace(),

@@ -2,17 +2,17 @@
 //!
 //! The cursor has a position for each chain, so a row that commits late is still returned.
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::audit::chains;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures::{StreamExt as _, TryStreamExt as _};
 use prost::Message;
 use sojourn_engine::access::{AccessState, EVERYWHERE};
 use sojourn_engine::audit::{USER, pseudonym_text, query};
+use sojourn_node_runtime::audit::chains;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{ReadChainRequest, ReadChainResponse};
 use sojourn_proto::stored::{AuditCursor, AuditPosition, Principal};
 use sojourn_proto::v1::{AuditFilter, AuditRow};

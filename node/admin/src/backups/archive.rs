@@ -13,65 +13,12 @@ use sha2::{Digest, Sha256};
 use sojourn_cluster::transport::dial::chain;
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::DirBuilderExt;
-use std::path::PathBuf;
+
+pub use sojourn_node_runtime::config::Location;
 
 const MANIFEST: &str = "manifest.json";
 /// How the names of all other objects end.
 const PAGES: &str = ".pages";
-
-/// Where backups are.
-pub enum Location {
-    Folder(PathBuf),
-    Bucket { bucket: String, prefix: String },
-}
-
-impl Location {
-    /// The name under which the cluster records it.
-    pub fn name(&self) -> String {
-        match self {
-            Location::Folder(dir) => dir.display().to_string(),
-            Location::Bucket { bucket, prefix } => format!("s3://{bucket}/{prefix}"),
-        }
-    }
-
-    /// From a path, `file:///path` or `s3://bucket/prefix`.
-    pub fn parse(text: &str) -> Result<Location, String> {
-        let wrong = || {
-            format!(
-                "{text:?} is not a valid backup location: expected a directory, file:///directory or s3://bucket/prefix"
-            )
-        };
-        match text.split_once("://") {
-            None => std::path::absolute(text)
-                .map(Location::Folder)
-                .map_err(|_| wrong()),
-            Some((scheme, _)) if scheme.eq_ignore_ascii_case("file") => {
-                let path = reqwest::Url::parse(text)
-                    .ok()
-                    .and_then(|url| url.to_file_path().ok());
-                path.map(Location::Folder).ok_or_else(wrong)
-            }
-            Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => {
-                let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-                if bucket.is_empty()
-                    || !bucket
-                        .chars()
-                        .all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c))
-                {
-                    return Err(
-                        "expected s3://bucket/prefix; set the keys and endpoint in the environment"
-                            .to_owned(),
-                    );
-                }
-                Ok(Location::Bucket {
-                    bucket: bucket.to_owned(),
-                    prefix: prefix.trim_matches('/').to_owned(),
-                })
-            }
-            Some(_) => Err(wrong()),
-        }
-    }
-}
 
 /// An open one.
 pub struct Archive {
@@ -164,6 +111,7 @@ impl Archive {
         BackupError::Store(format!("{}: {error}", self.name))
     }
 
+    /// Lists the files of all backups.
     pub async fn list(&self) -> Result<Listing, BackupError> {
         let top = self
             .store
@@ -221,6 +169,7 @@ impl Archive {
         }
     }
 
+    /// Writes pages as a new object.
     pub async fn put(&self, stem: &str, pages: Vec<u8>) -> Result<Object, BackupError> {
         let summed = tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages));
         let (sha256, pages) = summed.await.map_err(BackupError::store)?;
@@ -245,12 +194,14 @@ impl Archive {
         Ok(bytes)
     }
 
+    /// Writes the manifest, which completes a backup.
     pub async fn put_manifest(&self, manifest: &Manifest) -> Result<(), BackupError> {
         let text = serde_json::to_vec_pretty(manifest).map_err(BackupError::store)?;
         self.write(&format!("{}/{MANIFEST}", manifest.id), text)
             .await
     }
 
+    /// Reads the manifest of a backup.
     pub async fn manifest(&self, id: &str) -> Result<Manifest, BackupError> {
         let name = format!("{id}/{MANIFEST}");
         let manifest: Manifest = serde_json::from_slice(&self.read(&name).await?)

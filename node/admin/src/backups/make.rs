@@ -27,6 +27,7 @@ const MARK_ROUNDS: u32 = 8;
 
 /// A backup that is whole.
 pub struct Made {
+    /// Its manifest.
     pub manifest: Manifest,
     /// The ids of old ones.
     pub deleted: Vec<String>,

@@ -11,10 +11,13 @@ const ID: &str = "%Y%m%dT%H%M%SZ";
 /// One backup.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Manifest {
+    /// The version of this format.
     pub format: u32,
     /// The cluster's feature level. Releases that do not support it refuse the backup.
     pub level: u32,
+    /// The name of its directory, which is the time at which it began.
     pub id: String,
+    /// The ID of the cluster.
     pub cluster: String,
     /// The source that the cluster was restored from, if any. This tells a rehearsal from the original.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -23,6 +26,7 @@ pub struct Manifest {
     pub at: Timestamp,
     /// The same of the full backup that it builds on, or of itself.
     pub full_at: Timestamp,
+    /// The catalog.
     pub catalog: Group,
     /// By number.
     pub shards: Vec<Group>,
@@ -31,27 +35,35 @@ pub struct Manifest {
 /// A shard, or the catalog.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Group {
+    /// The index of the last log entry that it includes.
     pub position: u64,
+    /// The hash of the state at that position.
     pub hash: String,
     /// Oldest first; all but the last are shared with earlier backups.
     pub history: Vec<Segment>,
+    /// The pages of the state.
     pub state: Vec<Object>,
 }
 
 /// The history between two backups.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Segment {
+    /// The last log index that it covers.
     pub up_to: u64,
     /// A hash of the newest decision up to there.
     pub newest: u64,
+    /// Its pages.
     pub objects: Vec<Object>,
 }
 
 /// A file of a backup; written once.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Object {
+    /// Its path within the backup location.
     pub name: String,
+    /// Its size.
     pub bytes: u64,
+    /// Its checksum, in hex.
     pub sha256: String,
 }
 

@@ -7,10 +7,14 @@ pub mod erasures;
 pub mod make;
 pub mod manifest;
 pub mod new_cluster;
+mod register;
 pub mod restore;
 pub mod salvage;
-pub mod schedule;
+mod schedule;
 pub mod select;
+pub mod service;
+
+pub(crate) use register::register;
 
 /// Why a backup or a restore failed.
 #[derive(Debug, thiserror::Error)]

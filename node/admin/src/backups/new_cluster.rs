@@ -2,7 +2,6 @@
 //! communicates with the original, and the directory is not valid until it is complete.
 
 use super::BackupError;
-use crate::folder::{self, Folder, Found};
 use serde::Serialize;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, ShardId};
 use sojourn_engine::access::token::TokenKind;
@@ -14,6 +13,7 @@ use sojourn_engine::history::Store;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
 use sojourn_journey::time::Time;
+use sojourn_node_runtime::folder::{self, Folder, Found};
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -26,11 +26,15 @@ const REPEAT_BEFORE: i64 = 60_000_000;
 /// What was made.
 #[derive(Serialize)]
 pub struct Restored {
+    /// The ID of the new cluster.
     pub cluster: String,
+    /// The backup or data directory that it was restored from.
     pub source: String,
     /// Senders repeat what they sent since.
     pub at: jiff::Timestamp,
+    /// Its shards.
     pub shards: Vec<RestoredShard>,
+    /// Descriptions of the data that could not be restored.
     pub lacks: Vec<String>,
     /// The feature level of the source, which the new cluster keeps.
     pub feature_level: u32,
@@ -42,6 +46,7 @@ pub struct RestoredShard {
     shard: u16,
     position: u64,
     hash: String,
+    /// The number of its customers.
     pub customers: u64,
 }
 
@@ -103,6 +108,7 @@ impl Access {
 
 /// The stores of that folder.
 pub struct NewCluster {
+    /// The history of all shards.
     pub history: Arc<Store>,
     host: Host,
     access: Access,
@@ -113,6 +119,7 @@ pub struct NewCluster {
 }
 
 impl NewCluster {
+    /// Creates the stores in an empty directory.
     pub async fn open(dir: &Path, access: Access) -> Result<NewCluster, BackupError> {
         let history =
             Store::open(&dir.join("history")).map_err(|e| BackupError::Damaged(e.to_string()))?;

@@ -2,8 +2,6 @@
 
 use super::BackupError::{self, Damaged};
 use super::new_cluster::{Access, NewCluster, Restored, in_folder};
-use crate::folder::{Folder, Found, copy_durably};
-use crate::health::listed;
 use sojourn_cluster::{GroupId, Host, HostConfig, Machine, Position, ShardId};
 use sojourn_engine::backup::import::empty_shard;
 use sojourn_engine::catalog::CatalogMachine;
@@ -11,6 +9,8 @@ use sojourn_engine::history::Store;
 use sojourn_engine::linking::audit;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_journey::feature::LAST_AUTOMATIC_LEVEL;
+use sojourn_node_runtime::folder::{Folder, Found, copy_durably};
+use sojourn_node_runtime::health::listed;
 use sojourn_proto::v1;
 use std::path::Path;
 use std::sync::Arc;

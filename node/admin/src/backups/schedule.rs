@@ -2,31 +2,33 @@
 
 use super::archive::Archive;
 use super::{BackupError, make, manifest};
-use crate::config;
-use crate::membership::ClusterContext;
 use sojourn_engine::clock;
+use sojourn_node_runtime::config;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::membership::ClusterContext;
 use sojourn_sdk::Client;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often it is looked whether this node has to make them.
-const LOOK: Duration = Duration::from_secs(2);
-/// One that failed is tried again after this long at the latest.
+/// How often a node checks whether it must make a backup.
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+/// The longest wait before a failed backup is retried.
 const AGAIN: Duration = Duration::from_secs(60);
 
-/// Makes them, as a client of this node at the address `server`, until the node stops.
+/// Makes scheduled backups, as a client of this node at the address `server`, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: String) {
     let Some(place) = plan.to.clone().filter(|_| plan.every_seconds > 0) else {
         return;
     };
+    let mut owner = OwnerLoop::every(&membership, CHECK_EVERY);
     let mut due = i64::MIN;
     loop {
-        tokio::time::sleep(LOOK).await;
-        // a restored cluster that is only tried out leaves the backups of the living one alone
-        if !membership.owns_catalog() || membership.topology.is_suspended() {
+        let reset = || {
             *membership.backup_failure.lock() = None;
             due = i64::MIN;
-        } else if clock::wall().0 >= due {
+        };
+        owner.turn_or(reset).await;
+        if clock::wall().0 >= due {
             let (of, plan, place) = (membership.clone(), plan.clone(), place.clone());
             let server = server.clone();
             let again = AGAIN.min(Duration::from_secs(plan.every_seconds));

@@ -13,11 +13,14 @@ pub struct Backups {
 
 /// A backup, and the previous one of the same cluster.
 pub struct Selected {
+    /// The ID of the backup.
     pub id: String,
+    /// The ID of the previous one.
     pub previous: Option<String>,
 }
 
 impl Backups {
+    /// Reads all manifests in an archive.
     pub async fn read(archive: &Archive) -> Result<Backups, BackupError> {
         let mut all = Vec::new();
         for id in archive.list().await?.ids() {

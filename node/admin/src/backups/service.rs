@@ -1,17 +1,16 @@
 //! The Backups service, which marks shards at their owners and retains their state while it is read.
 
-use crate::api::cluster::shard_of;
-use crate::api::dispatch::service;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::Kind;
 use crate::limits;
-use crate::membership::verify;
 use parking_lot::Mutex;
 use sojourn_engine::backup::export::{self, Pages};
 use sojourn_engine::owner::Shard;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::shard_of;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::Kind;
+use sojourn_node_runtime::membership::verify;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{rpc, v1};
 use std::collections::HashMap;
@@ -95,14 +94,12 @@ impl Exports {
     }
 }
 
-/// Lets go of backups that were given up; never ends.
-pub async fn expire(api: Arc<ApiContext>) {
+/// Releases the shards of abandoned backups, until the node stops.
+pub(super) async fn expire(exports: Arc<Exports>) {
     loop {
         tokio::time::sleep(IDLE_MAX / 10).await;
-        api.exports
-            .0
-            .lock()
-            .retain(|_, session| session.used.elapsed() < IDLE_MAX);
+        let mut sessions = exports.0.lock();
+        sessions.retain(|_, session| session.used.elapsed() < IDLE_MAX);
     }
 }
 
@@ -123,7 +120,10 @@ async fn checkpoint(shard: &Shard) -> Result<(), Status> {
     made.map(drop).map_err(|e| not_now(e.to_string()))
 }
 
-service!(BackupsService);
+service!(BackupsService {
+    /// The shards that this node holds for backups in progress.
+    exports: Arc<Exports>,
+});
 
 impl BackupsService {
     pub(crate) async fn prepare(
@@ -177,7 +177,7 @@ impl BackupsService {
                 let (mark, pages) = export::mark_catalog(&api.catalog, call.until)
                     .await
                     .map_err(not_now)?;
-                api.exports.hold(&request, pages);
+                self.exports.hold(&request, pages);
                 Ok(v1::MarkBackupResponse {
                     node: api.membership.me,
                     ..mark
@@ -255,7 +255,7 @@ impl BackupsService {
                 shard.number, mark.node, other.node
             )));
         }
-        self.api.exports.hold(request, pages);
+        self.exports.hold(request, pages);
         Ok(mark)
     }
 
@@ -286,7 +286,6 @@ impl BackupsService {
             });
         }
         let reading = self
-            .api
             .exports
             .held(&request)
             .ok_or_else(|| gone("no longer has this backup"))?;
@@ -301,7 +300,7 @@ impl BackupsService {
         request: v1::FinishBackupRequest,
     ) -> Result<v1::FinishBackupResponse, Status> {
         let api = &self.api;
-        api.exports.0.lock().remove(&request.session);
+        self.exports.0.lock().remove(&request.session);
         if !call.forwarded {
             let release = v1::FinishBackupRequest {
                 session: request.session,

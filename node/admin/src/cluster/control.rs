@@ -1,12 +1,12 @@
 //! Pauses, resumes and cancels the change in progress, on the catalog's owner.
 //!
-//! [`crate::membership::cancel`] cleans up the affected groups.
+//! [`sojourn_node_runtime::membership::cancel`] cleans up the affected groups.
 
-use crate::errors;
-use crate::membership::{ClusterContext, cancel};
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::cluster::{change_state, state_of};
 use sojourn_engine::catalog::{ChangeError, ClusterState};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::membership::{ClusterContext, cancel};
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,17 +1,22 @@
 //! The Cluster service: nodes, shards and membership changes.
 
 pub mod control;
+mod register;
+pub(crate) mod setup;
 pub(crate) mod upgrade;
 
-use crate::api::common::fields::actor;
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::membership::status::{self, change_to, topology};
-use crate::membership::topology::Owner;
-use crate::membership::{ClusterContext, auto_rebalance, changes, executor, verify};
+pub(crate) use register::register;
+
 use control::control;
 use sojourn_cluster::NodeId;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::shard_of;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::membership::status::{self, change_to, topology};
+use sojourn_node_runtime::membership::topology::Owner;
+use sojourn_node_runtime::membership::{ClusterContext, auto_rebalance, changes, executor, verify};
+use sojourn_node_runtime::service;
 use sojourn_proto::{cluster as wire, stored, v1};
 use std::collections::BTreeSet;
 use std::pin::Pin;
@@ -119,7 +124,7 @@ impl ClusterService {
         _: v1::GetClusterStatusRequest,
     ) -> Result<v1::ClusterStatus, Status> {
         let membership = &self.api.membership;
-        Ok(crate::health::status(membership))
+        Ok(sojourn_node_runtime::health::status(membership))
     }
 
     pub(crate) async fn plan(
@@ -248,17 +253,4 @@ impl ClusterService {
 
 fn catalog_voters(membership: &ClusterContext) -> BTreeSet<NodeId> {
     membership.catalog.group().members().voters
-}
-
-pub(crate) fn shard_of(membership: &ClusterContext, shard: u32) -> Result<u16, Status> {
-    let count = membership.shards.count();
-    u16::try_from(shard)
-        .ok()
-        .filter(|n| *n < count)
-        .ok_or_else(|| {
-            errors::invalid_field(
-                "shard",
-                format!("found {shard}, expected 0 to {}", count.saturating_sub(1)),
-            )
-        })
 }

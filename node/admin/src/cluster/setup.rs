@@ -1,10 +1,10 @@
-//! The Setup service for a node that belongs to a cluster. Before that, `crate::identity::newcomer` serves it.
+//! The Setup service for a node that belongs to a cluster. Before that, `sojourn_node_runtime::identity::newcomer` serves it.
 
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::RepeatedSignal;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1;

@@ -3,12 +3,12 @@
 //! Every node marks its data folder first, and only then is the level stored. No folder can therefore hold data of the new
 //! level while an earlier release would still open it.
 
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::membership::{ClusterContext, level, status};
 use sojourn_cluster::NodeId;
 use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::membership::{ClusterContext, level, status};
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1;

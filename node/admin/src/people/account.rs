@@ -2,19 +2,20 @@
 
 use super::record::Record;
 use super::{PeopleService, commit, fields, login, refused, sessions};
-use crate::api::dispatch::at_catalog_owner;
-use crate::errors::invalid_field;
-use crate::forward::context::CallContext;
-use crate::people::{codes, cookie};
+use crate::people::codes;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::access::cookie;
+use sojourn_node_runtime::dispatch::at_catalog_owner;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use tonic::Status;
 
 /// How long a code for the command line is valid, in microseconds.
 const LOGIN_CODE_LIFETIME: i64 = codes::HOUR / 12;
 
-pub(in crate::api) async fn get(
+pub(crate) async fn get(
     service: &PeopleService,
     call: CallContext,
     _: v1::GetSelfRequest,
@@ -23,7 +24,7 @@ pub(in crate::api) async fn get(
     Ok(Record::of_caller(&state, &call.caller)?.to_proto(&state))
 }
 
-pub(in crate::api) async fn update(
+pub(crate) async fn update(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::UpdateSelfRequest,
@@ -38,12 +39,12 @@ pub(in crate::api) async fn update(
     Ok(updated.await?.result)
 }
 
-pub(in crate::api) async fn change_password(
+pub(crate) async fn change_password(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::ChangePasswordRequest,
 ) -> Result<v1::ChangePasswordResponse, Status> {
-    let api = &service.api;
+    let api = service;
     let before = Record::of_caller(&api.catalog.access(), &call.caller)?;
     if let Some(identity) = &before.person.identity {
         let text = format!(
@@ -75,7 +76,7 @@ pub(in crate::api) async fn change_password(
     Ok(changed.await?.result)
 }
 
-pub(in crate::api) async fn create_login_code(
+pub(crate) async fn create_login_code(
     service: &PeopleService,
     call: &CallContext,
     _: &v1::CreateLoginCodeRequest,
@@ -99,7 +100,7 @@ pub(in crate::api) async fn create_login_code(
     Ok(created.await?.result)
 }
 
-pub(in crate::api) async fn list_sessions(
+pub(crate) async fn list_sessions(
     service: &PeopleService,
     call: CallContext,
     _: v1::ListSessionsRequest,
@@ -127,7 +128,7 @@ pub(in crate::api) async fn list_sessions(
     })
 }
 
-pub(in crate::api) async fn end_session(
+pub(crate) async fn end_session(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::EndSessionRequest,
@@ -156,7 +157,7 @@ pub(in crate::api) async fn end_session(
     })
 }
 
-pub(in crate::api) async fn logout(
+pub(crate) async fn logout(
     service: &PeopleService,
     call: CallContext,
     request: v1::LogoutRequest,

@@ -1,8 +1,8 @@
 //! Single-use codes, for invitations, password resets and command-line logins. The catalog stores only their hashes.
 
-use crate::context::ApiContext;
 use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::clock;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::OneTimeCode;
 use subtle::ConstantTimeEq as _;
 

@@ -1,9 +1,9 @@
 //! Validates the fields of the People service's requests.
 
-use crate::api::common::fields::workspace;
-use crate::errors::invalid_field;
 use sojourn_engine::access::EVERYWHERE;
 use sojourn_engine::actions::email::preview::test_recipient;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_node_runtime::fields::workspace;
 use sojourn_proto::v1;
 use tonic::Status;
 

@@ -1,11 +1,11 @@
 //! Issues the code with which the first administrator of a guarded cluster creates their account.
 
 use super::codes::{self, HOUR};
-use crate::access;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::access::{AccessState, EVERYWHERE, SUPER_ADMIN};
 use sojourn_engine::clock;
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, LoginSettings, OneTimeCode};
 use std::io::{IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};

@@ -3,14 +3,14 @@
 use super::record::Record;
 use super::sessions::{self, Device};
 use super::{commit, fields, refused};
-use crate::access::Caller;
-use crate::context::ApiContext;
-use crate::errors::{invalid_field, with_reason};
-use crate::forward::context::CallContext;
 use crate::people::codes::{self, HOUR};
 use crate::people::first_administrator;
 use sojourn_engine::access::{AccessState, EVERYWHERE, Permission, SUPER_ADMIN};
 use sojourn_engine::actions::email::{Relay, preview};
+use sojourn_node_runtime::access::Caller;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{LoginSettings, OneTimeCode};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -227,7 +227,7 @@ fn invitee(
 }
 
 pub(super) async fn accept(
-    api: &ApiContext,
+    api: &super::PeopleService,
     call: &CallContext,
     request: &v1::AcceptInvitationRequest,
     device: Device<'_>,

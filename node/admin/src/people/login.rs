@@ -3,13 +3,14 @@
 use super::record::Record;
 use super::sessions::{self, Device};
 use super::{PeopleService, commit, fields, invitations, providers};
-use crate::api::dispatch::at_catalog_owner;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::people::{codes, cookie};
+use sojourn_node_runtime::dispatch::at_catalog_owner;
+
+use crate::people::codes;
 use futures::future::BoxFuture;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::access::cookie;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -18,7 +19,7 @@ type Outcome = Result<v1::LoginResponse, Status>;
 
 /// Records a failed login and returns its error. `person` is 0 if it is not known who tried.
 pub(super) fn failed(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     cause: &'static str,
     person: u64,
@@ -30,7 +31,7 @@ pub(super) fn failed(
 
 /// Verifies a password, unless there have been too many wrong ones for this name from the caller's network.
 pub(super) async fn check_password(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     name: &str,
     password: &str,
@@ -50,11 +51,11 @@ pub(super) async fn check_password(
 }
 
 async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     (method, request): (R, &R::Request),
     wants_cookie: bool,
-    here: impl Fn() -> BoxFuture<'a, Outcome>,
+    here: impl Fn() -> BoxFuture<'a, Outcome> + Sync,
 ) -> Outcome {
     let sets_cookie = wants_cookie && !call.forwarded;
     if sets_cookie && !cookie::is_available() {
@@ -87,7 +88,7 @@ async fn start_session<'a, R: Rpc<Shape = Unary, Response = v1::LoginResponse>>(
     Ok(response)
 }
 
-pub(in crate::api) async fn options(
+pub(crate) async fn options(
     service: &PeopleService,
     _: CallContext,
     _: v1::GetLoginOptionsRequest,
@@ -107,12 +108,12 @@ pub(in crate::api) async fn options(
     })
 }
 
-pub(in crate::api) async fn login(
+pub(crate) async fn login(
     service: &PeopleService,
     call: CallContext,
     request: v1::LoginRequest,
 ) -> Outcome {
-    let (api, call, request) = (&*service.api, &call, &request);
+    let (api, call, request) = (service, &call, &request);
     let device = Device {
         caller: &call.caller,
         browser: request.cookie,
@@ -135,7 +136,7 @@ pub(in crate::api) async fn login(
 }
 
 async fn with_password(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     request: &v1::LoginRequest,
     device: Device<'_>,
@@ -166,7 +167,7 @@ async fn with_password(
 }
 
 async fn with_code(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     code: &str,
     device: Device<'_>,
@@ -189,7 +190,7 @@ async fn with_code(
     Ok(started.await?.result)
 }
 
-pub(in crate::api) async fn get_invitation(
+pub(crate) async fn get_invitation(
     service: &PeopleService,
     _: CallContext,
     request: v1::GetInvitationRequest,
@@ -197,12 +198,12 @@ pub(in crate::api) async fn get_invitation(
     invitations::describe(&service.api.catalog.access(), &request.code)
 }
 
-pub(in crate::api) async fn accept_invitation(
+pub(crate) async fn accept_invitation(
     service: &PeopleService,
     call: CallContext,
     request: v1::AcceptInvitationRequest,
 ) -> Outcome {
-    let (api, call, request) = (&*service.api, &call, &request);
+    let (api, call, request) = (service, &call, &request);
     let device = Device {
         caller: &call.caller,
         browser: request.cookie,
@@ -218,12 +219,12 @@ pub(in crate::api) async fn accept_invitation(
     .await
 }
 
-pub(in crate::api) async fn finish(
+pub(crate) async fn finish(
     service: &PeopleService,
     call: CallContext,
     request: v1::FinishLoginRequest,
 ) -> Outcome {
-    let (api, call, request) = (&*service.api, &call, &request);
+    let (api, call, request) = (service, &call, &request);
     let device = Device {
         caller: &call.caller,
         browser: request.cookie,

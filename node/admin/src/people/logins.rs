@@ -1,12 +1,6 @@
-//! What logging in needs besides the catalog: password hashing, throttling, OpenID Connect and the session cookie. The
-//! handlers are in `api::people`.
+//! The state that logging in needs besides the catalog.
 
-pub mod codes;
-pub mod cookie;
-pub mod first_administrator;
-pub mod oidc;
-pub mod password;
-pub mod throttle;
+use super::{oidc, password, throttle};
 
 /// A node's resources for logins.
 #[derive(Default)]

@@ -3,10 +3,10 @@
 use super::invitations::{Link, is_cluster_administrator};
 use super::record::Record;
 use super::{PeopleService, commit, fields, refused, sessions};
-use crate::access::Caller;
-use crate::errors::{invalid_field, with_reason};
-use crate::forward::context::CallContext;
 use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL};
+use sojourn_node_runtime::access::Caller;
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::Principal;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -95,7 +95,7 @@ fn new_grant(workspace: &str, profile: &str) -> Result<v1::Grant, Status> {
     })
 }
 
-pub(in crate::api) async fn list(
+pub(crate) async fn list(
     service: &PeopleService,
     call: CallContext,
     request: v1::ListPeopleRequest,
@@ -112,7 +112,7 @@ pub(in crate::api) async fn list(
     Ok(v1::ListPeopleResponse { people })
 }
 
-pub(in crate::api) async fn get(
+pub(crate) async fn get(
     service: &PeopleService,
     call: CallContext,
     request: v1::GetPersonRequest,
@@ -124,7 +124,7 @@ pub(in crate::api) async fn get(
     Ok(member(&state, &call.caller, place, &request.person)?.seen_by(&state, &call.caller))
 }
 
-pub(in crate::api) async fn invite(
+pub(crate) async fn invite(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::InviteRequest,
@@ -152,7 +152,7 @@ pub(in crate::api) async fn invite(
     Ok(link.deliver(&record).await)
 }
 
-pub(in crate::api) async fn grant(
+pub(crate) async fn grant(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::GrantPersonRequest,
@@ -169,7 +169,7 @@ pub(in crate::api) async fn grant(
     Ok(link.deliver(&record).await)
 }
 
-pub(in crate::api) async fn remove(
+pub(crate) async fn remove(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::RemovePersonRequest,
@@ -205,7 +205,7 @@ pub(in crate::api) async fn remove(
     })
 }
 
-pub(in crate::api) async fn reset_password(
+pub(crate) async fn reset_password(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::ResetPasswordRequest,

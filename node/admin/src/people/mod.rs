@@ -1,24 +1,37 @@
 //! The People service: logins, people's own accounts, the members of workspaces, and login providers.
 
 pub(super) mod account;
+pub mod codes;
 mod fields;
+pub mod first_administrator;
 mod invitations;
 pub(super) mod login;
+pub mod logins;
 pub(super) mod members;
+pub mod oidc;
+pub mod password;
 pub(super) mod providers;
 mod record;
+mod register;
 mod sessions;
+pub mod throttle;
 
-use crate::access;
-use crate::api::dispatch::service;
-use crate::context::ApiContext;
-use crate::errors::with_reason;
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+pub use sojourn_node_runtime::access::cookie;
+
 use sojourn_engine::access::AccessState;
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::AccessChange;
 use tonic::{Code, Status};
 
-service!(PeopleService);
+service!(PeopleService {
+    /// Checks passwords and talks to login providers.
+    logins: std::sync::Arc<logins::Logins>,
+});
 
 /// What a change returned, and the nodes that have not confirmed it.
 struct Committed<T> {

@@ -1,9 +1,9 @@
 //! Checks the strength of passwords, and hashes and verifies them with argon2id away from the async threads.
 
-use crate::errors;
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use sojourn_node_runtime::errors;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;

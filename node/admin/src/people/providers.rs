@@ -4,14 +4,14 @@ use super::fields::{self, NAME_BYTES};
 use super::record::Record;
 use super::sessions::{self, Device};
 use super::{PeopleService, commit, invitations, login, refused};
-use crate::api::common::fields::workspace;
-use crate::context::ApiContext;
-use crate::errors::{invalid_field, with_reason};
-use crate::forward::context::CallContext;
 use crate::people::codes;
 use crate::people::oidc::{self, Claims};
 use sojourn_engine::access::{AccessState, EVERYWHERE, EXTERNAL, Permissions, built_in};
 use sojourn_engine::clock;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{invalid_field, with_reason};
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{AccessChange, ExternalIdentity, Person};
 use sojourn_proto::v1::{self, LoginProvider};
 use std::collections::BTreeMap;
@@ -148,7 +148,7 @@ fn check_rules(
     let limit = built_in("admin").unwrap_or_default();
     for (at, rule) in provider.rules.iter().enumerate() {
         if rule.workspace != EVERYWHERE {
-            crate::workspaces::require_open(api, &rule.workspace)?;
+            sojourn_node_runtime::workspaces::require_open(api, &rule.workspace)?;
         }
         let permissions = state.profile(&rule.workspace, &rule.profile);
         let usable = permissions.filter(|p| !p.is_empty() && p.without(limit).is_empty());
@@ -194,7 +194,7 @@ fn disconnect(
     Ok(())
 }
 
-pub(in crate::api) async fn put(
+pub(crate) async fn put(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::PutProviderRequest,
@@ -206,7 +206,7 @@ pub(in crate::api) async fn put(
     let connection =
         |p: &LoginProvider| [&p.issuer, &p.secret_env, &p.secret_file].map(String::clone);
     if named(&api.catalog.access(), &provider.name).map(connection) != Some(connection(&provider)) {
-        let checked = within(call, api.logins.providers.check(&provider)).await;
+        let checked = within(call, service.logins.providers.check(&provider)).await;
         checked.map_err(|why| {
             refused(
                 "provider_failed",
@@ -245,7 +245,7 @@ pub(in crate::api) async fn put(
     Ok(saved.await?.result)
 }
 
-pub(in crate::api) async fn list(
+pub(crate) async fn list(
     service: &PeopleService,
     _: CallContext,
     _: v1::ListProvidersRequest,
@@ -254,7 +254,7 @@ pub(in crate::api) async fn list(
     Ok(v1::ListProvidersResponse { providers })
 }
 
-pub(in crate::api) async fn delete(
+pub(crate) async fn delete(
     service: &PeopleService,
     call: &CallContext,
     request: &v1::DeleteProviderRequest,
@@ -283,7 +283,7 @@ async fn within<T>(
     done.unwrap_or_else(|_| Err("it did not respond in time".to_owned()))
 }
 
-pub(in crate::api) async fn begin_login(
+pub(crate) async fn begin_login(
     service: &PeopleService,
     call: CallContext,
     request: v1::BeginLoginRequest,
@@ -292,11 +292,7 @@ pub(in crate::api) async fn begin_login(
         required(&service.api, &request.provider)?,
         codes::generate(),
     );
-    let url = within(
-        &call,
-        service.api.logins.providers.begin(&provider, &secret),
-    )
-    .await;
+    let url = within(&call, service.logins.providers.begin(&provider, &secret)).await;
     let url = url.map_err(|why| {
         tracing::warn!(provider = provider.name, why, "cannot start a login");
         let text = format!(
@@ -309,7 +305,7 @@ pub(in crate::api) async fn begin_login(
 }
 
 pub(super) async fn finish_login(
-    api: &ApiContext,
+    api: &PeopleService,
     call: &CallContext,
     request: &v1::FinishLoginRequest,
     device: Device<'_>,

@@ -1,9 +1,9 @@
 //! A person as the handlers see them: a copy of their principal, to read, edit and put back.
 
-use crate::access::Caller;
-use crate::errors::with_reason;
 use sojourn_engine::access::{AccessState, BUILT_IN, EVERYWHERE, EXTERNAL, Permission};
 use sojourn_engine::clock;
+use sojourn_node_runtime::access::Caller;
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::stored::{AccessChange, Person, Principal};
 use sojourn_proto::v1;
 use tonic::{Code, Status};

@@ -2,11 +2,11 @@
 
 use super::fields;
 use super::record::Record;
-use crate::access::{Caller, Via};
 use crate::people::codes::HOUR;
 use sojourn_engine::access::token::{self, TokenKind};
 use sojourn_engine::access::{AccessState, expiry};
 use sojourn_engine::clock;
+use sojourn_node_runtime::access::{Caller, Via};
 use sojourn_proto::stored::{AccessChange, Credential, Session};
 use sojourn_proto::v1;
 use tonic::Status;

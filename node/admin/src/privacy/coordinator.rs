@@ -2,15 +2,16 @@
 //! a new owner continues where the last one stopped.
 
 use super::{last_change, peer, purged_at, records};
-use crate::backup::erasures;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+use crate::backups::erasures;
 use crate::limits;
-use crate::linking::merging;
+use crate::privacy::service::PrivacyService;
 use futures::StreamExt;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::router::merging;
 use sojourn_proto::cluster::{NodePurged, SweepShard, erasure_request::Step};
 use sojourn_proto::stored::{self, Erasure, ErasureChange, catalog_change::Change};
 use std::collections::{BTreeMap, HashMap};
@@ -28,11 +29,8 @@ const GRACE: i64 = 1_000_000;
 /// How long a backup location that could not be written is left alone.
 const LOCATION_RETRY: Duration = Duration::from_secs(60);
 
-/// The open erasures for which `is_due` returns true, if this node coordinates them.
-fn due(api: &ApiContext, is_due: impl Fn(&Erasure) -> bool) -> Vec<Erasure> {
-    if !api.membership.owns_catalog() || api.topology.is_suspended() {
-        return Vec::new();
-    }
+/// The open erasures for which `is_due` returns true.
+fn due(api: &PrivacyService, is_due: impl Fn(&Erasure) -> bool) -> Vec<Erasure> {
     let state = api.catalog.state();
     let due = state.erasures.open().filter(|erasure| is_due(erasure));
     due.take(BATCH).cloned().collect()
@@ -40,7 +38,7 @@ fn due(api: &ApiContext, is_due: impl Fn(&Erasure) -> bool) -> Vec<Erasure> {
 
 /// Changes erasures as they are now stored, and proposes those that differ.
 async fn update(
-    api: &ApiContext,
+    api: &PrivacyService,
     ids: &[String],
     mut change: impl FnMut(&mut Erasure, &CatalogState) -> ErasureChange,
 ) -> Result<(), Status> {
@@ -76,9 +74,11 @@ fn report(result: Result<(), Status>) {
 }
 
 /// Replaces the records of new erasures with tombstones.
-pub(super) async fn remove_records(api: &ApiContext) {
+pub(super) async fn remove_records(service: PrivacyService) {
+    let api = &service;
+    let mut owner = OwnerLoop::every(&api.membership, TICK).and_on(api.privacy.requested.clone());
     loop {
-        let _ = tokio::time::timeout(TICK, api.privacy.requested.notified()).await;
+        owner.turn().await;
         let new = due(api, |e| e.removed_at == 0 && !e.pseudonym.is_empty());
         let each = |erasure: Erasure| async move { report(remove(api, erasure).await) };
         futures::stream::iter(new)
@@ -87,7 +87,7 @@ pub(super) async fn remove_records(api: &ApiContext) {
     }
 }
 
-async fn remove(api: &ApiContext, mut erasure: Erasure) -> Result<(), Status> {
+async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status> {
     let ids = [erasure.id.clone()];
     loop {
         let (call, workspace) = (CallContext::internal(), erasure.workspace.clone());
@@ -111,9 +111,11 @@ async fn remove(api: &ApiContext, mut erasure: Erasure) -> Result<(), Status> {
 }
 
 /// Drops other customers' conflicts with erased ones, erases deleted workspaces, and notes each shard's position.
-pub(super) async fn sweep_shards(api: &ApiContext) {
+pub(super) async fn sweep_shards(service: PrivacyService) {
+    let api = &service;
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
     loop {
-        tokio::time::sleep(TICK).await;
+        owner.turn().await;
         let before = clock::wall().0 - GRACE;
         let is_ready = |e: &Erasure| e.pseudonym.is_empty() || (1..=before).contains(&e.removed_at);
         let mut batches: BTreeMap<(String, bool), Vec<Erasure>> = BTreeMap::new();
@@ -127,7 +129,7 @@ pub(super) async fn sweep_shards(api: &ApiContext) {
     }
 }
 
-async fn sweep(api: &ApiContext, batch: &[Erasure]) -> Result<(), Status> {
+async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     let Some(first) = batch.first() else {
         return Ok(());
     };
@@ -181,7 +183,7 @@ async fn sweep(api: &ApiContext, batch: &[Erasure]) -> Result<(), Status> {
 }
 
 /// Records that a node has purged.
-pub(super) async fn note_purge(api: &ApiContext, purged: &NodePurged) -> Result<(), Status> {
+pub(super) async fn note_purge(api: &PrivacyService, purged: &NodePurged) -> Result<(), Status> {
     let mut is_current = true;
     let note = |erasure: &mut Erasure, state: &CatalogState| {
         is_current = last_change(&state.cluster).as_ref() == Some(&purged.change);
@@ -214,9 +216,11 @@ fn all_have_purged(erasure: &Erasure, state: &CatalogState) -> bool {
 }
 
 /// Marks the erasures that every node has purged.
-pub(super) async fn settle(api: &ApiContext) {
+pub(super) async fn settle(service: PrivacyService) {
+    let api = &service;
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
     loop {
-        tokio::time::sleep(TICK).await;
+        owner.turn().await;
         let state = api.catalog.state();
         let purged = due(api, |e| e.settled_at == 0 && all_have_purged(e, &state));
         drop(state);
@@ -234,10 +238,12 @@ pub(super) async fn settle(api: &ApiContext) {
 }
 
 /// Writes erasures to the backup locations that this node can reach.
-pub(super) async fn record_in_backups(api: &ApiContext) {
+pub(super) async fn record_in_backups(service: PrivacyService) {
+    let api = &service;
     let mut failed: HashMap<String, Instant> = HashMap::new();
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
     loop {
-        tokio::time::sleep(TICK).await;
+        owner.turn().await;
         failed.retain(|_, at| at.elapsed() < LOCATION_RETRY);
         let is_missing =
             |l: &stored::ErasureLocation| l.recorded_at == 0 && !failed.contains_key(&l.place);

@@ -3,12 +3,7 @@
 mod lines;
 
 use super::peer;
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::executions::{reading, unreadable};
-use crate::api::linking::{customer_or_empty, is_on};
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::convert::value::{identifier_from, identifier_to};
 use sojourn_engine::erasure::inspect::addresses_of;
@@ -18,6 +13,11 @@ use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::linking::{customer_or_empty, is_on};
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{ExportRecord, ExportedPage, erasure_request::Step};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ fn bad_token() -> Status {
 
 /// Handles `Privacy.Export`. A token is a hash of the customer's identifiers, the number of one, and a [`Cursor`].
 pub(crate) async fn export(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: CallContext,
     request: v1::ExportCustomerRequest,
 ) -> Result<v1::ExportCustomerResponse, Status> {
@@ -117,7 +117,7 @@ impl Cursor {
 
 /// Reads one page of one record, on its shard's owner.
 pub(super) async fn page(
-    api: &ApiContext,
+    api: &PrivacyService,
     shard: Arc<Shard>,
     workspace: &str,
     request: &ExportRecord,

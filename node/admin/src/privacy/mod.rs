@@ -6,20 +6,24 @@
 
 mod coordinator;
 pub(crate) mod export;
-pub(crate) mod peer;
+pub mod peer;
 mod purge;
 pub(crate) mod receipt;
 mod records;
+mod register;
 pub(crate) mod request;
 mod search;
+pub(crate) mod service;
 mod shard;
 
-use crate::config::{self, Config};
-use crate::context::ApiContext;
+pub(crate) use register::register;
+
 use parking_lot::Mutex;
 use sojourn_engine::catalog::cluster::ClusterState;
 use sojourn_engine::history::Store;
 use sojourn_journey::time::Span;
+use sojourn_node_runtime::config;
+use sojourn_node_runtime::registry::{Caches, Registry};
 use sojourn_proto::stored::Erasure;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -38,32 +42,22 @@ pub struct Privacy {
     /// Why this node's last purge failed; empty if it did not.
     problem: Mutex<String>,
     /// Wakes the coordinator for a new erasure.
-    requested: Notify,
+    requested: Arc<Notify>,
+    /// The other features' copies of customer data.
+    caches: Caches,
 }
 
 impl Privacy {
-    /// Creates the state of a node that has this configuration and history.
-    pub fn new(config: &Config, history: Arc<Store>) -> Privacy {
+    fn new(registry: &Registry<'_>) -> Privacy {
         Privacy {
-            dir: config.data.dir.clone(),
-            history,
-            backup: config.backup.clone(),
+            dir: registry.config.data.dir.clone(),
+            history: registry.api.catalog.history().clone(),
+            backup: registry.config.backup.clone(),
             problem: Mutex::default(),
-            requested: Notify::new(),
+            requested: Arc::default(),
+            caches: registry.caches.clone(),
         }
     }
-}
-
-/// Carries out this node's part of all erasures, until the node stops.
-pub async fn run(api: Arc<ApiContext>) {
-    tokio::join!(
-        coordinator::remove_records(&api),
-        coordinator::sweep_shards(&api),
-        coordinator::settle(&api),
-        coordinator::record_in_backups(&api),
-        purge::clear_memory(&api),
-        purge::purge_files(&api),
-    );
 }
 
 /// The ID of the latest membership change; `None` while it is in progress. Moving a replica can copy erased data from a

@@ -1,13 +1,13 @@
 //! Carries the requests of exports and erasures to the node that must answer them.
 
 use super::{coordinator, export, search, shard};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::service::serve;
+use crate::privacy::service::PrivacyService;
 use sojourn_cluster::NodeId;
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::owner::Shard;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::serve;
 use sojourn_proto::cluster::erasures_server::{Erasures, ErasuresServer};
 use sojourn_proto::cluster::{ErasureAnswer, ErasureRequest, erasure_request::Step};
 use sojourn_proto::rpc::{Rpc, Unary};
@@ -30,7 +30,7 @@ pub(super) fn record_id(text: &str) -> Result<RecordId, Status> {
 
 /// Runs a step on the owner of its shard, on the catalog's owner or on this node, whichever it is for.
 pub(super) async fn ask(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
     step: Step,
@@ -46,7 +46,7 @@ pub(super) async fn ask(
         Step::Export(export) => api
             .shards
             .of(RecordId::of_stored(workspace, export.key.as_ref()).hash),
-        Step::Sweep(sweep) => crate::api::cluster::shard_of(&api.membership, sweep.shard)?,
+        Step::Sweep(sweep) => sojourn_node_runtime::fields::shard_of(&api.membership, sweep.shard)?,
         Step::Purged(purged) => {
             let here = || async {
                 let noted = coordinator::note_purge(api, purged).await;
@@ -70,7 +70,7 @@ pub(super) async fn ask(
 }
 
 async fn at_owner(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     replica: Arc<Shard>,
     workspace: &str,
@@ -97,7 +97,7 @@ async fn at_owner(
 
 /// Runs a step on one node.
 pub(crate) async fn ask_node(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     node: NodeId,
     step: Step,
@@ -116,7 +116,7 @@ pub(crate) async fn ask_node(
 }
 
 /// Returns the Erasures service, for the peer port.
-pub fn service(api: &Arc<ApiContext>) -> ErasuresServer<ErasuresService> {
+pub fn service(api: &PrivacyService) -> ErasuresServer<ErasuresService> {
     ErasuresServer::new(ErasuresService { api: api.clone() })
         .max_decoding_message_size(crate::limits::MESSAGE_BYTES)
 }
@@ -124,7 +124,7 @@ pub fn service(api: &Arc<ApiContext>) -> ErasuresServer<ErasuresService> {
 /// The handler of the Erasures service.
 #[derive(Clone)]
 pub struct ErasuresService {
-    api: Arc<ApiContext>,
+    api: PrivacyService,
 }
 
 impl ErasuresService {

@@ -2,13 +2,13 @@
 
 use super::coordinator::BATCH;
 use super::{PURGE_AFTER, last_change, peer, purged_at};
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner;
+use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{RecordId, offline};
 use sojourn_engine::history::Store;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner;
 use sojourn_proto::cluster::{NodePurged, erasure_request::Step};
 use sojourn_proto::stored::Erasure;
 use sojourn_proto::v1;
@@ -26,15 +26,14 @@ const LONGEST_RETRY: Duration = Duration::from_secs(600);
 const REPORT_ATTEMPTS: u32 = 12;
 
 /// Drops the copies of recent signals and messages that may be an erased customer's.
-fn forget(api: &ApiContext, erasure: &Erasure) {
+fn forget(api: &PrivacyService, erasure: &Erasure) {
     let workspace = erasure.workspace.as_str();
     let until = clock::wall().0.max(erasure.removed_at);
-    api.shards.catalogue.forget_values(workspace, until);
+    api.shards.signal_types.forget_values(workspace, until);
     for shard in api.shards.all() {
         shard.context.forget_sample(workspace);
     }
-    api.deliveries.erase(workspace);
-    api.paths.forget(workspace);
+    api.privacy.caches.clear(workspace);
     if let Some(inbox) = api
         .actions
         .relay_for(workspace)
@@ -51,12 +50,13 @@ fn forget(api: &ApiContext, erasure: &Erasure) {
 }
 
 /// Clears this node's memory whenever it learns of an erasure, and again once the signals in flight have landed.
-pub(super) async fn clear_memory(api: &ApiContext) {
+pub(super) async fn clear_memory(service: PrivacyService) {
+    let api = &service;
     for erasure in api.catalog.state().erasures.all().rev() {
         // The catalogue's file and the other nodes may still have examples from before.
         let until = erasure.removed_at.max(erasure.erased_at);
         api.shards
-            .catalogue
+            .signal_types
             .forget_values(&erasure.workspace, until);
     }
     let mut cleared = BTreeSet::new();
@@ -77,7 +77,7 @@ pub(super) async fn clear_memory(api: &ApiContext) {
 }
 
 /// The erasures that this node has yet to purge and the latest membership change, once any of them is due.
-fn due(api: &ApiContext) -> Option<(Vec<Erasure>, String)> {
+fn due(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
     let state = api.catalog.state();
     let change = last_change(&state.cluster)?;
     let is_pending = |erasure: &&Erasure| {
@@ -91,7 +91,8 @@ fn due(api: &ApiContext) -> Option<(Vec<Erasure>, String)> {
 }
 
 /// Purges whenever an erasure is due, and reports that to the catalog's owner.
-pub(super) async fn purge_files(api: &ApiContext) {
+pub(super) async fn purge_files(service: PrivacyService) {
+    let api = &service;
     let mut retry = FIRST_RETRY;
     loop {
         tokio::time::sleep(TICK).await;
@@ -120,7 +121,7 @@ pub(super) async fn purge_files(api: &ApiContext) {
     }
 }
 
-async fn report(api: &ApiContext, erasures: &[Erasure], change: String) -> Result<(), String> {
+async fn report(api: &PrivacyService, erasures: &[Erasure], change: String) -> Result<(), String> {
     for batch in erasures.chunks(BATCH) {
         let step = Step::Purged(NodePurged {
             node: api.membership.me,
@@ -148,7 +149,7 @@ async fn report(api: &ApiContext, erasures: &[Erasure], change: String) -> Resul
 }
 
 /// Rewrites every store, so that no file holds the erased customers. Repeating it after a crash is safe.
-async fn purge(api: &ApiContext, erasures: &[Erasure]) -> Result<(), String> {
+async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String> {
     refuse_copies(&api.privacy.dir)?;
     let history = api.privacy.history.clone();
     let until = Instant::now() + CATCH_UP;
@@ -170,7 +171,7 @@ async fn purge(api: &ApiContext, erasures: &[Erasure]) -> Result<(), String> {
     for erasure in erasures {
         forget(api, erasure);
     }
-    let saved = api.shards.catalogue.save().await;
+    let saved = api.shards.signal_types.save().await;
     saved.map_err(|error| format!("the signal catalogue cannot be saved: {error}"))?;
     let host = &api.membership.host;
     // The catalog's group comes in addition to the shards.

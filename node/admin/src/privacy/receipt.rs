@@ -1,9 +1,9 @@
 //! Turns a stored erasure into its receipt.
 
 use super::{PURGE_AFTER, last_change, purged_at};
-use crate::errors::with_reason;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::cluster::{ClusterState, state_of};
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::stored::Erasure;
 use sojourn_proto::v1::{self, ErasureState};
 use tonic::{Code, Status};

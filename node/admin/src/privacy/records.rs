@@ -1,12 +1,12 @@
 //! Finds all records of a customer by following their links, and erases them.
 
 use super::peer;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::linking::merging;
+use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::linking::Pauses;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::router::merging;
 use sojourn_proto::cluster::{RecordInspection, erasure_request::Step};
 use sojourn_proto::stored::{EraseRecord, Erasure, ErasureChange};
 use sojourn_proto::v1::{Suppression, SuppressionReason};
@@ -24,7 +24,7 @@ pub(super) type Found = BTreeMap<String, RecordInspection>;
 /// Inspects some records and all that are linked with them, at a moment when no merge or unlink is changing them. The
 /// links of a record that was erased at `at` or later belong to a new customer, and are not followed.
 pub(super) async fn find(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
     start: &[String],
@@ -143,7 +143,7 @@ pub(super) fn due(found: &Found, at: i64) -> Vec<&String> {
 
 /// Erases the records that are due, and stops at the first that has changed since it was inspected.
 pub(super) async fn erase(
-    api: &ApiContext,
+    api: &PrivacyService,
     erasure: &Erasure,
     found: &Found,
 ) -> Result<(), Status> {

@@ -1,12 +1,8 @@
 //! Starts and confirms erasures, on the catalog's owner.
 
+use super::service::PrivacyService;
 use super::{receipt, records};
-use crate::api::cluster_key;
-use crate::api::common::fields::{actor, identifier, workspace};
-use crate::backup::archive::Location;
-use crate::context::{ApiContext, SUSPENDED};
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+use crate::backups::archive::Location;
 use crate::limits;
 use sojourn_engine::audit::pseudonym_text;
 use sojourn_engine::catalog::CatalogState;
@@ -14,6 +10,11 @@ use sojourn_engine::clock;
 use sojourn_engine::erasure::RecordId;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::cluster_key::cluster_key;
+use sojourn_node_runtime::context::SUSPENDED;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{self, Erasure, ErasureChange, catalog_change::Change};
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -40,7 +41,7 @@ fn required<'a>(field: &str, text: &'a str, most: usize) -> Result<&'a str, Stat
 
 /// Handles `Privacy.Erase`.
 pub(crate) async fn erase(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     request: &v1::EraseCustomerRequest,
 ) -> Result<v1::Erasure, Status> {
@@ -99,7 +100,7 @@ pub(crate) async fn erase(
 }
 
 fn unknown_customer(
-    api: &ApiContext,
+    api: &PrivacyService,
     space: &str,
     customer: &Identifier,
     record: &String,
@@ -128,7 +129,7 @@ fn unknown_customer(
 /// # Errors
 /// The feature level is too low, or the catalog cannot be changed now.
 pub async fn erase_workspace(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     workspace: &str,
     actor: &str,
@@ -155,7 +156,7 @@ fn repeated<'a>(state: &'a CatalogState, draft: &Erasure) -> Option<&'a Erasure>
 
 /// Stores a new erasure, unless the same request has done so.
 async fn start(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     mut erasure: Erasure,
     found: &records::Found,
@@ -213,7 +214,7 @@ async fn start(
 
 /// Handles `Privacy.ConfirmErasure`.
 pub(crate) async fn confirm(
-    api: &ApiContext,
+    api: &PrivacyService,
     call: &CallContext,
     request: &v1::ConfirmErasureRequest,
 ) -> Result<v1::Erasure, Status> {

@@ -1,12 +1,12 @@
 //! Searches this node's replicas for an erased customer.
 
-use crate::api::executions::{reading, unreadable};
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::SearchNode;
 use sojourn_proto::stored::Erasure;
 use sojourn_proto::v1;

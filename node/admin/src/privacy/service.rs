@@ -1,13 +1,13 @@
 //! The Privacy service, which exports and erases customers. [`crate::privacy`] does the work.
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::dispatch::service;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::privacy::{peer, receipt};
 use futures::future::join_all;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::erasure::RecordId;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::cluster::{SearchNode, erasure_request::Step};
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -19,7 +19,10 @@ const PAGE_MAX: usize = 1_000;
 /// How long a node gets to say why it has not purged.
 const STATUS_WITHIN: Duration = Duration::from_secs(1);
 
-service!(PrivacyService);
+service!(PrivacyService {
+    /// This node's part in erasures.
+    privacy: std::sync::Arc<super::Privacy>,
+});
 
 impl PrivacyService {
     pub(crate) async fn get(
@@ -27,7 +30,7 @@ impl PrivacyService {
         call: &CallContext,
         request: &v1::GetErasureRequest,
     ) -> Result<v1::GetErasureResponse, Status> {
-        let (api, space) = (&*self.api, workspace(&request.workspace)?);
+        let (api, space) = (self, workspace(&request.workspace)?);
         let state = api.catalog.state();
         let stored = receipt::find(&state, space, &request.id)?;
         let mut erasure = receipt::of(stored, &state.cluster);

@@ -1,9 +1,6 @@
 //! The steps of an erasure that run on a shard's owner.
 
 use super::peer::record_id;
-use crate::api::executions::{reading, unreadable};
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{self, RecordId, tombstone};
@@ -13,6 +10,9 @@ use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
 use sojourn_engine::shard::{read, read_links};
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Time;
+use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{RecordInspection, ShardSwept, SweepShard};
 use sojourn_proto::stored::EraseRecord;
 use std::ops::ControlFlow;

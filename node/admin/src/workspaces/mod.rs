@@ -1,21 +1,25 @@
 //! The Workspaces service, which manages workspace records and their quotas.
 
+mod register;
 mod settings;
+pub mod upkeep;
 
-use crate::access;
-use crate::api::common::fields::{actor, workspace};
-use crate::api::common::live::lagging;
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
-use crate::workspaces::{self, closed, is_restorable, usage};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::{DEFAULT, is_closed, with_defaults};
 use sojourn_engine::clock;
 use sojourn_engine::quota::Allowance;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::time::Span;
+use sojourn_node_runtime::access;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::service;
+use sojourn_node_runtime::workspaces::{self, closed, is_restorable, usage};
 use sojourn_proto::stored::WorkspaceChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::workspace_change::Kind;

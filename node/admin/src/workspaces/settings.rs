@@ -1,8 +1,8 @@
 //! Validates changes to a workspace's settings and quotas.
 
-use crate::errors::invalid_field;
 use crate::limits;
 use jiff::tz::TimeZone;
+use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use tonic::Status;
 use url::Url;

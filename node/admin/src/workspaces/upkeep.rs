@@ -1,18 +1,18 @@
 //! The catalog owner's background work on workspaces: it records existing ones once the cluster is guarded, and erases
 //! deleted ones when their time is up.
 
-use super::is_restorable;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
+use crate::privacy::service::PrivacyService;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::{DEFAULT, with_defaults};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::workspaces::is_restorable;
 use sojourn_proto::stored::WorkspaceChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::workspace_change::Kind;
 use sojourn_proto::v1::{Workspace, WorkspaceState};
-use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
@@ -21,24 +21,18 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const ACTOR: &str = "sojourn";
 
 /// Runs until the node stops.
-pub(crate) async fn run(api: Arc<ApiContext>) {
-    let mut views = api.catalog.watch();
+pub async fn run(api: PrivacyService) {
+    let mut owner = OwnerLoop::every(&api.membership, INTERVAL).and_on_catalog_changes();
     loop {
-        if api.membership.owns_catalog()
-            && !api.topology.is_suspended()
-            && let Err(status) = round(&api).await
-        {
+        owner.turn().await;
+        if let Err(status) = round(&api).await {
             let error = status.message();
             tracing::warn!(error, "workspace maintenance failed; retrying");
-        }
-        tokio::select! {
-            () = tokio::time::sleep(INTERVAL) => {}
-            Ok(()) = views.changed() => {}
         }
     }
 }
 
-async fn round(api: &ApiContext) -> Result<(), Status> {
+async fn round(api: &PrivacyService) -> Result<(), Status> {
     let state = api.catalog.state();
     let deleted = state.workspaces.all().filter(|w| is_due(w));
     for record in deleted {
@@ -48,7 +42,7 @@ async fn round(api: &ApiContext) -> Result<(), Status> {
         return Ok(());
     }
     // Without a record, a workspace would disappear with its last definition.
-    for name in super::names(api, &state) {
+    for name in sojourn_node_runtime::workspaces::names(api, &state) {
         if name != DEFAULT && state.workspaces.get(&name).is_none() {
             let adopt = |state: &CatalogState| {
                 let is_missing = state.workspaces.get(&name).is_none();
@@ -64,7 +58,7 @@ fn is_due(record: &Workspace) -> bool {
     record.state() == WorkspaceState::Deleted && !is_restorable(record)
 }
 
-async fn erase(api: &ApiContext, name: &str) -> Result<(), Status> {
+async fn erase(api: &PrivacyService, name: &str) -> Result<(), Status> {
     // A node that has just become the owner may not have applied a restore yet, so check again.
     let mut due = false;
     let check = |state: &CatalogState| {
@@ -89,7 +83,7 @@ async fn erase(api: &ApiContext, name: &str) -> Result<(), Status> {
 }
 
 async fn put(
-    api: &ApiContext,
+    api: &PrivacyService,
     kind: Kind,
     prepare: impl FnOnce(&CatalogState) -> Option<Workspace>,
 ) -> Result<(), Status> {

@@ -1,11 +1,11 @@
 //! Collects the counts of stalled customers, failing actions and overrides from the shards' owners.
 
-use crate::api::common::every_shard::every_shard;
-use crate::api::executions::{reading, unreadable};
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::census::{self, Finding, Target};
+use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{AlertCount, AlertKind, GetAlertCountsRequest, GetAlertCountsResponse};
 use std::collections::BTreeMap;

@@ -3,8 +3,7 @@
 //! If the owner fails between sending and recording, its successor sends the notification again with the same ID.
 
 use super::text::{describe, kind_name};
-use super::{ACTOR, TICK, is_deleted, is_responsible};
-use crate::context::ApiContext;
+use super::{ACTOR, TICK, is_deleted};
 use crate::limits;
 use crate::notify::{self, Message};
 use serde_json::{Map, Value, json};
@@ -13,6 +12,8 @@ use sojourn_engine::actions::backoff::Backoff;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_journey::time::Time;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_proto::stored::AlertsChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{Alert, AlertNotification, AlertRecipient, NotificationState};
@@ -120,9 +121,10 @@ struct Due {
 
 /// Sends notifications until the node stops.
 pub(super) async fn run(api: Arc<ApiContext>) {
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
     loop {
-        tokio::time::sleep(TICK).await;
-        if !is_responsible(&api) || due(&api.catalog.state()).is_empty() {
+        owner.turn().await;
+        if due(&api.catalog.state()).is_empty() {
             continue;
         }
         // A deposed owner must not send, and a new one must first apply what its predecessor recorded.
@@ -175,7 +177,7 @@ async fn deliver(api: &ApiContext, due: &Due) {
         }))
     };
     // Giving up here would send the notification again.
-    while is_responsible(api) {
+    while api.membership.coordinates() {
         let changed = api
             .catalog
             .change_unviewed(ACTOR, limits::DEADLINE, |state| Ok(record(state)));

@@ -1,14 +1,39 @@
 //! Metrics for the alerts of workspaces.
 
-use super::scrape::Scrape;
 use crate::alerts::rules::KINDS;
 use crate::alerts::text::kind_name;
-use crate::context::ApiContext;
 use sojourn_engine::catalog::workspaces::is_closed;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::metrics::Scrape;
 use sojourn_proto::v1::NotificationState;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Counts the checks for alerts.
+#[derive(Default)]
+pub struct Checks {
+    complete: AtomicU64,
+    skipped: AtomicU64,
+}
+
+impl Checks {
+    /// Counts a check, which is skipped if any data is missing.
+    pub fn count(&self, is_complete: bool) {
+        let counter = if is_complete {
+            &self.complete
+        } else {
+            &self.skipped
+        };
+        counter.fetch_add(1, Ordering::Relaxed);
+    }
+}
 
 #[rustfmt::skip]
-pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
+pub fn collect(scrape: &mut Scrape, api: &ApiContext, checks: &Checks) {
+    for (result, counter) in [("complete", &checks.complete), ("skipped", &checks.skipped)] {
+        if let count @ 1.. = counter.load(Ordering::Relaxed) {
+            scrape.add(&[("result", result)], &[("sojourn_alert_checks_total", "Checks for alerts, by result", count)]);
+        }
+    }
     let state = api.catalog.state();
     for record in state.alerts.all().filter(|r| !state.workspaces.get(&r.workspace).is_some_and(is_closed)) {
         let workspace = ("workspace", record.workspace.as_str());

@@ -7,14 +7,17 @@
 mod baselines;
 pub(crate) mod counts;
 pub(crate) mod deliver;
+pub(crate) mod metrics;
 pub(crate) mod readings;
+mod register;
 pub(crate) mod rules;
+pub(crate) mod service;
 pub(crate) mod text;
 mod transitions;
+pub(crate) mod validate;
 
-use crate::catalogue;
-use crate::context::ApiContext;
-use crate::errors;
+pub(crate) use register::register;
+
 use crate::limits;
 use readings::Observation;
 use sojourn_cluster::NodeId;
@@ -22,6 +25,10 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::AlertsChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::WorkspaceState;
@@ -51,37 +58,26 @@ struct Checker {
     away: BTreeMap<NodeId, i64>,
 }
 
-/// Whether this node checks for alerts and sends their notifications.
-fn is_responsible(api: &ApiContext) -> bool {
-    api.membership.owns_catalog()
-        && !api.topology.is_suspended()
-        && api.catalog.level().has(Feature::Alerts)
-}
-
 fn is_deleted(state: &CatalogState, workspace: &str) -> bool {
     state.workspaces.get(workspace).is_some_and(is_closed)
 }
 
-/// Checks for alerts and sends their notifications until the node stops.
-pub(crate) async fn run(api: Arc<ApiContext>) {
-    tokio::join!(Box::pin(watch(api.clone())), Box::pin(deliver::run(api)));
-}
-
-async fn watch(api: Arc<ApiContext>) {
+/// Checks for alerts until the node stops.
+async fn watch((api, checks): (Arc<ApiContext>, Arc<metrics::Checks>)) {
+    api.catalog.level().wait_for(Feature::Alerts).await;
+    let mut owner = OwnerLoop::every(&api.membership, TICK);
     let mut checker = Checker::default();
     let mut last: Option<Instant> = None;
     loop {
-        tokio::time::sleep(TICK).await;
-        if !is_responsible(&api) {
-            (checker, last) = (Checker::default(), None);
-            continue;
-        }
+        owner
+            .turn_or(|| (checker, last) = (Checker::default(), None))
+            .await;
         if last.is_some_and(|at| at.elapsed() < interval(&api.catalog.state())) {
             continue;
         }
         last = Some(Instant::now());
         let checked = checker.check(&api).await;
-        api.metrics.alert_check(checked.is_ok());
+        checks.count(checked.is_ok());
         if let Err(status) = checked {
             tracing::debug!(error = status.message(), "an alert check was skipped");
             checker = Checker::default();
@@ -102,7 +98,7 @@ impl Checker {
         let mut counts = counts::of_cluster(api).await?;
         // A signal that arrives during the exchange must not count as silence.
         let now = clock::wall().0;
-        let missing = catalogue::sync::pull(&api.membership, PULL_TIMEOUT).await;
+        let missing = signal_types::sync::pull(&api.membership, PULL_TIMEOUT).await;
         let since = |node| (node, self.away.get(&node).copied().unwrap_or(now));
         self.away = missing.into_iter().map(since).collect();
 
@@ -111,7 +107,7 @@ impl Checker {
         let stored = state.alerts.all().map(|record| &record.workspace);
         let workspaces: BTreeSet<&String> = journeys.chain(stored).collect();
         for workspace in workspaces {
-            let last_seen = |kind: &str| api.shards.catalogue.last_seen(workspace, kind);
+            let last_seen = |kind: &str| api.shards.signal_types.last_seen(workspace, kind);
             let observation = Observation {
                 now,
                 counts: counts.remove(workspace).unwrap_or_default(),

@@ -1,14 +1,13 @@
 //! The Alerts service. [`crate::alerts`] fires and resolves the alerts that it lists.
 
-mod validate;
-
+use super::validate;
 use crate::alerts::deliver::Content;
 use crate::alerts::{counts, readings, rules, text};
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use sojourn_engine::clock;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::AlertsChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, NotificationState};
@@ -125,7 +124,7 @@ impl AlertsService {
     fn settings(&self, space: &str) -> v1::AlertSettingsResponse {
         let record = self.api.catalog.state().alerts.of(space);
         let view = self.api.catalog.newest();
-        let last_seen = |kind: &str| self.api.shards.catalogue.last_seen(space, kind);
+        let last_seen = |kind: &str| self.api.shards.signal_types.last_seen(space, kind);
         v1::AlertSettingsResponse {
             settings: Some(record.settings.clone().unwrap_or_default()),
             defaults: Some(rules::defaults()),

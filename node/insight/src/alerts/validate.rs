@@ -2,13 +2,13 @@
 
 use crate::alerts::deliver::Content;
 use crate::alerts::rules::OVERRIDES_PERIOD_MAX_SECONDS;
-use crate::context::ApiContext;
-use crate::errors::invalid_field;
 use crate::limits;
 use crate::notify;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_journey::action_kind::ActionKind;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1::{AlertKind, AlertRecipient, AlertRule, AlertSettings};
 use tonic::Status;
 

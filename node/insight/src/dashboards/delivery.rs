@@ -5,12 +5,14 @@
 
 use super::schedule::{Progress, Report, Schedule};
 use super::{email, now, recipients};
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::{errors, limits, notify, workspaces};
+use crate::limits;
+use crate::notify;
+use crate::paths::PathsService;
 use futures::StreamExt as _;
 use sojourn_engine::catalog::{TextKind, Texts};
-use std::sync::Arc;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::{errors, workspaces};
 use std::time::Duration;
 use tonic::Status;
 
@@ -35,7 +37,7 @@ pub(crate) struct Rendered {
 /// # Errors
 /// The dashboard does not exist or cannot be computed.
 pub(crate) async fn render(
-    api: &Arc<ApiContext>,
+    api: &PathsService,
     call: &CallContext,
     (workspace, name): (&str, &str),
     overrides: (&str, &str),
@@ -51,12 +53,10 @@ pub(crate) async fn render(
 }
 
 /// Sends scheduled reports until the node stops.
-pub(crate) async fn run(api: Arc<ApiContext>) {
+pub async fn run(api: PathsService) {
+    let mut owner = OwnerLoop::every(&api.membership, INTERVAL);
     loop {
-        tokio::time::sleep(INTERVAL).await;
-        if !api.membership.owns_catalog() || api.topology.is_suspended() {
-            continue;
-        }
+        owner.turn().await;
         let jobs = futures::stream::iter(due(&api));
         let attempts = jobs.for_each_concurrent(CONCURRENCY, |job: Job| async move {
             if let Err(status) = job.attempt().await {
@@ -67,7 +67,7 @@ pub(crate) async fn run(api: Arc<ApiContext>) {
     }
 }
 
-fn due(api: &Arc<ApiContext>) -> Vec<Job> {
+fn due(api: &PathsService) -> Vec<Job> {
     let (state, now) = (api.catalog.state(), now());
     let due = state.dashboard_schedules.all().filter(|stored| {
         Schedule::read(stored).is_some_and(|schedule| schedule.is_due(now))
@@ -83,7 +83,7 @@ fn due(api: &Arc<ApiContext>) -> Vec<Job> {
 
 /// A schedule that is due.
 struct Job {
-    api: Arc<ApiContext>,
+    api: PathsService,
     workspace: String,
     name: String,
 }

@@ -5,16 +5,16 @@
 mod calendar;
 mod cards;
 pub(crate) mod definition;
-pub(crate) mod delivery;
+pub mod delivery;
 mod email;
 mod plan;
 pub(crate) mod recipients;
+mod register;
 pub(crate) mod schedule;
+pub(crate) mod service;
 
-use crate::api::executions::reading;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
 use calendar::Period;
 use definition::Dashboard;
@@ -22,8 +22,11 @@ use jiff::Timestamp;
 use plan::{Plan, Setting};
 use prost::Message as _;
 use sojourn_engine::catalog::TextKind;
+use sojourn_node_journeys::executions::reading;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
-use std::sync::Arc;
 use tonic::{Code, Status};
 
 pub(crate) use plan::check_source;
@@ -71,7 +74,7 @@ pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard
 /// # Errors
 /// The period or time zone is invalid, or Path Finder is unavailable.
 pub(crate) async fn run(
-    api: &Arc<ApiContext>,
+    api: &crate::paths::PathsService,
     call: &CallContext,
     workspace: &str,
     dashboard: Dashboard,
@@ -123,7 +126,7 @@ pub(crate) async fn run(
     let results = match request.reports.is_empty() {
         true => Vec::new(),
         false => {
-            let reports = crate::api::paths::reports(api, call, request);
+            let reports = crate::paths::reports(api, call, request);
             Box::pin(reports).await?.results
         }
     };

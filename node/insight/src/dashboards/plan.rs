@@ -2,12 +2,13 @@
 
 use super::calendar::Period;
 use super::definition::{Card, Kind, Metric, PeriodOf, seconds};
-use crate::api::{journeys, paths};
-use crate::context::ApiContext;
+use crate::paths;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use sojourn_engine::catalog::JourneyView;
+use sojourn_node_journeys::journeys;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;

@@ -3,9 +3,11 @@
 //! A *reader* is a person who could open the dashboard in the console. Any other address is a *guest*, and adding one
 //! takes `workspace.write`.
 
-use crate::access::Caller;
-use crate::{errors, limits, notify};
+use crate::limits;
+use crate::notify;
 use sojourn_engine::access::{AccessState, Permission};
+use sojourn_node_runtime::access::Caller;
+use sojourn_node_runtime::errors;
 use tonic::{Code, Status};
 
 /// What it takes to see a dashboard's numbers.

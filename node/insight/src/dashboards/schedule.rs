@@ -1,11 +1,11 @@
 //! A dashboard's email schedule and the progress of its latest report, as the catalog stores them.
 
 use super::calendar::{self, Grain};
-use crate::errors;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use serde::{Deserialize, Serialize};
+use sojourn_node_runtime::errors;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use tonic::Status;

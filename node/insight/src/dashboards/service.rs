@@ -1,23 +1,28 @@
 //! The Dashboards service. Dashboards and their schedules are stored in the catalog, so every node has them.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::service;
-use crate::api::executions::reading;
-use crate::api::journeys::drafts::{self, Saving};
 use crate::dashboards::definition::Dashboard;
 use crate::dashboards::schedule::{Schedule, Timing};
 use crate::dashboards::{self, delivery, recipients};
-use crate::forward::context::CallContext;
-use crate::{errors, limits, notify};
+use crate::limits;
+use crate::notify;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
+use sojourn_node_journeys::executions::reading;
+use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use tonic::Status;
 
-service!(DashboardsService);
+service!(DashboardsService {
+    /// Computes the cards.
+    paths: crate::paths::PathsService,
+});
 
 /// A stored dashboard with its position.
 fn to_proto(state: &CatalogState, stored: &CatalogDraft) -> (i32, v1::Dashboard) {
@@ -160,7 +165,7 @@ impl DashboardsService {
         let dashboard = dashboards::parse(text).await?;
         let overrides = (request.period.as_str(), request.time_zone.as_str());
         dashboards::run(
-            &self.api,
+            &self.paths,
             &call,
             space,
             dashboard,
@@ -183,7 +188,7 @@ impl DashboardsService {
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
         let overrides = (request.period.as_str(), request.time_zone.as_str());
         let rendered = Box::pin(delivery::render(
-            api,
+            &self.paths,
             &call,
             (space, name),
             overrides,

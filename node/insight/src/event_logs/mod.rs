@@ -1,17 +1,22 @@
 //! The EventLogs service, which reads uploaded event logs with the reader of `signal import`.
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::api::executions::reading;
-use crate::api::paths::definitions;
-use crate::catalogue::sync;
-use crate::forward::context::CallContext;
-use crate::{errors, limits};
+mod register;
+
+pub(crate) use register::register;
+
+use crate::limits;
+use crate::paths::definitions;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use prost::Message as _;
 use sojourn_engine::request::Input;
 use sojourn_formats::{LogUpload, Reader, Row, Spool, Spooled, TypeNames, import_definition};
+use sojourn_node_journeys::executions::reading;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
+use sojourn_node_runtime::signal_types::sync;
 use sojourn_proto::v1;
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
@@ -81,8 +86,10 @@ impl EventLogsService {
             return Err(errors::invalid_field("file", text));
         }
         sync::refresh(&api.membership).await;
-        let titles = super::signals::titles::list(api, space).titles.into_iter();
-        let in_use = api.shards.catalogue.types(space).types.into_iter();
+        let titles = sojourn_node_runtime::signal_types::titles::list(api, space)
+            .titles
+            .into_iter();
+        let in_use = api.shards.signal_types.types(space).types.into_iter();
         let type_names = TypeNames::of_workspace(
             titles.map(|t| (t.r#type, t.title)),
             in_use.map(|t| t.r#type),

@@ -1,15 +1,19 @@
 //! The Experiments service, which reports on splits from the shards' counters.
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::api::journeys::{figures, published};
-use crate::errors::with_reason;
-use crate::forward::context::CallContext;
+mod register;
+
+pub(crate) use register::register;
+
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::period_to;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::experiment::{self, Period};
 use sojourn_journey::tally::Tally;
+use sojourn_node_journeys::journeys::{figures, published};
+use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::{Code, Status};

@@ -2,14 +2,14 @@
 
 use super::tokens::Cursor;
 use super::{ExportsService, pages};
-use crate::api::common::fields::workspace;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use futures::stream::BoxStream;
 use sojourn_engine::export::columns;
 use sojourn_formats::write::{Column, TableFormat, TableWriter};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, DownloadExportResponse as Message, ExportFormat};
 use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 impl ExportsService {
-    pub(in crate::api) async fn download(
+    pub(crate) async fn download(
         &self,
         call: CallContext,
         request: v1::DownloadExportRequest,

@@ -3,35 +3,29 @@
 
 mod download;
 mod pages;
+mod register;
 pub(super) mod shard;
 mod tokens;
 
-use super::common::fields::workspace;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
 use sojourn_engine::{clock, export};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::v1::{self, ExportTable};
 use std::sync::Arc;
 use tokens::{Cursor, Position};
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
-/// The handlers of this service.
-#[derive(Clone)]
-pub struct ExportsService {
-    /// The node's shared state.
-    pub api: Arc<ApiContext>,
+service!(ExportsService {
+    /// Limits the downloads in progress.
     downloads: Arc<Semaphore>,
-}
-
-impl From<Arc<ApiContext>> for ExportsService {
-    fn from(api: Arc<ApiContext>) -> Self {
-        let downloads = Arc::new(Semaphore::new(limits::EXPORT_DOWNLOADS));
-        ExportsService { api, downloads }
-    }
-}
+});
 
 impl ExportsService {
     pub(super) async fn start(

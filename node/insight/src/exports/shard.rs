@@ -1,13 +1,13 @@
 //! An export's requests to the owners of shards. Each function also handles the request when another node forwards it.
 
-use crate::api::executions::unreadable;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::{CallContext, SHARD};
 use futures::{StreamExt as _, TryStreamExt as _};
 use sojourn_engine::export;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::ReadError;
+use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::{CallContext, SHARD};
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -30,7 +30,11 @@ async fn at_owner<R: Rpc<Shape = Unary>>(
     call: CallContext,
     method: R,
     request: R::Request,
-    read: impl FnOnce(&Shard, &R::Request) -> Result<R::Response, ReadError> + Copy + Send + 'static,
+    read: impl FnOnce(&Shard, &R::Request) -> Result<R::Response, ReadError>
+    + Copy
+    + Send
+    + Sync
+    + 'static,
 ) -> Result<R::Response, Status> {
     let number = call.shard.filter(|number| *number < api.shards.count());
     let number = number.ok_or_else(|| errors::invalid_field(SHARD, "expected a shard number"))?;
@@ -48,7 +52,7 @@ async fn at_owner<R: Rpc<Shape = Unary>>(
     response.await
 }
 
-pub(in crate::api) async fn index(
+pub(crate) async fn index(
     api: &ApiContext,
     call: CallContext,
     request: v1::GetShardIndexRequest,
@@ -81,7 +85,7 @@ pub(super) async fn indexes(
     asked.buffered(CONCURRENT_SHARDS).try_collect().await
 }
 
-pub(in crate::api) async fn rows(
+pub(crate) async fn rows(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListShardRowsRequest,
@@ -93,7 +97,7 @@ pub(in crate::api) async fn rows(
     .await
 }
 
-pub(in crate::api) async fn adoptions(
+pub(crate) async fn adoptions(
     api: &ApiContext,
     call: CallContext,
     request: v1::ListAdoptionsRequest,

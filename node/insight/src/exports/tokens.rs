@@ -1,9 +1,9 @@
 //! The positions and cursors that clients keep. Users store positions for years, so add fields but never change them.
 
-use crate::context::ApiContext;
-use crate::errors;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 

@@ -3,10 +3,10 @@
 use super::background;
 use super::dataset::Dataset;
 use super::scan::variables;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use parking_lot::Mutex;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;

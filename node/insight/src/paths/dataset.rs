@@ -1,14 +1,14 @@
 //! An in-memory copy of a workspace's paths, which is brought up to date by reading only the customers who changed.
 
+use super::PathsService;
 use super::pieces::Pieces;
 use super::scan::{self, has_start};
 use super::snapshot::Snapshot;
 use super::{background, joined, values};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use parking_lot::Mutex;
 use sojourn_cluster::ring::shard_of;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::{CaseId, Log, LogBuilder, ValueChange};
 use sojourn_proto::v1;
 use std::collections::HashSet;
@@ -100,7 +100,7 @@ impl Dataset {
     /// A shard cannot be read, or the time is up.
     pub async fn refresh(
         self: &Arc<Self>,
-        api: &Arc<ApiContext>,
+        api: &PathsService,
         call: &CallContext,
     ) -> Result<Current, Status> {
         let refreshed = async {
@@ -110,7 +110,7 @@ impl Dataset {
             tokio::spawn(async move {
                 let is_wanted = || {
                     !api.closing.is_cancelled()
-                        && (!sender.is_closed() || api.paths.holds(&dataset))
+                        && (!sender.is_closed() || api.cache.holds(&dataset))
                 };
                 let current = dataset.read(&api, call, state, is_wanted).await;
                 drop(sender.send(current));
@@ -134,7 +134,7 @@ impl Dataset {
     /// Reads pages until every shard that has an owner is exact.
     async fn read(
         self: &Arc<Self>,
-        api: &ApiContext,
+        api: &PathsService,
         mut call: CallContext,
         mut state: OwnedMutexGuard<State>,
         is_wanted: impl Fn() -> bool,
@@ -175,7 +175,7 @@ impl Dataset {
             }
             state.paging = paging;
             *self.summary.lock() = state.summary(count);
-            api.paths.trim();
+            api.cache.trim();
             if is_exact {
                 return Ok(Current {
                     snapshot: without(&state.snapshot, &missing_shards, count).await?,

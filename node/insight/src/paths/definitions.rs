@@ -1,10 +1,10 @@
 //! Path definitions. They are read from the local catalog replica and changed on the catalog's owner.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::common::live::lagging;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
 use sojourn_paths::Definition;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogPaths, PathsChange, PathsText, paths_change};

@@ -1,11 +1,11 @@
 //! Drafts of path definitions, which are stored and saved in the same way as journey drafts.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::journeys::drafts::{self, Saving};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::TextKind;
+use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use tonic::Status;

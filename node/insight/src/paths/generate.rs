@@ -1,16 +1,16 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
+use super::PathsService;
 use super::reports::current;
 use super::snapshot::View;
 use super::{keys, not_made, query, sources};
-use crate::api::common::fields::workspace;
-use crate::api::signals::titles;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::{conformance, replay};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::draft::{Along, Draft};
 use sojourn_paths::{Log, Model, Query, report};
 use sojourn_proto::v1;
@@ -25,7 +25,7 @@ const TOP: usize = 4;
 /// # Errors
 /// Nobody took them, or no journey can be made of them.
 pub(crate) async fn draft(
-    api: &Arc<ApiContext>,
+    api: &PathsService,
     call: &CallContext,
     request: v1::PathDraftRequest,
 ) -> Result<v1::PathDraftResponse, Status> {
@@ -45,7 +45,7 @@ pub(crate) async fn draft(
         definition: None,
     };
     let write = move || written(&request, &query, &current.snapshot.view(&view, &query));
-    let mut drafted = api.paths.compute(call, write).await?;
+    let mut drafted = api.cache.compute(call, write).await?;
     drafted.missing_shards = current.missing_shards;
     drafted.dropped = current.dropped;
     Ok(drafted)

@@ -8,20 +8,23 @@ pub(crate) mod drafts;
 pub(crate) mod generate;
 mod joined;
 mod pieces;
+mod register;
 mod reports;
 mod scan;
 mod snapshot;
 mod values;
 
+pub(crate) use register::register;
+
 pub use cache::PathCache;
 pub(crate) use reports::{report, reports};
 
-use crate::api::common::fields::workspace;
-use crate::api::executions::reading;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_journey::marks::{Conditions, Sources};
+use sojourn_node_journeys::executions::reading;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_paths::report::ReportError;
 use sojourn_paths::{Definition, Query};
 use sojourn_proto::v1;
@@ -31,18 +34,10 @@ use tonic::Status;
 /// The standard key of an activity's lifecycle transition in event logs.
 const TRANSITION: &str = "lifecycle:transition";
 
-/// The service.
-#[derive(Clone)]
-pub struct PathsService {
-    /// What it talks to.
-    pub api: Arc<ApiContext>,
-}
-
-impl From<Arc<ApiContext>> for PathsService {
-    fn from(api: Arc<ApiContext>) -> Self {
-        PathsService { api }
-    }
-}
+service!(PathsService {
+    /// The paths that reports have read.
+    cache: Arc<PathCache>,
+});
 
 /// Reads a definition with the conditions of its stages, whose parser takes its time.
 ///
@@ -117,7 +112,7 @@ impl PathsService {
         call: CallContext,
         request: v1::PathReportRequest,
     ) -> Result<v1::PathReportResponse, Status> {
-        report(&self.api, &call, request).await
+        report(self, &call, request).await
     }
 
     pub(crate) async fn reports(
@@ -125,7 +120,7 @@ impl PathsService {
         call: CallContext,
         request: v1::PathReportsRequest,
     ) -> Result<v1::PathReportsResponse, Status> {
-        reports(&self.api, &call, request).await
+        reports(self, &call, request).await
     }
 
     pub(crate) async fn traces(
@@ -163,7 +158,7 @@ impl PathsService {
         call: CallContext,
         request: v1::PathDraftRequest,
     ) -> Result<v1::PathDraftResponse, Status> {
-        generate::draft(&self.api, &call, request).await
+        generate::draft(self, &call, request).await
     }
 
     pub(crate) async fn list_definitions(

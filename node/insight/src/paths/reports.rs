@@ -1,19 +1,19 @@
 //! Validates requests for reports, and answers them from shared datasets.
 
+use super::PathsService;
 use super::cache::{can_share, widen};
 use super::dataset::Current;
 use super::snapshot::{Question, View};
 use super::{definitions, generate, keys, query, sources, validate};
-use crate::api::common::fields::workspace;
-use crate::api::journeys;
-use crate::api::linking::is_on;
-use crate::api::signals::titles;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::catalog::JourneyView;
+use sojourn_node_journeys::journeys;
+use sojourn_node_journeys::linking::is_on;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::{PathEnds, Query, report};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ struct Prepared {
 /// # Errors
 /// The request is invalid, or the paths cannot be read in time.
 pub(crate) async fn report(
-    api: &Arc<ApiContext>,
+    api: &PathsService,
     call: &CallContext,
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
@@ -45,7 +45,7 @@ pub(crate) async fn report(
 /// # Errors
 /// There are too many, or the paths cannot be read in time.
 pub(crate) async fn reports(
-    api: &Arc<ApiContext>,
+    api: &PathsService,
     call: &CallContext,
     request: v1::PathReportsRequest,
 ) -> Result<v1::PathReportsResponse, Status> {
@@ -103,7 +103,7 @@ pub(crate) async fn reports(
 
 /// Returns up-to-date paths.
 pub(super) async fn current(
-    api: &Arc<ApiContext>,
+    api: &PathsService,
     call: &CallContext,
     traces: v1::TracesRequest,
 ) -> Result<Current, Status> {
@@ -113,11 +113,11 @@ pub(super) async fn current(
         shard: None,
         ..*call
     };
-    api.paths.dataset(traces, links).refresh(api, &call).await
+    api.cache.dataset(traces, links).refresh(api, &call).await
 }
 
 async fn answer(
-    api: &ApiContext,
+    api: &PathsService,
     call: &CallContext,
     Prepared { traces, question }: Prepared,
     current: Current,
@@ -130,7 +130,7 @@ async fn answer(
     let report = match snapshot.known(&question) {
         Some(report) => report?,
         None => {
-            api.paths
+            api.cache
                 .compute(call, move || snapshot.report(&question))
                 .await?
         }
@@ -145,7 +145,7 @@ async fn answer(
 }
 
 async fn prepare(
-    api: &ApiContext,
+    api: &PathsService,
     space: &str,
     request: &v1::PathReportRequest,
 ) -> Result<Prepared, Status> {

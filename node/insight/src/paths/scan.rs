@@ -1,14 +1,14 @@
 //! Collects traces from the shards' owners.
 
 use super::{background, joined, values};
-use crate::api::common::every_shard::every_shard;
-use crate::api::executions::{reading, unreadable};
-use crate::api::linking::is_on;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read_traces::traces;
+use sojourn_node_journeys::executions::{reading, unreadable};
+use sojourn_node_journeys::linking::is_on;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
 use std::time::Instant;

@@ -1,9 +1,9 @@
 //! An unchanging log, with the views and reports that have been computed from it.
 
 use super::not_made;
-use crate::errors;
 use crate::limits;
 use parking_lot::Mutex;
+use sojourn_node_runtime::errors;
 use sojourn_paths::{Definition, Log, Query, report};
 use sojourn_proto::v1;
 use std::collections::{HashMap, VecDeque};

@@ -1,10 +1,14 @@
 //! The Views service, which stores named console addresses in the catalog.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::service;
-use crate::errors;
-use crate::forward::context::CallContext;
+mod register;
+
+pub(crate) use register::register;
+
 use crate::limits;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogView, ViewChange};
 use sojourn_proto::v1;

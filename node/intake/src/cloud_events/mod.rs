@@ -2,12 +2,12 @@
 //!
 //! Events stay unparsed text until they are converted one at a time, which keeps large numbers exact and memory bounded.
 
-use super::answer::{self, Answered};
-use crate::access::{self, Caller};
-use crate::api::common::fields::workspace;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
+mod register;
+
+pub(crate) use register::register;
+
 use crate::limits;
+use crate::signals::answer::{self, Answered};
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{Extension, State};
@@ -19,6 +19,10 @@ use serde_json::value::{RawValue, to_raw_value};
 use sha2::{Digest, Sha256};
 use sojourn_engine::access::{AccessState, EVERYWHERE};
 use sojourn_formats::{cloud_event_from_json, is_text_media_type};
+use sojourn_node_runtime::access::{self, Caller};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;

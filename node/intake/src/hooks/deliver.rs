@@ -1,13 +1,9 @@
 //! Sends the events of a request to their customers, and records what became of each. Hooks and write keys share this.
 
-use crate::api::hooks::deliveries::{BODY_BYTES, Counts, Outcome};
-use crate::api::signals::SignalsService;
-use crate::api::suppressions;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::health::readiness;
-use crate::http::answer;
+use super::HooksService;
+use crate::hooks::deliveries::{BODY_BYTES, Counts, Outcome};
 use crate::limits;
+use crate::signals::answer;
 use axum::body::Bytes;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -15,6 +11,10 @@ use prost::Message;
 use serde_json::{Map, Value, json};
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Items, Skip, Unreadable};
+use sojourn_node_messaging::suppressions;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::health::readiness;
+use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -95,7 +95,7 @@ impl From<Unreadable> for Refusal {
 }
 
 /// Refuses an unknown token. Senders give up after that, so a node that may not know the hook yet asks for a retry.
-pub fn unknown(api: &ApiContext, status: StatusCode, why: &str) -> Refusal {
+pub fn unknown(api: &HooksService, status: StatusCode, why: &str) -> Refusal {
     match readiness::of_node(api) {
         Ok(()) => Refusal::new(status, Outcome::Unreadable, why),
         Err(why) => Refusal::unavailable(why),
@@ -103,7 +103,7 @@ pub fn unknown(api: &ApiContext, status: StatusCode, why: &str) -> Refusal {
 }
 
 /// Waits for a turn to decode a request.
-pub async fn permit(api: &ApiContext) -> Result<OwnedSemaphorePermit, Refusal> {
+pub async fn permit(api: &HooksService) -> Result<OwnedSemaphorePermit, Refusal> {
     let turn = api.deliveries.decoders.clone().acquire_owned();
     match tokio::time::timeout(limits::DEADLINE, turn).await {
         Ok(Ok(permit)) => Ok(permit),
@@ -123,7 +123,7 @@ pub async fn blocking<T: Send + 'static>(
 
 /// Runs [`blocking`] work under a [`permit`].
 pub async fn decode<T: Send + 'static>(
-    api: &ApiContext,
+    api: &HooksService,
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let permit = permit(api).await?;
@@ -283,14 +283,14 @@ impl Delivered {
 
 /// One request to a hook or write key.
 pub struct Intake {
-    pub api: Arc<ApiContext>,
+    pub api: HooksService,
     pub hook: Arc<CatalogHook>,
     pub settings: v1::Hook,
     body: Bytes,
 }
 
 impl Intake {
-    pub fn new(api: Arc<ApiContext>, hook: Arc<CatalogHook>, settings: v1::Hook) -> Intake {
+    pub fn new(api: HooksService, hook: Arc<CatalogHook>, settings: v1::Hook) -> Intake {
         Intake {
             api,
             hook,
@@ -460,9 +460,6 @@ impl Intake {
         signals: Vec<(usize, v1::Signal)>,
         results: &mut [EventResult],
     ) -> Vec<Option<i64>> {
-        let service = SignalsService {
-            api: self.api.clone(),
-        };
         let mut first_seen = vec![None; results.len()];
         let mut signals = signals.into_iter().peekable();
         while signals.peek().is_some() {
@@ -479,7 +476,7 @@ impl Intake {
                 workspace: self.hook.workspace.clone(),
                 signals: chunk,
             };
-            match service.send_batch(CallContext::internal(), batch).await {
+            match send_batch(&self.api, CallContext::internal(), batch).await {
                 Ok(sent) => {
                     for (&index, result) in indexes.iter().zip(sent.results) {
                         if let Some(v1::item_result::Result::Receipt(receipt)) = &result.result {

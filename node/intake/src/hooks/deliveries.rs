@@ -107,7 +107,7 @@ pub struct Deliveries {
     /// Permits to decode a request.
     pub decoders: Arc<Semaphore>,
     /// The keys that sign senders' tokens.
-    pub key_sets: crate::http::KeySets,
+    pub key_sets: crate::hooks::jwt::KeySets,
 }
 
 impl Default for Deliveries {
@@ -116,7 +116,7 @@ impl Default for Deliveries {
             hooks: Mutex::default(),
             counter: AtomicU64::new(0),
             decoders: Arc::new(Semaphore::new(DECODERS)),
-            key_sets: crate::http::KeySets::default(),
+            key_sets: crate::hooks::jwt::KeySets::default(),
         }
     }
 }

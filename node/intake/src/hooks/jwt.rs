@@ -1,8 +1,8 @@
 //! Verifies the JSON Web Tokens (RFC 7519) that some senders attach to their requests.
 
+use super::HooksService;
 use super::deliver::Refusal;
 use super::verify::base64;
-use crate::context::ApiContext;
 use parking_lot::Mutex;
 use ring::{hmac, signature};
 use serde::Deserialize;
@@ -89,7 +89,7 @@ impl KeySets {
     /// The keys with this ID. Requests that arrive during a fetch wait for it.
     async fn keys(
         &self,
-        api: &ApiContext,
+        api: &HooksService,
         url: &str,
         id: Option<&str>,
     ) -> Result<Vec<Jwk>, String> {
@@ -123,7 +123,7 @@ impl KeySets {
     }
 }
 
-async fn fetch(api: &ApiContext, url: &str) -> Result<Vec<Jwk>, String> {
+async fn fetch(api: &HooksService, url: &str) -> Result<Vec<Jwk>, String> {
     #[derive(Deserialize)]
     struct Document {
         keys: Vec<Jwk>,
@@ -168,7 +168,7 @@ fn parse(token: &str) -> Option<Token<'_>> {
 
 /// Checks a token's signature, lifetime and claims. `now` is in microseconds.
 pub(super) async fn verify(
-    api: &ApiContext,
+    api: &HooksService,
     token: &str,
     keys: Keys<'_>,
     claims: &[(String, String)],

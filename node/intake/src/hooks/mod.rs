@@ -1,13 +1,18 @@
 //! The Hooks service. Hooks are stored in the catalog, so every node accepts their deliveries.
 
+pub(crate) mod deliver;
 pub mod deliveries;
+pub(crate) mod jwt;
+mod metrics;
 mod preview;
+pub mod receive;
+mod register;
+pub(crate) mod segment;
 mod validate;
+pub(crate) mod verify;
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::{at_catalog_owner, service};
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use deliveries::KEPT;
@@ -15,6 +20,11 @@ use prost::Message;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::dispatch::at_catalog_owner;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogHook, HookChange};
 use sojourn_proto::{rpc, v1};
@@ -26,7 +36,10 @@ const MOST: usize = 1_000;
 /// How long an old address works after it was renewed, in microseconds: a day.
 const OLD_WORKS: i64 = 86_400_000_000;
 
-service!(HooksService);
+service!(HooksService {
+    /// What this node's hooks have received.
+    deliveries: std::sync::Arc<deliveries::Deliveries>,
+});
 
 /// What a hook says of itself.
 pub fn definition(hook: &CatalogHook) -> v1::Hook {
@@ -136,7 +149,7 @@ impl HooksService {
             let kept = stored.is_some_and(|old| {
                 old.secret_env == *secret_env && old.secret_file == *secret_file
             });
-            crate::secrets::authorize(
+            sojourn_node_runtime::secrets::authorize(
                 &self.api,
                 call,
                 Some(space),
@@ -178,7 +191,7 @@ impl HooksService {
         // Changing the IDs of an existing hook would make a retry count twice.
         hook.id_with_type |= before.map_or(is_current.is_ok(), |before| before.id_with_type);
         let first_generation = first_generation()?;
-        crate::api::cluster_key(&self.api, call).await?;
+        sojourn_node_runtime::cluster_key::cluster_key(&self.api, call).await?;
         let save = |state: &CatalogState| {
             let all = &state.hooks;
             let known = all.get(space, &hook.name);
@@ -222,7 +235,7 @@ impl HooksService {
     ) -> Result<v1::PreviewHookResponse, Status> {
         let space = workspace(&request.workspace)?;
         let identity = self.api.catalog.newest().identity(space).cloned();
-        let permit = self.api.deliveries.decoders.clone().acquire_owned().await;
+        let permit = self.deliveries.decoders.clone().acquire_owned().await;
         blocking(move || {
             let _permit = permit;
             preview::preview(request, identity.as_ref())
@@ -274,7 +287,7 @@ impl HooksService {
         };
         let changed = self.api.catalog.change_unviewed(by, call.left(), remove);
         changed.await.map_err(errors::not_changed)?;
-        self.api.deliveries.retain(&self.api.catalog.hooks());
+        self.deliveries.retain(&self.api.catalog.hooks());
         Ok(v1::DeleteHookResponse { deleted })
     }
 
@@ -297,7 +310,7 @@ impl HooksService {
     ) -> Result<v1::GetHookResponse, Status> {
         let space = workspace(&request.workspace)?;
         let (all, hook) = self.found(space, &request.name)?;
-        let mut seen = self.api.deliveries.of(&hook);
+        let mut seen = self.deliveries.of(&hook);
         if !call.forwarded {
             let others = self.api.owners.others().into_iter().map(|node| {
                 let request = &request;

@@ -2,7 +2,6 @@
 
 use super::deliveries::Outcome;
 use super::validate;
-use crate::errors::invalid_field;
 use prost::Message;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
@@ -11,6 +10,7 @@ use sojourn_formats::hook::{
     Algorithm, Item, Items, Request, Scope, Skip, Unreadable, pointer_items,
 };
 use sojourn_journey::linking::Settings;
+use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -110,7 +110,9 @@ fn event(item: Item) -> v1::PreviewedEvent {
         },
         Err(wrong) => skipped(
             Outcome::Invalid,
-            crate::errors::invalid(&wrong).message().to_owned(),
+            sojourn_node_runtime::errors::invalid(&wrong)
+                .message()
+                .to_owned(),
         ),
     }
 }

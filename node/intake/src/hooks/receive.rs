@@ -1,16 +1,13 @@
 //! `/hooks/…`: accepts incoming webhooks.
 
-pub(super) mod deliver;
-mod jwt;
-mod verify;
-
-pub use jwt::KeySets;
-
-use super::{answer, events};
-use crate::api::hooks::deliveries::Outcome;
-use crate::api::hooks::{definition, own_secret};
-use crate::context::ApiContext;
+use super::HooksService;
+use super::deliver::{self, Intake, Refusal, decode};
+use super::verify;
+use crate::cloud_events;
+use crate::hooks::deliveries::Outcome;
+use crate::hooks::{definition, own_secret};
 use crate::limits;
+use crate::signals::answer;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
@@ -18,7 +15,6 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use deliver::{Intake, Refusal, decode};
 use sha2::{Digest, Sha256};
 use sojourn_engine::clock;
 use sojourn_formats::hook::{
@@ -28,7 +24,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The routes of all hooks.
-pub fn routes(api: Arc<ApiContext>) -> Router {
+pub fn routes(api: HooksService) -> Router {
     Router::new()
         .route("/hooks/{token}", any(receive))
         .route("/hooks/{token}/", any(receive))
@@ -49,14 +45,14 @@ enum Handled {
 }
 
 async fn receive(
-    State(api): State<Arc<ApiContext>>,
+    State(api): State<HooksService>,
     method: Method,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
     if method == Method::OPTIONS {
-        return events::may_send(headers).await;
+        return cloud_events::may_send(headers).await;
     }
     let below = uri.path().strip_prefix("/hooks/").unwrap_or_default();
     let (token, path) = below.split_once('/').unwrap_or((below, ""));

@@ -1,10 +1,10 @@
 //! Segment's HTTP tracking API under `/v1`. A write key is the token of a hook.
 
-use super::answer;
-use super::hooks::deliver::{self, Intake, Refusal, decode};
-use crate::api::hooks::definition;
-use crate::api::hooks::deliveries::Outcome;
-use crate::context::ApiContext;
+use super::HooksService;
+use super::deliver::{self, Intake, Refusal, decode};
+use crate::hooks::definition;
+use crate::hooks::deliveries::Outcome;
+use crate::signals::answer;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
@@ -18,10 +18,9 @@ use serde_json::json;
 use sojourn_engine::clock;
 use sojourn_formats::hook::segment::{BATCH_BYTES, CALL_BYTES, CALLS, Envelope, Source};
 use sojourn_formats::hook::{Items, decompress};
-use std::sync::Arc;
 
 /// The routes. They check the origin of a browser's request themselves.
-pub fn routes(api: Arc<ApiContext>) -> Router {
+pub fn routes(api: HooksService) -> Router {
     let mut router = Router::new().route("/v1/projects/{key}/settings", get(settings));
     for call in CALLS.into_iter().chain(["batch"]) {
         // Analytics.js uses only the first letter.
@@ -41,7 +40,7 @@ fn text<'h>(headers: &'h HeaderMap, name: &header::HeaderName) -> Option<&'h str
 
 /// Lets the page read the response if some workspace allows its origin. Whether the key's workspace does is checked
 /// before any event is sent.
-fn with_cors(api: &ApiContext, headers: &HeaderMap, mut response: Response) -> Response {
+fn with_cors(api: &HooksService, headers: &HeaderMap, mut response: Response) -> Response {
     let workspaces = &api.catalog.state().workspaces;
     let is_allowed =
         text(headers, &header::ORIGIN).is_some_and(|o| workspaces.any_allows_origin(o));
@@ -55,7 +54,7 @@ fn with_cors(api: &ApiContext, headers: &HeaderMap, mut response: Response) -> R
     response
 }
 
-async fn preflight(State(api): State<Arc<ApiContext>>, headers: HeaderMap) -> Response {
+async fn preflight(State(api): State<HooksService>, headers: HeaderMap) -> Response {
     let allowed = [
         (header::ACCESS_CONTROL_ALLOW_METHODS, "POST"),
         (
@@ -87,7 +86,7 @@ fn refused(refusal: &Refusal) -> Response {
     failure(status, refusal.retry_after, refusal.message())
 }
 
-fn find(api: &Arc<ApiContext>, key: &str) -> Result<Intake, Refusal> {
+fn find(api: &HooksService, key: &str) -> Result<Intake, Refusal> {
     let found = api
         .catalog
         .state()
@@ -134,7 +133,7 @@ fn check_origin(intake: &Intake, headers: &HeaderMap) -> Result<(), Refusal> {
 
 /// The settings that Analytics.js and the mobile libraries load before they send anything.
 async fn settings(
-    State(api): State<Arc<ApiContext>>,
+    State(api): State<HooksService>,
     Path(key): Path<String>,
     headers: HeaderMap,
 ) -> Response {
@@ -163,7 +162,7 @@ fn basic_user(headers: &HeaderMap) -> Option<String> {
 }
 
 async fn receive(
-    State(api): State<Arc<ApiContext>>,
+    State(api): State<HooksService>,
     uri: Uri,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
@@ -179,7 +178,7 @@ async fn receive(
 
 /// Finds the write key and maps the calls. A refusal is recorded if the key is known.
 async fn read(
-    api: &Arc<ApiContext>,
+    api: &HooksService,
     call: Option<&'static str>,
     headers: &HeaderMap,
     body: Result<Bytes, BytesRejection>,

@@ -1,6 +1,5 @@
 //! Checks a hook before it is saved or previewed.
 
-use crate::errors::invalid_field;
 use sojourn_engine::actions::outgoing;
 use sojourn_formats::hook::Definition;
 use sojourn_formats::hook::segment::{
@@ -10,6 +9,7 @@ use sojourn_journey::identifier::is_name;
 use sojourn_journey::limits::{ATTRIBUTES, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
 use sojourn_journey::linking::Settings;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1;
 use tonic::Status;
 

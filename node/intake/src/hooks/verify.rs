@@ -1,8 +1,8 @@
 //! Checks the signatures of requests to hooks.
 
+use super::HooksService;
 use super::deliver::Refusal;
 use super::jwt;
-use crate::context::ApiContext;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 use ring::{hmac, signature};
@@ -68,7 +68,7 @@ pub(super) fn check(
 
 /// Checks a request against a document's `verify`.
 pub(super) async fn proof(
-    api: &ApiContext,
+    api: &HooksService,
     hook: &v1::Hook,
     verify: &Verify,
     proof: &Proof,

@@ -1,10 +1,10 @@
 //! Describes presets for the API.
 
 use super::WEBHOOK_SECRET;
-use crate::api::journeys::endpoints::definition::operations;
 use sojourn_formats::hook;
 use sojourn_formats::presets::{Files, Preset};
 use sojourn_journey::endpoint;
+use sojourn_node_journeys::journeys::endpoints::definition::operations;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

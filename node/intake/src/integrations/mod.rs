@@ -5,17 +5,20 @@
 
 mod describe;
 mod put;
+mod register;
 
-use super::hooks::HooksService;
-use super::journeys::JourneysService;
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
+use crate::hooks::HooksService;
 use serde::{Deserialize, Serialize};
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_formats::presets::{Files, Preset};
+use sojourn_node_journeys::journeys::JourneysService;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -27,7 +30,10 @@ const INTEGRATIONS: usize = 50;
 /// The name of the credential that verifies a hook's requests.
 const WEBHOOK_SECRET: &str = "webhook_secret";
 
-service!(IntegrationsService);
+service!(IntegrationsService {
+    /// An integration includes a hook.
+    hooks: HooksService,
+});
 
 /// An integration as it is stored, in JSON.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -77,7 +83,7 @@ impl IntegrationsService {
         let hooks = self.api.catalog.hooks();
         hooks
             .get(space, name)
-            .map(|hook| super::hooks::definition(hook))
+            .map(|hook| crate::hooks::definition(hook))
     }
 
     /// The table requires only the permission for endpoints.
@@ -150,9 +156,7 @@ impl IntegrationsService {
                 name: name.to_owned(),
                 actor: by.to_owned(),
             };
-            HooksService::from(self.api.clone())
-                .remove(call, &request)
-                .await?;
+            self.hooks.remove(call, &request).await?;
         }
         Ok(())
     }

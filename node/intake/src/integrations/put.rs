@@ -4,15 +4,14 @@
 //! request that fails halfway can be repeated or the integration removed.
 
 use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe};
-use crate::api::common::fields::{actor, workspace};
-use crate::api::hooks::HooksService;
-use crate::api::journeys::JourneysService;
-use crate::api::journeys::endpoints::definition::prepare;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use sojourn_engine::actions::endpoints::read_credential;
 use sojourn_formats::presets::{Files, Preset, Values};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::journeys::JourneysService;
+use sojourn_node_journeys::journeys::endpoints::definition::prepare;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, IntegrationParts};
 use tonic::{Code, Status};
 
@@ -187,7 +186,7 @@ fn new_hook(
 }
 
 impl IntegrationsService {
-    pub(in crate::api) async fn put(
+    pub(crate) async fn put(
         &self,
         call: &CallContext,
         request: &v1::PutIntegrationRequest,
@@ -251,7 +250,7 @@ impl IntegrationsService {
             put_endpoint.endpoint = Some(new_endpoint(request, (&preset, &values), endpoint)?);
             prepare(&self.api, call, space, put_endpoint.endpoint.clone()).await?;
         }
-        let hooks = HooksService::from(self.api.clone());
+        let hooks = &self.hooks;
         let mut put_hook = v1::PutHookRequest {
             workspace: space.to_owned(),
             actor: by.to_owned(),

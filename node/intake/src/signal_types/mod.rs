@@ -1,12 +1,18 @@
 //! The SignalCatalogue service, which describes the signals that a workspace receives.
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::catalogue::sync;
-use crate::forward::context::CallContext;
-use crate::{errors, limits};
+mod register;
+pub mod titles;
+
+pub(crate) use register::register;
+
+use crate::limits;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::limits::IDENTIFIER_VALUE_BYTES;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
+use sojourn_node_runtime::signal_types::sync;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,9 +23,9 @@ const PEER_WAIT: Duration = Duration::from_secs(2);
 /// Room for a position on each of [`limits::NODES`] nodes.
 const CURSOR_BYTES: usize = 4 << 10;
 
-service!(CatalogueService);
+service!(SignalTypesService);
 
-impl CatalogueService {
+impl SignalTypesService {
     pub(crate) async fn list_types(
         &self,
         call: CallContext,
@@ -27,7 +33,7 @@ impl CatalogueService {
     ) -> Result<v1::ListSignalTypesResponse, Status> {
         let space = workspace(&request.workspace)?;
         let missing_nodes = sync::pull(&self.api.membership, PEER_WAIT.min(call.left() / 2)).await;
-        let mut response = self.api.shards.catalogue.types(space);
+        let mut response = self.api.shards.signal_types.types(space);
         response.missing_nodes = missing_nodes;
         let journeys = self.live_journeys(space);
         let types = &mut response.types;

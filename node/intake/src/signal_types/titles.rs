@@ -1,28 +1,18 @@
 //! Display names for signal types, stored in the catalog.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::catalog::Titles;
 use sojourn_journey::identifier::is_name;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signal_types;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogTitle, TitlesChange};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::Status;
-
-pub(crate) fn list(api: &ApiContext, space: &str) -> v1::ListTitlesResponse {
-    let titles = api.catalog.titles();
-    let shown = titles.of(space).map(|(kind, title)| v1::TypeTitle {
-        r#type: kind.to_owned(),
-        title: title.to_owned(),
-    });
-    v1::ListTitlesResponse {
-        titles: shown.collect(),
-    }
-}
 
 fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
     let wrong = |text: String| Err(errors::invalid_field("titles", text));
@@ -88,4 +78,15 @@ pub(crate) async fn put(
         });
     applied.await.map_err(errors::not_changed)?;
     Ok(v1::PutTitlesResponse { changed })
+}
+
+pub(super) async fn list(
+    api: &ApiContext,
+    _: CallContext,
+    request: v1::ListTitlesRequest,
+) -> Result<v1::ListTitlesResponse, Status> {
+    Ok(signal_types::titles::list(
+        api,
+        workspace(&request.workspace)?,
+    ))
 }

@@ -1,8 +1,5 @@
 //! HTTP responses to signals: status codes, receipts and JSON errors.
 
-use crate::api::signals::SignalsService;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use crate::limits;
 use axum::Json;
 use axum::extract::rejection::BytesRejection;
@@ -10,6 +7,9 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use sojourn_formats::receipt_json;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Code;
@@ -83,12 +83,11 @@ impl Answered {
                 }
             });
         }
-        let service = SignalsService { api: api.clone() };
         let batch = v1::SendBatchRequest {
             workspace: space.to_owned(),
             signals: valid,
         };
-        let sent = service.send_batch(CallContext::internal(), batch).await;
+        let sent = send_batch(api, CallContext::internal(), batch).await;
         let sent = sent.map_err(|status| refused(StatusCode::PAYLOAD_TOO_LARGE, status.message()));
         let mut sent = sent?.results.into_iter();
         let answers = answers.into_iter().map(|invalid| {

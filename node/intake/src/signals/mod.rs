@@ -1,19 +1,20 @@
 //! The Signals service, which accepts signals singly, in batches and as streams.
 
-pub(crate) mod titles;
+pub(crate) mod answer;
+mod register;
 pub mod unmatched;
 
-use crate::access::signals::SourceCheck;
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::context::ApiContext;
-use crate::errors::{self, invalid, item_error, item_of, status_of};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
-use crate::linking::peer;
-use crate::workspaces::admit;
-use prost::Message;
-use sojourn_engine::request::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
+use sojourn_engine::request::{Reply, Responder};
+use sojourn_node_runtime::access::signals::SourceCheck;
+use sojourn_node_runtime::errors::{self, item_of, status_of};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::router::peer;
+use sojourn_node_runtime::service;
+use sojourn_node_runtime::signals::{count, prepare, refused, send_batch, submit_in_turn};
+use sojourn_node_runtime::workspaces::admit;
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
 use std::pin::Pin;
@@ -24,21 +25,6 @@ use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Status, Streaming};
 
 service!(SignalsService);
-
-/// A checked signal and whose it is.
-fn prepare(
-    api: &ApiContext,
-    access: &mut SourceCheck,
-    space: &str,
-    signal: Option<v1::Signal>,
-) -> Result<(CustomerKey, Input), Status> {
-    let space = workspace(space)?;
-    let Some(signal) = signal else {
-        return Err(errors::invalid_field("signal", "it is missing"));
-    };
-    access.check(api, space, &signal.source)?;
-    Input::signal(space, signal).map_err(|wrong| invalid(&wrong))
-}
 
 type AckStream = Pin<Box<dyn Stream<Item = Result<v1::StreamResponse, Status>> + Send>>;
 
@@ -79,77 +65,12 @@ impl SignalsService {
         unmatched::list(&self.api, request, &call).await
     }
 
-    pub(crate) async fn list_titles(
-        &self,
-        _: CallContext,
-        request: v1::ListTitlesRequest,
-    ) -> Result<v1::ListTitlesResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        Ok(titles::list(&self.api, space))
-    }
-
-    /// Several at once.
-    ///
-    /// # Errors
-    /// They are too many, or too large.
     pub(crate) async fn send_batch(
         &self,
         call: CallContext,
         request: v1::SendBatchRequest,
     ) -> Result<v1::SendBatchResponse, Status> {
-        let (count, bytes) = (request.signals.len(), request.encoded_len());
-        if count > limits::BATCH_SIGNALS || bytes > limits::BATCH_BYTES {
-            return Err(errors::invalid_field(
-                "signals",
-                format!(
-                    "{count} signals of {bytes} bytes: expected at most {} and {}; send several batches, or use the stream",
-                    limits::BATCH_SIGNALS,
-                    limits::BATCH_BYTES
-                ),
-            ));
-        }
-        let (tx, mut rx) = mpsc::unbounded_channel();
-        let mut results: Vec<Option<v1::ItemResult>> = vec![None; count];
-        let mut access = SourceCheck::new(&self.api, &call, signals::SendBatch::PATH);
-        let mut admitted = None;
-        for (number, signal) in request.signals.into_iter().enumerate() {
-            match prepare(&self.api, &mut access, &request.workspace, Some(signal)) {
-                Ok((customer, input)) => {
-                    // a batch may hold more of one customer than may be under way: then its items wait their turn
-                    let responder = Responder::stream(number as u64, tx.clone(), None);
-                    let whole_batch = || admit(&self.api, &call, &customer.workspace, count);
-                    match admitted.get_or_insert_with(whole_batch).clone() {
-                        Ok(()) => {
-                            submit_in_turn(&self.api, customer, input, responder, &call).await
-                        }
-                        Err(reply) => responder.give(reply),
-                    }
-                }
-                Err(status) => {
-                    self.api.metrics.invalid();
-                    results[number] = Some(refused(&status));
-                }
-            }
-        }
-        drop(tx);
-        let by = call.answer_by();
-        while let Ok(Some((number, reply))) = tokio::time::timeout_at(by, rx.recv()).await {
-            self::count(&self.api, &call, &reply);
-            if let Some(slot) = results.get_mut(number as usize) {
-                *slot = Some(item_of(reply));
-            }
-        }
-        let late = || {
-            item_of(Reply::Unknown(format!(
-                "no response within {:?}",
-                call.within
-            )))
-        };
-        let results = results
-            .into_iter()
-            .map(|r| r.unwrap_or_else(late))
-            .collect();
-        Ok(v1::SendBatchResponse { results })
+        send_batch(&self.api, call, request).await
     }
 
     pub(crate) async fn stream(
@@ -251,75 +172,5 @@ impl SignalsService {
         });
         let stream = tokio_stream::wrappers::ReceiverStream::new(acks);
         Ok(Box::pin(stream))
-    }
-}
-
-fn refused(status: &Status) -> v1::ItemResult {
-    v1::ItemResult {
-        result: Some(v1::item_result::Result::Error(item_error(status))),
-    }
-}
-
-/// Counts an answer, on the node where its signal came in.
-fn count(api: &ApiContext, call: &CallContext, reply: &Reply) {
-    if !call.forwarded {
-        api.metrics.answered(reply);
-    }
-}
-
-/// Hands over one of several; waits while its customer or shard has too much under way, so that order is kept. One that
-/// another node handed over does not wait: behind it are those of other customers.
-async fn submit_in_turn(
-    api: &ApiContext,
-    customer: CustomerKey,
-    input: Input,
-    responder: Responder,
-    call: &CallContext,
-) {
-    let mut submitted = api.submit(customer, Arc::new(input), responder, call);
-    // the first try is mostly the last; only then is it worth to register for what ends
-    while let Err(undelivered) = submitted {
-        let of_turns = matches!(
-            undelivered.reply,
-            Reply::Overloaded {
-                cause: "overloaded_customer"
-                    | "overloaded_shard"
-                    | "overloaded_node"
-                    | "overloaded_hop",
-                ..
-            }
-        );
-        if call.forwarded || !of_turns {
-            return undelivered.responder.give(undelivered.reply);
-        }
-        let all_in_flight: Vec<Arc<InFlight>> = match api.local(undelivered.customer.hash) {
-            Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
-            None => Vec::new(),
-        };
-        // registered before the try, so that nothing that ends in between is missed
-        let mut freed: Vec<_> = all_in_flight.iter().map(|g| Box::pin(g.freed())).collect();
-        freed.push(Box::pin(api.queue.freed()));
-        for waiting in &mut freed {
-            waiting.as_mut().enable();
-        }
-        let Undelivered {
-            customer,
-            input,
-            responder,
-            ..
-        } = undelivered;
-        submitted = api.submit(customer, input, responder, call);
-        let Err(still) = submitted else { return };
-        let any = futures::future::select_all(freed);
-        if tokio::time::timeout_at(call.until, any).await.is_err() {
-            return still.responder.give(still.reply);
-        }
-        let Undelivered {
-            customer,
-            input,
-            responder,
-            ..
-        } = still;
-        submitted = api.submit(customer, input, responder, call);
     }
 }

@@ -1,11 +1,6 @@
 //! Lists signals that moved nothing, newest first within each shard, and a sample of signals that concerned no
 //! execution.
 
-use crate::api::common::fields::workspace;
-use crate::api::executions::unreadable;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::catalog::View;
@@ -18,6 +13,11 @@ use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::event::EventKind;
 use sojourn_journey::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::plan::Catalog;
+use sojourn_node_journeys::executions::unreadable;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, stored, v1};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -73,7 +73,7 @@ pub async fn list(
     request: v1::ListUnmatchedRequest,
     call: &CallContext,
 ) -> Result<v1::ListUnmatchedResponse, Status> {
-    let page = crate::api::executions::list::page_of(request.page_size)?;
+    let page = sojourn_node_journeys::executions::list::page_of(request.page_size)?;
     let bare = v1::ListUnmatchedRequest {
         page_size: 0,
         page_token: String::new(),

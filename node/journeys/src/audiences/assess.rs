@@ -1,8 +1,6 @@
 //! Works out, without changing anything, what enrolling one person would do.
 
-use crate::api::executions::unreadable;
-use crate::context::ApiContext;
-use crate::errors;
+use crate::executions::unreadable;
 use sha2::{Digest, Sha256};
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::catalog::suppressions::normalize;
@@ -25,6 +23,8 @@ use sojourn_journey::plan::{self, Catalog, Plan, PlanPart};
 use sojourn_journey::signal::Signal;
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
 use sojourn_proto::v1::EnrolmentStatus::{AlreadyEnrolled, Enrolled, Rejected};
 use sojourn_proto::v1::{self, SuppressionReason};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,11 +1,11 @@
 //! In a workspace that links identifiers, a member may already be known under another key.
 
 use super::assess::{Campaign, Candidate};
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::linking;
+use crate::linking::commands;
 use sojourn_engine::request::CustomerKey;
 use sojourn_journey::linking::Settings;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use tonic::Status;
 
 /// Candidates that are looked up at the same time.
@@ -46,7 +46,7 @@ async fn resolve_one(
     };
     let mut found = Vec::new();
     for identifier in &identifiers {
-        found.extend(linking::resolve(api, call, &campaign.workspace, identifier).await?);
+        found.extend(commands::resolve(api, call, &campaign.workspace, identifier).await?);
     }
     let with_run = found.iter().find(|customer| {
         let mut runs = customer.runs.iter();

@@ -3,16 +3,13 @@
 mod assess;
 mod linked;
 mod read;
+mod register;
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::api::executions::reading;
-use crate::api::journeys::published;
-use crate::api::signals::SignalsService;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
-use crate::{errors, limits};
+pub(crate) use register::register;
+
+use crate::executions::reading;
+use crate::journeys::published;
+use crate::limits;
 use assess::{Campaign, Candidate, result};
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to;
@@ -20,6 +17,13 @@ use sojourn_engine::owner::Shard;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::limits::SIGNAL_IDENTIFIERS;
 use sojourn_journey::value::Value;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::service;
+use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::v1::EnrolmentStatus::{AlreadyEnrolled, Enrolled, Rejected, Retry};
 use sojourn_proto::{rpc, v1};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -92,8 +96,7 @@ impl AudiencesService {
                 workspace: request.workspace.clone(),
                 signals,
             };
-            let service = SignalsService::from(self.api.clone());
-            let sent = service.send_batch(call, batch).await?;
+            let sent = send_batch(&self.api, call, batch).await?;
             for (index, item) in indices.into_iter().zip(sent.results) {
                 if let Some(other) = unless_started(&request.journey, item) {
                     results[index] = other;

@@ -1,16 +1,17 @@
 //! Reads an uploaded audience file, with column names proposed from the journey and the signal catalogue.
 
-use crate::api::common::fields::workspace;
-use crate::api::executions::reading;
-use crate::catalogue::sync;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
-use crate::{errors, limits};
+use crate::executions::reading;
+use crate::limits;
 use prost::Message;
 use sojourn_formats::{AudienceFile, ColumnHints};
 use sojourn_journey::compiled::{Body, Compiled, FactPath};
 use sojourn_journey::expr::Expression;
 use sojourn_journey::seen::is_built_in;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signal_types::sync;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,7 +32,7 @@ pub(super) async fn read(
         name => Some(super::live(api, space, name)?.1),
     };
     sync::refresh(&api.membership).await;
-    let hints = hints(api.shards.catalogue.types(space), journey.as_deref());
+    let hints = hints(api.shards.signal_types.types(space), journey.as_deref());
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
         let retry_after = Duration::from_secs(1);

@@ -1,15 +1,16 @@
 //! Starts, pauses, resumes and cancels batches, on the catalog's owner.
 
+use super::BatchesService;
 use super::{find, read, validate};
-use crate::api::common::fields::{actor, workspace};
-use crate::api::common::live::lagging;
-use crate::context::{ApiContext, SUSPENDED};
-use crate::errors::{self, invalid_field};
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{Control, has_ended, operation};
 use sojourn_engine::clock;
+use sojourn_node_runtime::context::SUSPENDED;
+use sojourn_node_runtime::errors::{self, invalid_field};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
 use sojourn_proto::v1::{self, batch_operation::Operation};
@@ -19,7 +20,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 pub(crate) async fn start(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::StartBatchRequest,
 ) -> Result<v1::StartBatchResponse, Status> {
@@ -89,7 +90,7 @@ fn rate(rate: u32) -> Result<u32, Status> {
 }
 
 /// Fails while the cluster would not accept a single command either.
-fn accepts_work(api: &ApiContext) -> Result<(), Status> {
+fn accepts_work(api: &BatchesService) -> Result<(), Status> {
     if api.topology.is_suspended() {
         return Err(errors::status_of(SUSPENDED));
     }
@@ -125,7 +126,7 @@ fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
 }
 
 pub(crate) async fn pause(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
@@ -133,7 +134,7 @@ pub(crate) async fn pause(
 }
 
 pub(crate) async fn cancel(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
 ) -> Result<v1::Batch, Status> {
@@ -141,7 +142,7 @@ pub(crate) async fn cancel(
 }
 
 pub(crate) async fn resume(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ResumeBatchRequest,
 ) -> Result<v1::Batch, Status> {
@@ -158,7 +159,7 @@ pub(crate) async fn resume(
 }
 
 async fn control(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBatchRequest,
     control: Control,

@@ -1,11 +1,8 @@
 //! Runs the coordinator of batches while this node owns the catalog, and carries its requests to the shards' owners.
 //! The protocol is in [`sojourn_engine::batch`].
 
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+use super::BatchesService;
 use crate::limits;
-use crate::service::serve;
 use futures::future::BoxFuture;
 use sojourn_engine::batch::coordinator::{self, Cluster, Update};
 use sojourn_engine::batch::owner;
@@ -13,12 +10,15 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::linking::Pauses;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::time::Time;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_node_runtime::serve;
 use sojourn_proto::cluster::batch_lists_server::{BatchLists, BatchListsServer};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::stored::{BatchAnswer, BatchRequest, catalog_change::Change};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tonic::{Code, Request, Response, Status};
 
@@ -28,15 +28,6 @@ const POLL: Duration = Duration::from_millis(200);
 const IDLE: Duration = Duration::from_secs(1);
 /// The longest pause between two attempts to list a batch.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
-
-/// Lets a node scan one shard for a list at a time, which leaves the other processors to signals.
-pub struct Scans(Semaphore);
-
-impl Default for Scans {
-    fn default() -> Scans {
-        Scans(Semaphore::new(1))
-    }
-}
 
 #[derive(Clone, Copy)]
 struct Ask;
@@ -50,20 +41,20 @@ impl Rpc for Ask {
 
 /// Sends a request to its shard's owner.
 pub(crate) async fn ask(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &BatchRequest,
 ) -> Result<BatchAnswer, Status> {
-    let number = crate::api::cluster::shard_of(&api.membership, request.shard)?;
+    let number = sojourn_node_runtime::fields::shard_of(&api.membership, request.shard)?;
     let here = |shard: Arc<Shard>, _| async move {
-        let answer = owner::answer(&shard, request, &api.batch_scans.0, call.until).await;
+        let answer = owner::answer(&shard, request, &api.scans, call.until).await;
         answer.map_err(|why| with_reason(Code::Unavailable, "busy", why))
     };
     let owners = &api.owners;
     owners.read(call, number, request, None, here, Ask).await
 }
 
-impl Cluster for ApiContext {
+impl Cluster for BatchesService {
     fn shards(&self) -> u16 {
         self.shards.count()
     }
@@ -109,37 +100,31 @@ impl Cluster for ApiContext {
     }
 }
 
-/// Coordinates batches whenever this node owns the catalog, until the node stops.
-pub(crate) async fn run(api: Arc<ApiContext>) {
-    let api = &*api;
-    let coordinates = || api.membership.owns_catalog() && !api.topology.is_suspended();
-    let list = async {
-        let mut views = api.catalog.watch();
-        loop {
-            let mut pauses = Pauses::up_to(LONGEST_PAUSE);
-            while coordinates() && !coordinator::make_lists(api).await {
-                tokio::time::sleep(POLL).await;
-                pauses.wait().await;
-            }
-            drop(tokio::time::timeout(IDLE, views.changed()).await);
+/// Lists the executions of new batches.
+pub(super) async fn make_lists(api: BatchesService) {
+    let mut owner = OwnerLoop::every(&api.membership, IDLE).and_on_catalog_changes();
+    loop {
+        owner.turn().await;
+        let mut pauses = Pauses::up_to(LONGEST_PAUSE);
+        while api.membership.coordinates() && !coordinator::make_lists(&api).await {
+            tokio::time::sleep(POLL).await;
+            pauses.wait().await;
         }
-    };
-    let finish = async {
-        let mut views = api.catalog.watch();
-        loop {
-            let is_at_work = coordinates() && coordinator::finish(api).await;
-            let pause = if is_at_work { POLL } else { IDLE };
-            drop(tokio::time::timeout(pause, views.changed()).await);
-        }
-    };
-    tokio::select! {
-        () = list => {}
-        () = finish => {}
+    }
+}
+
+/// Ends the batches whose shards have all finished.
+pub(super) async fn finish(api: BatchesService) {
+    let mut owner = OwnerLoop::every(&api.membership, IDLE).and_on_catalog_changes();
+    loop {
+        owner.turn().await;
+        let is_at_work = coordinator::finish(&api).await;
+        owner.interval = if is_at_work { POLL } else { IDLE };
     }
 }
 
 /// Returns the BatchLists service, for the peer port.
-pub(crate) fn service(api: &Arc<ApiContext>) -> BatchListsServer<BatchListsService> {
+pub fn service(api: &BatchesService) -> BatchListsServer<BatchListsService> {
     BatchListsServer::new(BatchListsService { api: api.clone() })
         .max_decoding_message_size(limits::MESSAGE_BYTES)
 }
@@ -147,7 +132,7 @@ pub(crate) fn service(api: &Arc<ApiContext>) -> BatchListsServer<BatchListsServi
 /// The handler of the BatchLists service.
 #[derive(Clone)]
 pub(crate) struct BatchListsService {
-    api: Arc<ApiContext>,
+    api: BatchesService,
 }
 
 impl BatchListsService {

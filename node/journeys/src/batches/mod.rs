@@ -1,17 +1,24 @@
 //! The Batches service, which applies one operation to all executions that match a filter.
 
 pub(crate) mod change;
+pub mod coordinator;
 pub(crate) mod preview;
 pub(crate) mod read;
+mod register;
 mod validate;
 
-use super::dispatch::service;
-use crate::errors::with_reason;
+pub(crate) use register::register;
+
 use sojourn_engine::catalog::CatalogState;
+use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::CatalogBatch;
 use tonic::{Code, Status};
 
-service!(BatchesService);
+service!(BatchesService {
+    /// Lets this node scan one shard for a list at a time, which leaves the other processors to signals.
+    scans: std::sync::Arc<tokio::sync::Semaphore>,
+});
 
 /// Finds one of a workspace's batches.
 fn find<'a>(

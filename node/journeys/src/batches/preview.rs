@@ -1,13 +1,13 @@
 //! `Batches.Preview`, which counts the executions that a batch would list.
 
 use super::validate;
-use crate::api::common::every_shard::every_shard;
-use crate::api::executions::{reading, unreadable};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+use crate::executions::{reading, unreadable};
 use sojourn_engine::batch::selection::{Selection, Snapshot};
 use sojourn_engine::owner::Shard;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,14 +1,14 @@
 //! Reads batches, with their progress, and their results.
 
+use super::BatchesService;
 use super::find;
-use crate::api::common::fields::workspace;
-use crate::api::executions::list::page_of;
-use crate::context::ApiContext;
-use crate::errors::{self, invalid_field, with_reason};
-use crate::forward::context::CallContext;
+use crate::executions::list::page_of;
 use sojourn_engine::batch::{coordinator, summarise};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::has_ended;
+use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::{self, CatalogBatch, batch_request::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ fn is_in_progress(batch: &CatalogBatch) -> bool {
     batch.total.is_some() && !has_ended(batch)
 }
 
-async fn progress(api: &ApiContext, call: &CallContext) -> Progress {
+async fn progress(api: &BatchesService, call: &CallContext) -> Progress {
     let answers = coordinator::ask_each(api, 0, Step::Progress(true), call.left() / 3).await;
     let mut progress = Progress::default();
     for (shard, answer) in (0..).zip(answers) {
@@ -69,7 +69,11 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
 }
 
 /// A batch with its current progress.
-pub(super) async fn one(api: &ApiContext, call: &CallContext, batch: &CatalogBatch) -> v1::Batch {
+pub(super) async fn one(
+    api: &BatchesService,
+    call: &CallContext,
+    batch: &CatalogBatch,
+) -> v1::Batch {
     match is_in_progress(batch) {
         true => to_proto(batch, &progress(api, call).await),
         false => to_proto(batch, &Progress::default()),
@@ -77,7 +81,7 @@ pub(super) async fn one(api: &ApiContext, call: &CallContext, batch: &CatalogBat
 }
 
 /// The catalog with every committed change. This node must own it.
-async fn committed(api: &ApiContext, call: &CallContext) -> Result<Arc<CatalogState>, Status> {
+async fn committed(api: &BatchesService, call: &CallContext) -> Result<Arc<CatalogState>, Status> {
     let confirmed = api.catalog.group().read_index(call.until).await;
     confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
     Ok(api.catalog.state())
@@ -85,7 +89,7 @@ async fn committed(api: &ApiContext, call: &CallContext) -> Result<Arc<CatalogSt
 
 /// A batch's latest record. This node must own the catalog.
 pub(super) async fn current(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     workspace: &str,
     number: u64,
@@ -95,7 +99,7 @@ pub(super) async fn current(
 }
 
 pub(crate) async fn get(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::GetBatchRequest,
 ) -> Result<v1::Batch, Status> {
@@ -104,7 +108,7 @@ pub(crate) async fn get(
 }
 
 pub(crate) async fn list(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ListBatchesRequest,
 ) -> Result<v1::ListBatchesResponse, Status> {
@@ -132,7 +136,7 @@ fn page_start(token: &str) -> Option<(u16, u64)> {
 }
 
 pub(crate) async fn results(
-    api: &ApiContext,
+    api: &BatchesService,
     call: &CallContext,
     request: &v1::ListBatchResultsRequest,
 ) -> Result<v1::ListBatchResultsResponse, Status> {
@@ -170,7 +174,7 @@ pub(crate) async fn results(
                 outcome: request.outcome,
             })),
         };
-        let answer = crate::batches::ask(api, &onward, &read).await?;
+        let answer = crate::batches::coordinator::ask(api, &onward, &read).await?;
         response.results.extend(answer.results);
         if let Some(next) = answer.next {
             response.next_page_token = format!("{shard}.{next}");

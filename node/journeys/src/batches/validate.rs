@@ -1,13 +1,7 @@
 //! Validates a batch's operation and selection, and checks the permissions that the operation needs.
 
-use crate::access::rule::refused;
-use crate::access::signals::SourceCheck;
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::executions::filter::Filter;
-use crate::api::journeys::published;
-use crate::context::ApiContext;
-use crate::errors::{self, invalid_field};
-use crate::forward::context::CallContext;
+use crate::executions::filter::Filter;
+use crate::journeys::published;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::access::Permission;
@@ -15,6 +9,12 @@ use sojourn_engine::batch::selection::{self, SOURCE};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::request::Input;
 use sojourn_journey::identifier::{ExecutionId, customer_hash};
+use sojourn_node_runtime::access::rule::refused;
+use sojourn_node_runtime::access::signals::SourceCheck;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, invalid_field};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::CatalogBatch;
 use sojourn_proto::v1::{self, batch_operation::Operation};
 use std::sync::Arc;
@@ -127,7 +127,7 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
             })
         }
         Some(Operation::Migrate(migration)) => match filter.journeys.as_slice() {
-            [journey] => crate::api::migrations::validate(api, space, journey, migration).map(drop),
+            [journey] => crate::migrations::validate(api, space, journey, migration).map(drop),
             _ => Err(invalid_field(
                 "filter.journeys",
                 "a migration needs exactly one journey",

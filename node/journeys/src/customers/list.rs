@@ -1,13 +1,8 @@
 //! Lists and searches customers by walking the shards in the order of customer hashes. There is no index, so a page
 //! ends when it is full or its time is up, and its token holds the next hash.
 
-use crate::api::common::fields::workspace;
-use crate::api::executions::list::page_of;
-use crate::api::executions::{reading, unreadable};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
+use crate::executions::list::page_of;
+use crate::executions::{reading, unreadable};
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
@@ -16,6 +11,11 @@ use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_formats::{fold, squash};
 use sojourn_journey::contact::consent;
 use sojourn_journey::customer::Customer;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;

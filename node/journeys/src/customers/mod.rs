@@ -1,21 +1,24 @@
 //! The Customers service, which looks up customers.
 
 mod list;
+mod register;
 
-use crate::api::common::every_shard::every_shard;
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::dispatch::service;
-use crate::api::executions::{Target, find_customer, read_target, reading, unreadable};
-use crate::api::linking::convert::{conflict_to, link_to};
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
+pub(crate) use register::register;
+
+use crate::executions::{Target, find_customer, read_target, reading, unreadable};
+use crate::linking::convert::{conflict_to, link_to};
 use sojourn_engine::convert::event::status_to;
 use sojourn_engine::convert::value::{identifier_to, value_to};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{CustomerState, Slot};
 use sojourn_journey::customer::{Customer, Run};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
 use std::ops::Bound;
 use std::sync::Arc;
@@ -200,7 +203,8 @@ impl CustomersService {
         list::list(&self.api, &call, &request).await
     }
 
-    pub(crate) async fn get(
+    /// Returns a customer, from whichever node owns it.
+    pub async fn get(
         &self,
         call: CallContext,
         request: v1::GetCustomerRequest,

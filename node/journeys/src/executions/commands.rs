@@ -1,16 +1,16 @@
 //! Manual operations: override, hold, resume, stop, and retrying or skipping a failed action.
 
 use super::{ExecutionsService, Found, Target, find, target, unreadable};
-use crate::errors::{self, status_of};
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::{Kind, ReadFreshness, applied};
-use crate::linking::{follow, is_redirect};
 use prost::Message;
 use sojourn_engine::history::command_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
 use sojourn_engine::shard::read;
 use sojourn_journey::decide::{ByHand, Command};
+use sojourn_node_runtime::errors::{self, status_of};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::{Kind, ReadFreshness, applied};
+use sojourn_node_runtime::router::{follow, is_redirect};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::v1;
 use std::sync::Arc;

@@ -3,13 +3,13 @@
 use super::filter::Filter;
 use super::list::walk;
 use super::{reading, unreadable};
-use crate::api::common::every_shard::every_shard;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::execution::{Execution, Status as Stands};
 use sojourn_journey::tally::{Distribution, Sketch};
 use sojourn_journey::time::Time;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;

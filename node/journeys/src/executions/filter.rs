@@ -1,10 +1,6 @@
 //! Filters for executions.
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::linking::{customer_or_empty, is_on};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+use crate::linking::{customer_or_empty, is_on};
 use sojourn_engine::convert::event::status_from;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{Bucket, customer_of};
@@ -14,6 +10,10 @@ use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_engine::shard::read_stages::stages_of;
 use sojourn_journey::execution::{Execution, Status as Stands};
 use sojourn_journey::expr::Expression;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Status;

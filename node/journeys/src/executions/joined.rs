@@ -5,15 +5,15 @@
 
 use super::ExecutionsService;
 use super::timeline::{Asked, foreign_token, read};
-use crate::api::common::fields::identifier;
-use crate::api::linking::customer_or_empty;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use crate::limits;
+use crate::linking::customer_or_empty;
 use prost::Message;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::fields::identifier;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, VecDeque};
 use tonic::{Code, Status};

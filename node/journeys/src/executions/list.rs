@@ -3,9 +3,6 @@
 use super::filter::Filter;
 use super::ordered::{Order, ordered};
 use super::unreadable;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use base64::Engine;
 use prost::Message;
@@ -16,6 +13,9 @@ use sojourn_engine::shard::read::{self, ReadError, Wanted};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::slot_hash;
 use sojourn_journey::plan::Catalog;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::collections::HashSet;
 use std::ops::Bound;
@@ -82,7 +82,7 @@ impl Token {
 ///
 /// # Errors
 /// More than allowed are asked for.
-pub(crate) fn page_of(size: u32) -> Result<usize, Status> {
+pub fn page_of(size: u32) -> Result<usize, Status> {
     match size as usize {
         0 => Ok(limits::PAGE),
         n if n > limits::PAGE_MAX => Err(errors::invalid_field(

@@ -7,19 +7,17 @@ pub(crate) mod joined;
 pub mod list;
 pub(crate) mod ordered;
 mod refusal;
-mod target;
+mod register;
+pub mod target;
 pub mod timeline;
 pub mod watch;
 mod weeks;
 
-pub use target::{Found, unreadable};
-pub(crate) use target::{Target, find, find_customer, read_target, reading, target};
+pub(crate) use register::register;
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::dispatch::service;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
+pub use target::{Found, unreadable};
+pub use target::{Target, find, find_customer, read_target, reading, target};
+
 use commands::Order;
 use sojourn_engine::convert::api::why_to;
 use sojourn_engine::owner::Shard;
@@ -27,10 +25,13 @@ use sojourn_engine::shard::{read, receipt};
 use sojourn_journey::decide::ByHand;
 use sojourn_journey::signal::Signal;
 use sojourn_journey::why::why_after;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
-use std::pin::Pin;
 use std::sync::Arc;
-use tokio_stream::Stream;
 use tonic::{Code, Status};
 
 service!(ExecutionsService);
@@ -100,10 +101,9 @@ fn receipt_of(
     })
 }
 
-type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchResponse, Status>> + Send>>;
-
 impl ExecutionsService {
-    pub(crate) async fn get(
+    /// Returns an execution, from whichever node owns it.
+    pub async fn get(
         &self,
         call: CallContext,
         request: v1::GetExecutionRequest,
@@ -143,7 +143,7 @@ impl ExecutionsService {
         request: v1::TimelineRequest,
     ) -> Result<v1::TimelineResponse, Status> {
         let asked = timeline::Asked::of(&request)?;
-        let is_linked = super::linking::is_on(&self.api, &asked.target.workspace);
+        let is_linked = crate::linking::is_on(&self.api, &asked.target.workspace);
         if is_linked && request.record.is_none() && !call.forwarded {
             return Box::pin(joined::timeline(self, call, &request, &asked)).await;
         }
@@ -166,15 +166,6 @@ impl ExecutionsService {
         };
         let (options, method) = (request.options.as_ref(), rpc::executions::Why);
         read_target(&self.api, &call, &target, (method, &request), options, read).await
-    }
-
-    pub(crate) async fn watch(
-        &self,
-        call: CallContext,
-        request: v1::WatchRequest,
-    ) -> Result<WatchStream, Status> {
-        let stream = watch::watch(&self.api, request, &call)?;
-        Ok(stream)
     }
 
     pub(crate) async fn r#override(

@@ -1,11 +1,11 @@
 //! Finds the last time that a journey refused a customer entry, for `Executions.Why`.
 
 use super::Target;
-use crate::errors::with_reason;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::fate::Fate;
 use tonic::{Code, Status};

@@ -1,11 +1,5 @@
 //! Finds the customer or execution that a request names, following the pointers of merged customers.
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
-use crate::linking::{Location, follow, merging, moved};
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
@@ -17,6 +11,12 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::{ExecutionId, customer_hash, slot_hash};
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::router::{Location, follow, merging, moved};
 use sojourn_proto::rpc::{Rpc, Unary};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -63,11 +63,16 @@ impl Found {
 }
 
 /// A customer that was found, with or without executions.
-pub(crate) struct Known {
+pub struct Known {
+    /// The replica that holds the customer.
     pub shard: Arc<Shard>,
+    /// The hash of the customer's key.
     pub hash: u64,
+    /// The workspace.
     pub workspace: String,
+    /// The customer's state.
     pub customer: CustomerState,
+    /// The log position at which it was read.
     pub position: v1::Position,
 }
 
@@ -94,21 +99,25 @@ pub fn unreadable(error: &ReadError) -> Status {
 
 /// Which customers and runs a reference names.
 #[derive(Clone)]
-pub(crate) struct Target {
+pub struct Target {
+    /// The workspace.
     pub workspace: String,
+    /// The hash that selects the customer's record.
     pub hash: u64,
     /// The id, when it was named by id.
     pub id: Option<ExecutionId>,
     /// The customer, when it was named by customer.
     pub customer: Option<CustomerKey>,
+    /// The journey, when the reference names a customer.
     pub journey: String,
+    /// The instance, if the journey has several per customer.
     pub instance: Option<String>,
     /// A redirect led to `hash`, so the record there has another key.
     pub redirected: bool,
 }
 
 /// Checks a reference.
-pub(crate) fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
+pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
     let Some(r) = reference else {
         return Err(errors::invalid_field("execution", "it is missing"));
     };
@@ -280,7 +289,7 @@ impl Target {
 }
 
 /// Reads where it may wait for the disk: who is away, and what ended, is in history.
-pub(crate) async fn reading<T: Send + 'static>(
+pub async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
     let read = tokio::task::spawn_blocking(read).await;
@@ -288,7 +297,7 @@ pub(crate) async fn reading<T: Send + 'static>(
 }
 
 /// Runs `read` on the replica that has a target's record, following pointers. `method` repeats the call on another node.
-pub(crate) async fn read_target<R: Rpc<Shape = Unary>>(
+pub async fn read_target<R: Rpc<Shape = Unary>>(
     api: &ApiContext,
     call: &CallContext,
     target: &Target,
@@ -315,11 +324,7 @@ pub(crate) async fn read_target<R: Rpc<Shape = Unary>>(
 }
 
 /// Finds an execution in this node's replica, which may be read as `seen` says.
-pub(crate) fn find(
-    shard: Arc<Shard>,
-    seen: &ReadFreshness,
-    target: &Target,
-) -> Result<Found, Status> {
+pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<Found, Status> {
     let bucket = target.bucket(&shard)?;
     let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;
     let Some((customer, execution)) = found else {
@@ -337,7 +342,7 @@ pub(crate) fn find(
 }
 
 /// Finds a customer in this node's replica, who need not have an execution: one that was refused has records too.
-pub(crate) fn find_customer(
+pub fn find_customer(
     shard: Arc<Shard>,
     seen: &ReadFreshness,
     target: &Target,

@@ -2,13 +2,8 @@
 
 use super::target::Known;
 use super::{Target, find, find_customer, reading, target, unreadable};
-use crate::api::common::fields::identifier;
-use crate::api::linking::convert::{describe, is_manual};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
 use crate::limits;
+use crate::linking::convert::{describe, is_manual};
 use prost::Message;
 use sojourn_engine::convert::event::event_to;
 use sojourn_engine::owner::Shard;
@@ -17,6 +12,11 @@ use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::read;
 use sojourn_journey::identifier::ExecutionId;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::identifier;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, stored, v1};
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -4,16 +4,17 @@
 //! to report a possible gap.
 
 use super::timeline::{entry, execution_id};
-use crate::api::common::fields::{identifier, workspace};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::membership::topology::Owner;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_journey::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::membership::topology::Owner;
+use sojourn_node_runtime::service;
 use sojourn_proto::v1::executions_client::ExecutionsClient;
 use sojourn_proto::{rpc, v1};
 use std::pin::Pin;
@@ -64,7 +65,7 @@ impl Filter {
 
     /// The shard of the only customer that is watched. With linking, a merge can move them to any shard.
     fn shard(&self, api: &ApiContext) -> Option<u16> {
-        if crate::api::linking::is_on(api, &self.workspace) {
+        if crate::linking::is_on(api, &self.workspace) {
             return None;
         }
         let customer = self.customer.as_ref();
@@ -75,15 +76,21 @@ impl Filter {
     }
 }
 
+service!(WatchService {
+    /// Limits the watches that other nodes forward, one per shard. Those nodes have counted them as clients' watches.
+    forwarded: Arc<tokio::sync::Semaphore>,
+});
+
 /// What happens from now on.
 ///
 /// # Errors
 /// A field is wrong, or as many watches are open as may be.
-pub fn watch(
-    api: &Arc<ApiContext>,
+pub(super) async fn watch(
+    service: &WatchService,
+    call: CallContext,
     request: v1::WatchRequest,
-    call: &CallContext,
 ) -> Result<WatchStream, Status> {
+    let (api, call) = (&service.api, &call);
     let customer = match request.customer.clone() {
         None => None,
         some => Some(identifier("customer", some)?),
@@ -102,7 +109,7 @@ pub fn watch(
         execution,
     };
     let room = if call.forwarded {
-        &api.watches_handed
+        &service.forwarded
     } else {
         &api.watches
     };

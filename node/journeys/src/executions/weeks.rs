@@ -3,15 +3,15 @@
 use super::filter::{Filter, deadline};
 use super::list::walk;
 use super::{ExecutionsService, reading, unreadable};
-use crate::api::common::every_shard::every_shard;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::execution::Execution;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, ActivityCounts, CountByWeekResponse, PeriodCounts};
 use std::sync::Arc;
@@ -34,7 +34,11 @@ impl ExecutionsService {
         // Every shard must use the same weeks.
         request.at.get_or_insert(clock::wall().0);
         if request.time_zone.is_empty() {
-            let found = crate::workspaces::find(api, &api.catalog.state(), &filter.workspace);
+            let found = sojourn_node_runtime::workspaces::find(
+                api,
+                &api.catalog.state(),
+                &filter.workspace,
+            );
             request.time_zone = found?.time_zone;
         }
         let mut all = empty(&request)?;

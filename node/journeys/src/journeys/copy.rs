@@ -2,12 +2,6 @@
 
 use super::drafts::{self, Saving};
 use super::{JourneysService, published};
-use crate::access::no_workspace;
-use crate::access::rule::refused;
-use crate::api::common::fields::{actor, workspace};
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::workspaces;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::TextKind;
 use sojourn_engine::convert::api::problem_to;
@@ -15,6 +9,12 @@ use sojourn_journey::action_kind::Destination;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::{Action, Body, Compiled};
 use sojourn_journey::value::Value;
+use sojourn_node_runtime::access::no_workspace;
+use sojourn_node_runtime::access::rule::refused;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::workspaces;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeSet;

@@ -2,11 +2,11 @@
 //! its definitions and version numbers so that old timelines stay readable.
 
 use super::{JourneysService, published};
-use crate::api::common::fields::{actor, workspace};
-use crate::api::common::live::lagging;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::view::state_to;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::JourneyState::Draining;
 use sojourn_proto::{stored, v1};

@@ -1,12 +1,12 @@
 //! Journey drafts. They are read from the local catalog replica and changed on the catalog's owner.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::{TextKind, Texts};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
@@ -89,7 +89,7 @@ pub(crate) async fn put(
 }
 
 /// What becomes of a save.
-pub(crate) enum Saving {
+pub enum Saving {
     /// The same draft is already saved, so this is a retry.
     Same,
     /// The draft has changed since the revision that this save is based on.
@@ -99,7 +99,8 @@ pub(crate) enum Saving {
 }
 
 impl Saving {
-    pub(crate) fn change(self) -> Option<stored::DraftChange> {
+    /// The change to propose, if there is one.
+    pub fn change(self) -> Option<stored::DraftChange> {
         match self {
             Saving::Change(change) => Some(change),
             Saving::Same | Saving::Conflict => None,
@@ -111,7 +112,7 @@ impl Saving {
 ///
 /// # Errors
 /// There is no room.
-pub(crate) fn saving(
+pub fn saving(
     drafts: &Texts,
     draft: stored::CatalogDraft,
     expected: u64,
@@ -194,7 +195,7 @@ fn says_the_same(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool
 ///
 /// # Errors
 /// What is wrong. `field` holds the name.
-pub(crate) fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(), Status> {
+pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(), Status> {
     let name = &draft.journey;
     let slug = name.len() <= 32
         && name.starts_with(|c: char| c.is_ascii_lowercase())

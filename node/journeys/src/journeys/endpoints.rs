@@ -1,11 +1,8 @@
 //! Validates an endpoint before it is stored in the catalog.
 
-pub(crate) mod definition;
+pub mod definition;
 
 use super::JourneysService;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use prost::Message;
 use sojourn_engine::actions::endpoints::{BACKOFF_FIRST_MS, Gone, secret_problem};
 use sojourn_engine::actions::outgoing;
@@ -14,6 +11,9 @@ use sojourn_engine::clock;
 use sojourn_journey::compiled::Action;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
@@ -227,9 +227,9 @@ pub(crate) fn disabled(
     })
 }
 
-/// Has the catalog say that endpoints which answered 410 Gone are disabled, so that every node knows, also after a restart.
-/// Ends with the node.
-pub async fn disable_gone(api: Arc<ApiContext>, mut gone: mpsc::UnboundedReceiver<Gone>) {
+/// Disables endpoints that respond with 410 Gone, until the node stops. It records that in the catalog, so that every node
+/// knows, even after a restart.
+pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::UnboundedReceiver<Gone>) {
     while let Some(gone) = gone.recv().await {
         // an owner of an earlier version would put it again instead
         api.catalog

@@ -1,7 +1,7 @@
 //! Reserves places under entry rules' caps, at the catalog's owner.
 
-use crate::context::ApiContext;
 use prost::Message;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::cluster::ReserveEntryRequest;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::stored::EntryReservation;
@@ -14,7 +14,7 @@ const WITHIN: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns whether the reservation has a place. Repeating it is safe, because its ticket takes at most one.
-pub(crate) async fn reserve(api: &ApiContext, wanted: EntryReservation) -> Result<bool, String> {
+pub async fn reserve(api: &ApiContext, wanted: EntryReservation) -> Result<bool, String> {
     let until = Instant::now() + WITHIN;
     loop {
         let known = api.catalog.state().entry_caps.known_result(&wanted);

@@ -1,16 +1,16 @@
 //! Collects the shards' counters, either exactly from their owners or approximately from local replicas.
 
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::wait;
 use crate::limits;
-use crate::membership::topology::Owner;
 use prost::Message;
 use sojourn_cluster::NodeId;
 use sojourn_engine::convert::tally::tally_from;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::tally::Tally;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::wait;
+use sojourn_node_runtime::membership::topology::Owner;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
 use sojourn_proto::{stored, v1};

@@ -4,27 +4,23 @@
 
 mod copy;
 pub(crate) mod delete;
-pub(crate) mod drafts;
+pub mod drafts;
 pub mod endpoints;
-pub(crate) mod entry_caps;
+pub mod entry_caps;
 pub mod figures;
 mod messages;
 pub(crate) mod plan_publish;
 pub(crate) mod publish;
 pub(crate) mod recorded;
+mod register;
 pub(crate) mod replay;
 pub(crate) mod report;
 mod rollout;
-pub(crate) mod trial;
+pub mod trial;
 pub(crate) mod ways;
 
-use crate::api::common::fields::actor;
-use crate::api::common::fields::workspace;
-use crate::api::common::live::lagging;
-use crate::api::dispatch::service;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use endpoints::definition::{self, Prepared};
 use endpoints::{disabled, users};
 use prost::Message;
@@ -37,6 +33,13 @@ use sojourn_journey::compile::{Checked, Journey, Known};
 use sojourn_journey::document;
 use sojourn_journey::problem::Problem;
 use sojourn_journey::tally::Tally;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::actor;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
@@ -72,9 +75,9 @@ impl JourneysService {
         space: &str,
         text: String,
     ) -> Result<Result<Checked, Vec<Problem>>, Status> {
-        crate::catalogue::sync::refresh(&self.api.membership).await;
+        sojourn_node_runtime::signal_types::sync::refresh(&self.api.membership).await;
         let known = Known {
-            seen: Some(self.api.shards.catalogue.names(space)),
+            seen: Some(self.api.shards.signal_types.names(space)),
             ..self.known(space)
         };
         tokio::task::spawn_blocking(move || Journey::compile(&text, &known))
@@ -112,7 +115,7 @@ impl JourneysService {
                     return Ok(None);
                 }
                 if journey.deleted {
-                    crate::workspaces::check_journey_quota(now, space)?;
+                    sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
                 }
                 Ok(Some(Change::State(stored::SetJourneyState {
                     workspace: key.0.clone(),
@@ -129,7 +132,8 @@ impl JourneysService {
         Ok(self.info(call, space, &journey).await)
     }
 
-    pub(super) async fn put_endpoint(
+    /// Saves an endpoint. It must run on the catalog's owner.
+    pub async fn put_endpoint(
         &self,
         call: &CallContext,
         r: &v1::PutEndpointRequest,
@@ -165,7 +169,8 @@ impl JourneysService {
         })
     }
 
-    pub(super) async fn delete_endpoint(
+    /// Deletes an endpoint. It must run on the catalog's owner.
+    pub async fn delete_endpoint(
         &self,
         call: &CallContext,
         r: &v1::DeleteEndpointRequest,
@@ -211,11 +216,7 @@ impl JourneysService {
 ///
 /// # Errors
 /// There is none of this name.
-pub(crate) fn published(
-    api: &ApiContext,
-    space: &str,
-    name: &str,
-) -> Result<Arc<JourneyView>, Status> {
+pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<JourneyView>, Status> {
     let view = api.catalog.newest();
     let found = view.workspace(space).and_then(|w| w.journeys.get(name));
     found.cloned().ok_or_else(|| {

@@ -1,8 +1,6 @@
 //! `Journeys.PlanPublish`, which previews a definition's changes and counts the active executions. It changes nothing.
 
 use super::figures;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sha2::Digest;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::api::problem_to;
@@ -10,6 +8,8 @@ use sojourn_journey::changes::{Change, ChangeKind, Changes, changes};
 use sojourn_journey::compile::Checked;
 use sojourn_journey::execution::Status;
 use sojourn_journey::tally::Tally;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;

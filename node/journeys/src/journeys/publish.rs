@@ -4,10 +4,6 @@ use super::JourneysService;
 use super::drafts;
 use super::plan_publish::numbered;
 use super::rollout;
-use crate::api::common::fields::{actor, workspace};
-use crate::api::common::live::lagging;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use crate::limits;
 use sha2::Digest;
 use sojourn_engine::convert::api::problem_to;
@@ -15,6 +11,10 @@ use sojourn_engine::convert::signal::Violation;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::feature::{Feature, NEWEST_LEVEL};
 use sojourn_journey::problem::Problem;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
@@ -111,7 +111,7 @@ impl JourneysService {
                     return Err(text);
                 }
                 if journey.is_none() || deleted {
-                    crate::workspaces::check_journey_quota(now, space)?;
+                    sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
                 }
                 let journeys = now.journeys.keys().filter(|(w, _)| *w == key.0).count();
                 if journey.is_none() && journeys >= limits::JOURNEYS {

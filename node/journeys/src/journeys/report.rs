@@ -1,10 +1,10 @@
 //! Builds the response of `Journeys.Report`.
 
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::event::status_to;
 use sojourn_journey::tally::JourneyTally;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::Status;
 
@@ -26,7 +26,7 @@ pub(crate) async fn look_inside(
         }),
         by_stage: true,
     };
-    let found = crate::api::executions::count::count(api, &wanted, call).await?;
+    let found = crate::executions::count::count(api, &wanted, call).await?;
     for shard in found.missing_shards {
         if !request.partial {
             let shard = u16::try_from(shard).unwrap_or(u16::MAX);
@@ -44,7 +44,7 @@ pub(crate) async fn look_inside(
         stage.overdue = inside.overdue;
         stage.stalled = inside.stalled;
         stage.incidents = inside.incidents;
-        stage.here_median_seconds = crate::api::executions::count::median(&inside);
+        stage.here_median_seconds = crate::executions::count::median(&inside);
         stage.here_longest_seconds = inside.longest as f64 / 1e6;
     }
     Ok(())

@@ -1,9 +1,6 @@
 //! `Journeys.Try`: runs a test file against a journey that need not be published. No customer is read or changed and no
 //! action is performed, but emails are rendered and fail as they would in production.
 
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use crate::limits;
 use prost::Message;
 use sojourn_engine::actions::email::preview;
@@ -18,6 +15,9 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::simulate::{ActionCheck, Recorded};
 use sojourn_journey::testfile::try_out_checked;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -34,7 +34,7 @@ const RETRY: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// There is none for as long as the call may take.
-pub(crate) async fn room<'a>(
+pub async fn room<'a>(
     api: &'a ApiContext,
     call: &CallContext,
 ) -> Result<SemaphorePermit<'a>, Status> {

@@ -1,22 +1,15 @@
-//! Linked identifiers on the node that receives a request: routes [`signals`], follows pointers for other calls
-//! ([`follow`]), and carries the steps of merges between nodes ([`peer`]). The protocol is in
-//! [`sojourn_engine::linking`].
+//! Resolves, links, merges and unlinks identifiers through the node's router.
 
-mod follow;
-pub mod peer;
-pub mod signals;
-
-pub use follow::{Location, follow, is_redirect, merging, moved};
-
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::linking::route::{Failure, Router};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::By;
 use sojourn_journey::linking::{Conflict, LinkCause, Settings};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::router::merging;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
@@ -121,7 +114,7 @@ fn settings(
     identifiers: &[Identifier],
 ) -> Result<Settings, Status> {
     if api.topology.is_suspended() {
-        return Err(errors::status_of(crate::context::SUSPENDED));
+        return Err(errors::status_of(sojourn_node_runtime::context::SUSPENDED));
     }
     let view = api.catalog.newest();
     let Some(settings) = view.workspace(workspace).and_then(|w| w.identity()) else {

@@ -1,16 +1,14 @@
 //! The Linking service: identity settings, and manual links, merges and unlinks.
 
+pub mod commands;
 pub(crate) mod convert;
 mod preview;
+mod register;
 pub(crate) mod scan;
 
-use crate::api::common::fields::{actor, identifier, workspace};
-use crate::api::common::live::lagging;
-use crate::api::customers::{CustomersService, customer_to};
-use crate::api::dispatch::service;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
+use crate::customers::{CustomersService, customer_to};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::catalog::identities::{settings_from, settings_to};
 use sojourn_engine::convert::value::identifier_to;
@@ -19,6 +17,12 @@ use sojourn_journey::event::By;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
@@ -33,18 +37,18 @@ const CONCURRENCY: usize = 32;
 const REASON_BYTES: usize = 1_024;
 
 /// Whether a workspace links identifiers, as far as this node knows.
-pub(crate) fn is_on(api: &ApiContext, workspace: &str) -> bool {
+pub fn is_on(api: &ApiContext, workspace: &str) -> bool {
     api.catalog.newest().identity(workspace).is_some()
 }
 
 /// The customer that an identifier leads to, which is empty if nothing is known about it.
-pub(crate) async fn customer_or_empty(
+pub async fn customer_or_empty(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,
     identifier: &Identifier,
 ) -> Result<Customer, Status> {
-    let found = crate::linking::resolve(api, call, workspace, identifier).await?;
+    let found = commands::resolve(api, call, workspace, identifier).await?;
     Ok(found.unwrap_or_else(|| Customer::new(identifier.clone())))
 }
 
@@ -151,7 +155,7 @@ impl LinkingService {
         let (state, space) = (self.api.catalog.state(), workspace(&request.workspace)?);
         // Any permission will do, because senders need the settings to keep a customer's signals in order.
         if call.caller.permissions(&state.access, space).is_empty() {
-            return Err(crate::access::no_workspace(space));
+            return Err(sojourn_node_runtime::access::no_workspace(space));
         }
         let saved = state.identities.get(space);
         let saved = saved.cloned().unwrap_or_default();
@@ -181,7 +185,7 @@ impl LinkingService {
             return Err(errors::invalid_field("identifiers", why));
         }
         let cause = LinkCause::Manual(by);
-        let linked = crate::linking::link(&self.api, &call, space, &sent, cause).await?;
+        let linked = commands::link(&self.api, &call, space, &sent, cause).await?;
         let customer = customer_or_empty(&self.api, &call, space, &linked.key).await?;
         // The recorded conflicts have the time at which each first occurred.
         let recorded = customer.links.conflicts.iter();
@@ -212,7 +216,7 @@ impl LinkingService {
         let mut response = preview::merge(&view, space, &settings, &ours, &theirs)?;
         if let Some(by) = by.filter(|_| !response.unchanged) {
             let (api, id) = (&self.api, &request.id);
-            let key = crate::linking::merge(api, &call, space, &from, &into, by, id).await?;
+            let key = commands::merge(api, &call, space, &from, &into, by, id).await?;
             let merged = customer_or_empty(api, &call, space, &key).await?;
             if !merged.owns(&from) {
                 let text =
@@ -234,7 +238,7 @@ impl LinkingService {
         let sent = identifier("identifier", request.identifier)?;
         let by = author(&request.id, request.actor, request.reason)?;
         self.existing(&call, space, &sent).await?;
-        crate::linking::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
+        commands::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
         let customer = customer_or_empty(&self.api, &call, space, &sent).await?;
         Ok(v1::UnlinkResponse {
             customer: Some(customer_to(space, &customer)),

@@ -1,13 +1,13 @@
 //! Computes the result of a merge with the rules that the merge itself uses.
 
-use crate::api::customers::customer_to;
-use crate::errors::with_reason;
+use crate::customers::customer_to;
 use sojourn_engine::catalog::{View, WorkspaceView};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::value_to;
 use sojourn_journey::adoption::{Superseded, adopt};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{Link, LinkCause, Settings, exceeds_limits};
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 

@@ -2,17 +2,17 @@
 
 use super::convert::conflict_to;
 use super::{CONCURRENCY, LinkingService, customer_or_empty, is_on, settings};
-use crate::api::common::fields::workspace;
-use crate::api::executions::{reading, unreadable};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
+use crate::executions::{reading, unreadable};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read_links::each_customer;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -167,7 +167,8 @@ async fn link_all(
         };
         let mut pair = [customer.key.clone(), next.clone()];
         pair.sort_by_key(|identifier| settings.rank(&identifier.name));
-        let result = crate::linking::link(api, call, workspace, &pair, LinkCause::Backfill).await?;
+        let result =
+            super::commands::link(api, call, workspace, &pair, LinkCause::Backfill).await?;
         if result.conflicts.is_empty() {
             linked += 1;
         } else {

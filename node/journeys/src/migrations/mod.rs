@@ -3,17 +3,17 @@
 pub(crate) mod plan;
 mod summary;
 
-use super::executions::ExecutionsService;
-use super::executions::commands::Order;
-use super::journeys::published;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
+use crate::executions::ExecutionsService;
+use crate::executions::commands::Order;
+use crate::journeys::published;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::migration::migration_from;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::decide::ByHand;
 use sojourn_journey::migration::{Migration, Versions};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -103,7 +103,7 @@ impl ExecutionsService {
             };
             let found = self.get(call, get).await?.execution.unwrap_or_default();
             let workspace = workspace.unwrap_or_default();
-            let workspace = super::common::fields::workspace(&workspace)?;
+            let workspace = sojourn_node_runtime::fields::workspace(&workspace)?;
             validate(&self.api, workspace, &found.journey, migration)?;
         }
         self.command(&call, &order, &request, rpc::executions::Migrate)

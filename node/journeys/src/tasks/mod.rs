@@ -1,14 +1,12 @@
 //! The Tasks service. Each operation on a task is a command to its execution.
 
 mod preview;
+mod register;
 
-use crate::api::common::every_shard::every_shard;
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::service;
-use crate::api::executions::commands::Order;
-use crate::api::executions::{ExecutionsService, reading};
-use crate::errors;
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
+use crate::executions::commands::Order;
+use crate::executions::{ExecutionsService, reading};
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
@@ -16,6 +14,11 @@ use sojourn_journey::decide::ByHand;
 use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::task::Task;
 use sojourn_journey::value::Value;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::every_shard::every_shard;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
 use tonic::Status;

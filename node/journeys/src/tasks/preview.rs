@@ -1,16 +1,16 @@
 //! Predicts where completing a task takes the customer, by deciding the command without committing it.
 
 use super::{TasksService, completion, named};
-use crate::api::executions::{Found, Target, find, read_target, target};
-use crate::errors::status_of;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
+use crate::executions::{Found, Target, find, read_target, target};
 use sojourn_engine::convert::event::status_to;
 use sojourn_engine::request::Reply;
 use sojourn_journey::decide::{ByHand, Gate, Moment};
 use sojourn_journey::execution::Status as ExecutionStatus;
 use sojourn_journey::plan::JourneyState;
 use sojourn_journey::task;
+use sojourn_node_runtime::errors::status_of;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
 use sojourn_proto::{rpc, v1};
 use tonic::Status;
 

@@ -1,17 +1,12 @@
 //! The Workers service, which delivers `call` actions to workers. Any node can serve a worker, taking calls from the
 //! work boards of all nodes.
 
-use crate::access::Admission;
-use crate::access::rule::Rule;
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::{service, until_lapsed};
-use crate::api::executions::{reading, unreadable};
-use crate::api::tasks::{owed, result};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::Kind;
-use crate::linking::{Location, follow, moved};
+mod register;
+
+pub(crate) use register::register;
+
+use crate::executions::{reading, unreadable};
+use crate::tasks::{owed, result};
 use sojourn_cluster::NodeId;
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::attempt::{Attempt, retry_after};
@@ -26,6 +21,16 @@ use sojourn_engine::shard::read;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::identifier::{ExecutionId, customer_hash};
 use sojourn_journey::time::{Span, Time};
+use sojourn_node_runtime::access::Admission;
+use sojourn_node_runtime::access::rule::Rule;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::dispatch::until_lapsed;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::Kind;
+use sojourn_node_runtime::router::{Location, follow, moved};
+use sojourn_node_runtime::service;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::collections::HashSet;

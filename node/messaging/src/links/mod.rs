@@ -1,9 +1,10 @@
 //! `/mail/o/…` and `/mail/c/…`: opens and clicks become signals of the customer who got the email.
 
-use super::answer::Answered;
-use crate::api::executions::ExecutionsService;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
+mod register;
+pub(crate) mod unsubscribe;
+
+pub(crate) use register::register;
+
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
@@ -12,6 +13,10 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::template::{escape_html, url};
 use sojourn_journey::value::Value;
+use sojourn_node_journeys::executions::ExecutionsService;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signals::send_own;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
@@ -112,7 +117,7 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: &str, headers: &Hea
         data: Value::Map(data).to_json().into_bytes().into(),
         ..v1::Signal::default()
     };
-    drop(Answered::of(api, &link.workspace, vec![Ok(signal)]).await);
+    send_own(api, &link.workspace, signal).await;
 }
 
 /// The execution that sent an email. Links from earlier versions name it only in their idempotency key.

@@ -1,10 +1,7 @@
 //! `/mail/u/…`: the unsubscribe link of an email.
 
-use super::answer::Answered;
-use super::mail::{page, read};
-use crate::api::suppressions::opt_out_address;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
+use super::{page, read};
+use crate::suppressions::opt_out_address;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -13,6 +10,9 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::contact::consent::UNSUBSCRIBED_SIGNAL;
 use sojourn_journey::value::Value;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signals::send_own;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Request;
@@ -78,6 +78,5 @@ async fn opt_out_customer(api: &Arc<ApiContext>, link: &MailLink) -> bool {
         attributes: r#"{"unsubscribed":true}"#.into(),
         ..v1::Signal::default()
     };
-    let answered = Answered::of(api, &link.workspace, vec![Ok(signal)]).await;
-    answered.is_ok_and(|answered| answered.one().status() == StatusCode::OK)
+    send_own(api, &link.workspace, signal).await
 }

@@ -1,10 +1,10 @@
 //! Gives the check before sending its up-to-date view of the cluster.
 
-use crate::api::journeys::entry_caps;
-use crate::context::ApiContext;
-use crate::forward::context::CallContext;
 use futures::future::BoxFuture;
 use sojourn_engine::actions::gate::Authority;
+use sojourn_node_journeys::journeys::entry_caps;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::EntryReservation;
 use sojourn_proto::v1::{self, Suppression};
 use std::sync::{Arc, OnceLock, Weak};

@@ -1,16 +1,16 @@
 //! Opt-outs and consent, which are recorded both on the customer and, by address, in the suppression list.
 
 use super::authority::entries_of;
-use crate::api::common::fields::{actor, identifier, workspace};
-use crate::api::customers::CustomersService;
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use sojourn_engine::catalog::suppressions::normalize;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
+use sojourn_node_journeys::customers::CustomersService;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 use std::sync::Arc;

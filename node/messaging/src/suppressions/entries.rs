@@ -1,14 +1,14 @@
 //! Changing and reading the suppression list on the catalog's owner.
 
-use crate::api::common::fields::{actor, workspace};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::suppressions::{EntryKey, normalize};
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::stored::SuppressionChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};

@@ -4,18 +4,22 @@
 mod authority;
 mod consent;
 pub(super) mod entries;
+mod register;
+
+pub(crate) use register::register;
 
 pub use authority::ClusterAuthority;
 pub use consent::opt_out_address;
 
-use crate::api::common::fields::workspace;
-use crate::api::dispatch::{at_catalog_owner, service};
-use crate::context::ApiContext;
-use crate::errors;
-use crate::forward::context::CallContext;
 use crate::limits;
 use sojourn_formats::AddressList;
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::dispatch::at_catalog_owner;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
 use tonic::Status;
 
@@ -36,7 +40,8 @@ fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
     }
 }
 
-pub(crate) async fn add(
+/// Adds entries to the suppression list, through the catalog's owner.
+pub async fn add(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::AddSuppressionsRequest,

@@ -1,11 +1,11 @@
 //! Reads the inbox of a sandbox, `dev` or `demo`. Each node keeps what it collected, so a request goes to all of them.
 
-use crate::api::common::fields::workspace;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
 use futures::future::join_all;
 use sojourn_engine::actions::email::Inbox;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::rpc::{self, Rpc, Unary};
 use sojourn_proto::v1;
 use std::cmp::Reverse;

@@ -3,12 +3,10 @@
 mod inbox;
 mod layouts;
 mod preview;
+mod register;
 
-use crate::api::common::fields::{actor, workspace};
-use crate::api::dispatch::service;
-use crate::api::journeys::drafts::{self, Saving};
-use crate::errors;
-use crate::forward::context::CallContext;
+pub(crate) use register::register;
+
 use crate::limits;
 use sojourn_engine::actions::contact::POLICY;
 use sojourn_engine::actions::email::template::{self, Source};
@@ -17,6 +15,11 @@ use sojourn_journey::action_kind::Destination;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::contact::ContactPolicy;
 use sojourn_journey::feature::Feature;
+use sojourn_node_journeys::journeys::drafts::{self, Saving};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::service;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;

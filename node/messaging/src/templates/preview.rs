@@ -1,15 +1,7 @@
 //! `Templates.Preview` and `SendTest`: a template as one customer would get it. A real customer's preview is rendered where that
 //! customer is, so it sees the same state as a send.
 
-use crate::api::common::fields::{identifier, workspace};
-use crate::api::executions::{Target, find, find_customer, reading, target};
-use crate::api::journeys::trial::room;
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::forward::to_owner::ReadFreshness;
 use crate::limits;
-use crate::linking::follow;
 use sojourn_engine::access::Permission;
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::catalog::TextKind;
@@ -19,6 +11,14 @@ use sojourn_journey::customer::{Attribute, Customer};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::value::Value;
+use sojourn_node_journeys::executions::{Target, find, find_customer, reading, target};
+use sojourn_node_journeys::journeys::trial::room;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::router::follow;
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -3,10 +3,10 @@
 use super::caller::rejected;
 use super::rule::admit_identity;
 use super::{Caller, Connection, Rule, Via};
+use crate::access::cookie::SessionCookie;
 use crate::context::ApiContext;
 use crate::errors::with_reason;
 use crate::forward::context::{CALLER, FORWARDED, FromPeer};
-use crate::people::cookie::SessionCookie;
 use http::{Extensions, HeaderMap, HeaderValue, header};
 use sojourn_engine::access::Rejection;
 use sojourn_engine::access::token::{CredentialId, TokenKind};

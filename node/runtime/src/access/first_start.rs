@@ -1,9 +1,7 @@
 //! Turns access control on for `access.enabled` and `cluster init --secure`, and installs the first token.
 
 use crate::config::Config;
-use crate::context::ApiContext;
 use crate::folder::write_durably;
-use crate::forward::context::CallContext;
 use crate::limits;
 use crate::node_error::NodeError;
 use sojourn_cluster::NodeId;
@@ -14,10 +12,8 @@ use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{AccessChange, Account, Credential, Principal};
-use sojourn_proto::{rpc, v1};
+use sojourn_proto::v1;
 use std::path::Path;
-use std::sync::Arc;
-use std::time::Duration;
 
 /// The file that remembers `cluster init --secure` until the catalog does, in case the node crashes in between.
 const MARKER: &str = "begin-guarded";
@@ -26,8 +22,7 @@ const ACCOUNT: &str = "bootstrap";
 /// How long the first token is valid, in microseconds.
 const FIRST_TOKEN_LIFETIME: i64 = 86_400_000_000;
 /// The actor of changes that the configuration asks for.
-const ACTOR: &str = "configuration";
-const RETRY_AFTER: Duration = Duration::from_secs(5);
+pub const ACTOR: &str = "configuration";
 
 /// Makes the cluster that is about to be created in this data directory require credentials.
 ///
@@ -116,30 +111,4 @@ pub async fn apply(catalog: &Catalog, config: &Config, me: NodeId) -> Result<(),
         drop(std::fs::remove_file(marker));
     }
     Ok(())
-}
-
-/// Keeps asking the catalog's owner to guard an existing cluster, until it is guarded.
-pub async fn enable_when_possible(api: Arc<ApiContext>) {
-    let request = v1::EnableAccessRequest {
-        dry_run: false,
-        actor: ACTOR.to_owned(),
-    };
-    let mut reported = String::new();
-    while !api.catalog.access().guarded {
-        let call = CallContext::internal();
-        let here = || crate::api::enable_access(&api, &call, &request);
-        let enabled = api
-            .owners
-            .at_catalog_owner(&call, &request, here, rpc::access::Enable);
-        if let Err(status) = enabled.await
-            && status.message() != reported
-        {
-            reported = status.message().to_owned();
-            tracing::warn!(
-                why = reported,
-                "access.enabled is set, but the cluster does not require credentials yet"
-            );
-        }
-        tokio::time::sleep(RETRY_AFTER).await;
-    }
 }

@@ -1,4 +1,4 @@
-//! The rule of every HTTP route. A route that is missing from the table is refused.
+//! Applies access rules to HTTP routes. A route without a rule is refused.
 
 use super::rule::admit_identity;
 use super::{Admission, Caller, Rule};
@@ -10,47 +10,34 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use serde_json::json;
-use sojourn_engine::access::Permission;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-/// Each route's path as it is given to axum, or a prefix followed by `*`. The console's files are the router's fallback,
-/// and are public.
-pub const ROUTES: &[(&str, Rule)] = &[
-    ("/health", Rule::Public),
-    ("/ready", Rule::Public),
-    ("/ready/node", Rule::Public),
-    ("/metrics", Rule::Needs(Permission::MetricsRead)),
-    // The handler checks the workspace and the sources.
-    ("/events", Rule::Needs(Permission::SignalsSend)),
-    // These URLs contain their own secret.
-    ("/hooks/*", Rule::Public),
-    ("/mail/*", Rule::Public),
-    // Segment's tracking API checks a write key.
-    ("/v1/*", Rule::Public),
-    // The table of RPCs guards these.
-    ("/sojourn.v1.*", Rule::Public),
-    ("/api/*", Rule::Public),
-];
+/// The rule of each route, by its path as it is given to axum, or by a prefix followed by `*`.
+type Rules = Arc<[(&'static str, Rule)]>;
 
-/// Applies [`ROUTES`] to all of a router's routes. The handler of a route that is not public can extract the [`Caller`]
-/// as an extension.
-pub fn guard(api: &Arc<ApiContext>, router: Router) -> Router {
-    router.route_layer(from_fn_with_state(api.clone(), check))
+/// Applies the rules to all of a router's routes. The handler of a route that is not public can extract the [`Caller`] as
+/// an extension.
+pub(crate) fn guard(api: &Arc<ApiContext>, rules: Rules, router: Router) -> Router {
+    router.route_layer(from_fn_with_state((api.clone(), rules), check))
 }
 
-fn row(path: &str) -> Option<(&'static str, Rule)> {
+fn row(rules: &Rules, path: &str) -> Option<(&'static str, Rule)> {
     let matches = |pattern: &str| match pattern.strip_suffix('*') {
         Some(prefix) => path.starts_with(prefix),
         None => path == pattern,
     };
-    ROUTES.iter().copied().find(|(pattern, _)| matches(pattern))
+    rules.iter().copied().find(|(pattern, _)| matches(pattern))
 }
 
-async fn check(State(api): State<Arc<ApiContext>>, mut request: Request, next: Next) -> Response {
+async fn check(
+    State((api, rules)): State<(Arc<ApiContext>, Rules)>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let path = request.extensions().get::<MatchedPath>();
     let path = path.map_or("", MatchedPath::as_str);
-    let Some((operation, rule)) = row(path) else {
+    let Some((operation, rule)) = row(&rules, path) else {
         let text = format!("the route {path} has no access rule; please report this bug");
         return refusal(&errors::with_reason(
             Code::PermissionDenied,

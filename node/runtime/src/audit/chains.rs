@@ -1,10 +1,10 @@
 //! Reads and appends to audit chains on whichever node owns them.
 
-use crate::api::cluster::shard_of;
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
+use crate::fields::shard_of;
 use crate::forward::context::CallContext;
-use crate::service::serve;
+use crate::serve;
 use sojourn_engine::audit::query;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::cluster::audit_chains_server::{AuditChains, AuditChainsServer};

@@ -204,7 +204,7 @@ fn dated(row: &AuditRow) -> AuditRow {
 pub async fn run(api: Arc<ApiContext>) {
     api.catalog.level().wait_for(Feature::Audit).await;
     // Pseudonyms need the key.
-    crate::api::keep_cluster_key(api.clone()).await;
+    crate::cluster_key::keep_cluster_key(api.clone()).await;
     let mut due = Instant::now() + FLUSH_EVERY;
     loop {
         let is_due = tokio::time::timeout_at(due, api.audit.full.notified())

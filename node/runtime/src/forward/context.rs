@@ -3,12 +3,12 @@
 use crate::access::{Caller, Via};
 use crate::errors;
 use crate::limits;
-use crate::linking::Location;
+use crate::router::Location;
 use sojourn_cluster::NodeId;
 use std::time::Duration;
 use tokio::time::Instant;
-use tonic::metadata::MetadataValue;
-use tonic::{Request, Status};
+use tonic::metadata::{MetadataMap, MetadataValue};
+use tonic::{Extensions, Request, Status};
 
 /// The metadata key of a call that a node forwards: the id of that node. It is not forwarded again. Believed only on the peer
 /// port, see [`FromPeer`].
@@ -48,12 +48,18 @@ pub struct CallContext {
 }
 
 impl CallContext {
-    /// What its metadata says, read when it has just arrived.
+    /// Reads the context from a request that has just arrived.
     ///
     /// # Errors
     /// If the shard is not a number.
     pub fn of<T>(request: &Request<T>) -> Result<CallContext, Status> {
-        let metadata = request.metadata();
+        CallContext::from_headers(request.metadata(), request.extensions())
+    }
+
+    fn from_headers(
+        metadata: &MetadataMap,
+        extensions: &Extensions,
+    ) -> Result<CallContext, Status> {
         let within = deadline(metadata);
         let shard = match metadata.get(SHARD) {
             None => None,
@@ -63,9 +69,9 @@ impl CallContext {
                 Some(number.ok_or_else(wrong)?)
             }
         };
-        let from_peer = request.extensions().get::<FromPeer>().is_some();
+        let from_peer = extensions.get::<FromPeer>().is_some();
         let forwarded = from_peer && metadata.contains_key(FORWARDED);
-        let caller = match request.extensions().get::<Caller>() {
+        let caller = match extensions.get::<Caller>() {
             Some(caller) => *caller,
             None if from_peer => Caller::NODE,
             None => Caller::ANONYMOUS,
@@ -145,9 +151,14 @@ impl CallContext {
         }
     }
 
-    /// A request for another node, with what is left of the time.
+    /// Wraps a message for another node, with the caller and the remaining time.
     pub fn onward<T>(&self, me: NodeId, message: T) -> Request<T> {
-        let mut request = Request::new(message);
+        let (metadata, extensions, ()) = self.onward_headers(me).into_parts();
+        Request::from_parts(metadata, extensions, message)
+    }
+
+    fn onward_headers(&self, me: NodeId) -> Request<()> {
+        let mut request = Request::new(());
         request.set_timeout(self.until.saturating_duration_since(Instant::now()));
         let metadata = request.metadata_mut();
         metadata.insert(FORWARDED, MetadataValue::from(me));
@@ -167,7 +178,7 @@ impl CallContext {
 }
 
 /// How long a call may take: what its `grpc-timeout` says, within our limits.
-fn deadline(metadata: &tonic::metadata::MetadataMap) -> Duration {
+fn deadline(metadata: &MetadataMap) -> Duration {
     metadata
         .get("grpc-timeout")
         .and_then(|v| v.to_str().ok())

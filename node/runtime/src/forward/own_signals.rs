@@ -1,7 +1,7 @@
 //! Delivers the signals that journeys send, to whichever node owns the recipient.
 
 use super::queue::ForwardQueue;
-use crate::linking::signals::SignalRouter;
+use crate::router::signals::SignalRouter;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use sojourn_engine::actions::signal::SignalSender;

@@ -292,7 +292,7 @@ pub fn submit_here(
             };
             match cause {
                 None => {
-                    let responder = responder.observed_by(shards.catalogue.clone());
+                    let responder = responder.observed_by(shards.signal_types.clone());
                     return shard.customers.submit(customer, input, responder);
                 }
                 // it is nothing to who does not own the shard

@@ -1,15 +1,20 @@
 //! Runs a request on the owner of a shard or the catalog, either locally or by forwarding it once over the peer port.
 //! While there is no owner, the request waits until its deadline. It is retried only if it certainly had no effect.
+//!
+//! Nothing here is generic, so it is compiled once. Handlers call it through the typed methods in `erased`.
 
 use super::connections::Connections;
 use super::context::CallContext;
+use super::erased::{Handling, Outgoing, Response};
 use crate::errors::{self, Moved};
 use crate::membership::topology::Owner;
 use crate::membership::{ClusterContext, auto_rebalance, changes};
+use bytes::Bytes;
+use futures::future::BoxFuture;
 use sojourn_cluster::{NodeId, ShardId};
 use sojourn_engine::catalog::cluster::state_of;
 use sojourn_engine::owner::Shard;
-use sojourn_proto::rpc::{self, Rpc, Unary};
+use sojourn_proto::rpc;
 use sojourn_proto::v1;
 use std::error::Error;
 use std::future::Future;
@@ -50,22 +55,15 @@ pub struct Owners {
 }
 
 impl Owners {
-    /// Runs a request on a shard's owner: with `here` if that is this node, and otherwise by calling `method` on it.
-    ///
-    /// # Errors
-    /// The handler's error, or `not_owner` if no owner responds in time. A forwarded request does not wait for one.
-    pub async fn at_owner<R: Rpc<Shape = Unary>, H>(
+    /// Implements [`Owners::at_owner`].
+    pub(super) async fn run_at_owner<'a>(
         &self,
         call: &CallContext,
         kind: Kind,
         shard: u16,
-        request: &R::Request,
-        here: impl Fn(Arc<Shard>) -> H,
-        method: R,
-    ) -> Result<R::Response, Status>
-    where
-        H: Future<Output = Result<R::Response, Status>>,
-    {
+        request: Outgoing<'_>,
+        here: &(dyn Fn(Arc<Shard>) -> Handling<'a> + Sync),
+    ) -> Result<Response, Status> {
         let mut version = self.membership.topology.version();
         loop {
             version.borrow_and_update();
@@ -78,7 +76,7 @@ impl Owners {
                 Owner::There(_) | Owner::Unknown if call.forwarded => {
                     return Err(self.not_owner(shard));
                 }
-                Owner::There(node) => (self.forward(node, call, request, method).await, true),
+                Owner::There(node) => (self.send(node, call, request).await, true),
                 Owner::Unknown => (Err(self.not_owner(shard)), false),
             };
             match answer {
@@ -94,20 +92,13 @@ impl Owners {
         }
     }
 
-    /// Like [`Owners::at_owner`], for the catalog's owner.
-    ///
-    /// # Errors
-    /// As [`Owners::at_owner`].
-    pub async fn at_catalog_owner<R: Rpc<Shape = Unary>, H>(
+    /// Implements [`Owners::at_catalog_owner`].
+    pub(crate) async fn run_at_catalog_owner<'a>(
         &self,
         call: &CallContext,
-        request: &R::Request,
-        here: impl Fn() -> H,
-        method: R,
-    ) -> Result<R::Response, Status>
-    where
-        H: Future<Output = Result<R::Response, Status>>,
-    {
+        request: Outgoing<'_>,
+        here: &(dyn Fn() -> Handling<'a> + Sync),
+    ) -> Result<Response, Status> {
         let mut version = self.membership.topology.version();
         let mut role = self.membership.catalog.group().role();
         loop {
@@ -118,7 +109,7 @@ impl Owners {
                 _ if self.membership.owns_catalog() => (here().await, false),
                 owner if call.forwarded => return Err(self.moved(None, owner)),
                 Some(node) if node != self.membership.topology.me => {
-                    (self.forward(node, call, request, method).await, true)
+                    (self.send(node, call, request).await, true)
                 }
                 Some(_) | None => (Err(self.moved(None, None)), false),
             };
@@ -149,24 +140,15 @@ impl Owners {
         }
     }
 
-    /// Reads from a shard as `options` want it: from the owner, linearizably; when they say `stale`, from this node's
-    /// replica if it has one, else from any that answers; with `at_least`, from that replica once it has applied it. A replica that cannot show what
-    /// it should leaves it to the owner.
-    ///
-    /// # Errors
-    /// As for [`Owners::at_owner`].
-    pub async fn read<R: Rpc<Shape = Unary>, H>(
+    /// Implements [`Owners::read`].
+    pub(crate) async fn run_read<'a>(
         &self,
         call: &CallContext,
         shard: u16,
-        request: &R::Request,
+        request: Outgoing<'_>,
         options: Option<&v1::ReadOptions>,
-        here: impl Fn(Arc<Shard>, ReadFreshness) -> H,
-        method: R,
-    ) -> Result<R::Response, Status>
-    where
-        H: Future<Output = Result<R::Response, Status>>,
-    {
+        here: &(dyn Fn(Arc<Shard>, ReadFreshness) -> Handling<'a> + Sync),
+    ) -> Result<Response, Status> {
         let at_least = options.and_then(|o| o.at_least.as_ref());
         let at_least = at_least.filter(|p| p.shard == u32::from(shard));
         let stale = options.is_some_and(|o| o.stale);
@@ -189,7 +171,7 @@ impl Owners {
         if stale && !call.forwarded && self.membership.shards.local(shard).is_none() {
             for node in self.replicas_elsewhere(shard) {
                 let within = call.left() / PATIENCE_PART;
-                let asked = self.forward(node, call, request, method);
+                let asked = self.send(node, call, request);
                 let asked = tokio::time::timeout(within, asked).await;
                 match asked {
                     // another replica may show it, or its owner
@@ -199,7 +181,6 @@ impl Owners {
                 }
             }
         }
-        let here = &here;
         let confirmed = |replica: Arc<Shard>| async move {
             let read = replica.group.read_index(call.until).await;
             let at = read.map_err(|e| {
@@ -224,7 +205,8 @@ impl Owners {
             };
             here(replica, seen).await
         };
-        self.at_owner(call, Kind::Read, shard, request, confirmed, method)
+        let confirmed = |replica| -> Handling<'_> { Box::pin(confirmed(replica)) };
+        self.run_at_owner(call, Kind::Read, shard, request, &confirmed)
             .await
     }
 
@@ -282,28 +264,27 @@ impl Owners {
             .collect()
     }
 
-    /// Calls `method` on another node.
-    ///
-    /// # Errors
-    /// The node returns an error or is unreachable.
-    pub async fn forward<R: Rpc<Shape = Unary>>(
+    /// Implements [`Owners::forward`].
+    pub(super) fn send(
         &self,
         node: NodeId,
         call: &CallContext,
-        request: &R::Request,
-        method: R,
-    ) -> Result<R::Response, Status> {
-        match self.connections.to(node) {
-            Ok(to) => {
-                let request = call.onward(self.membership.topology.me, request.clone());
-                rpc::call(method, to.channel, request).await
-            }
-            Err(why) => Err(errors::with_reason(
-                Code::Unavailable,
-                errors::NOT_OWNER,
-                why,
-            )),
-        }
+        request: Outgoing<'_>,
+    ) -> BoxFuture<'static, Result<Response, Status>> {
+        let path = request.path;
+        let prepared = self.connections.to(node).map(|to| {
+            let encoded: Bytes = (request.encode)();
+            (
+                to.channel,
+                call.onward(self.membership.topology.me, encoded),
+            )
+        });
+        Box::pin(async move {
+            let unreachable = |why| errors::with_reason(Code::Unavailable, errors::NOT_OWNER, why);
+            let (channel, request) = prepared.map_err(unreachable)?;
+            let response = rpc::call_encoded(path, channel, request).await;
+            response.map(Response::Encoded)
+        })
     }
 }
 

@@ -20,6 +20,8 @@ enum Kind {
     ReplicasDiffer,
     DiskShort,
     HistoryDamaged,
+    JobFailed,
+    ReplicaFailed,
     Certificate,
     RelayFailing,
     NodeWarning,
@@ -59,6 +61,7 @@ pub fn of(status: &ClusterStatus) -> Vec<HealthProblem> {
     for node in &status.nodes {
         of_node(node, status.at, &mut problems);
         of_history(node, status, &mut problems);
+        of_failures(node, &mut problems);
     }
     of_shards(status, &mut problems);
     problems
@@ -173,6 +176,29 @@ fn of_history(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems
     };
     let text = format!("the history of node {id} is damaged: {damage}");
     problems.add(Kind::HistoryDamaged, Degraded, text, advice);
+}
+
+fn of_failures(node: &NodeStatus, problems: &mut Problems) {
+    if !node.reachable {
+        return;
+    }
+    let id = id(node);
+    for v1::JobFailure { job, error, .. } in &node.job_failures {
+        problems.add(
+            Kind::JobFailed,
+            Degraded,
+            format!("the background job {job} panicked on node {id}: {error}"),
+            "it restarts automatically, and this clears after ten minutes without a panic; please report this bug with the node's log",
+        );
+    }
+    for v1::ReplicaFailure { shard, error } in &node.replica_failures {
+        problems.add(
+            Kind::ReplicaFailed,
+            Degraded,
+            format!("node {id} cannot open or remove its replica of shard {shard}: {error}"),
+            "the node keeps retrying; check its disk and its log, and see docs/repair.md if this persists",
+        );
+    }
 }
 
 fn of_node(node: &NodeStatus, now: i64, problems: &mut Problems) {

@@ -13,6 +13,7 @@ use crate::access::rule::admit_identity;
 use crate::context::ApiContext;
 use crate::errors;
 use crate::limits;
+use crate::registry::Registry;
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
@@ -21,8 +22,8 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use schema::Operation;
-use std::sync::Arc;
+use schema::{Operation, Operations};
+use std::sync::{Arc, OnceLock};
 use tonic::{Code, Status};
 use tower::ServiceExt;
 
@@ -37,26 +38,38 @@ const FRAME_HEADER_BYTES: usize = 5;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
+struct JsonApi {
+    api: Arc<ApiContext>,
+    services: Router,
+    operations: Operations,
+    /// The OpenAPI document, once someone has asked for it.
+    document: OnceLock<Bytes>,
+}
+
 /// The routes under `/api`.
-pub fn routes(api: &Arc<ApiContext>) -> Router {
-    let services = crate::api::services(api).into_axum_router();
+pub fn routes(registry: &Registry<'_>) -> Router {
+    let state = JsonApi {
+        api: registry.api.clone(),
+        services: registry.public_services().into_axum_router(),
+        operations: Operations::new(registry.rules()),
+        document: OnceLock::new(),
+    };
     Router::new()
         .route(DOCUMENT, get(document))
         .route("/api/{*operation}", any(call))
-        .with_state((api.clone(), services))
+        .with_state(Arc::new(state))
 }
 
-async fn document() -> Response {
-    ([(header::CONTENT_TYPE, JSON)], openapi::DOCUMENT.as_str()).into_response()
+async fn document(State(json): State<Arc<JsonApi>>) -> Response {
+    let generate = || openapi::document(&json.operations).to_string().into();
+    let document = json.document.get_or_init(generate).clone();
+    ([(header::CONTENT_TYPE, JSON)], document).into_response()
 }
 
-async fn call(
-    State((api, services)): State<(Arc<ApiContext>, Router)>,
-    request: Request,
-) -> Response {
+async fn call(State(json): State<Arc<JsonApi>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
-    let Some(operation) = schema::operation(parts.uri.path()) else {
-        return error::response(&unknown_operation(parts.uri.path()));
+    let Some(operation) = json.operations.at(parts.uri.path()) else {
+        return error::response(&unknown_operation(&json.operations, parts.uri.path()));
     };
     if parts.method != Method::POST {
         let status = errors::with_reason(Code::InvalidArgument, "method", "use POST");
@@ -65,7 +78,7 @@ async fn call(
     }
     // The RPC checks this too, but a stranger's body should not be read at all.
     let (rule, path) = (operation.rule, operation.grpc_path);
-    if let Err(status) = admit_identity(&api, rule, path, &parts.headers, &parts.extensions) {
+    if let Err(status) = admit_identity(&json.api, rule, path, &parts.headers, &parts.extensions) {
         return error::response(&status);
     }
     let body = match Limited::new(body, BODY_BYTES).collect().await {
@@ -77,13 +90,13 @@ async fn call(
         }
         Err(error) => return error::response(&errors::invalid_field("body", error.to_string())),
     };
-    let response = transcode(services, operation, parts, body).await;
+    let response = transcode(json.services.clone(), operation, parts, body).await;
     response.unwrap_or_else(|status| error::response(&status))
 }
 
 async fn transcode(
     services: Router,
-    operation: &'static Operation,
+    operation: &Operation,
     parts: Parts,
     body: Bytes,
 ) -> Result<Response, Status> {
@@ -166,8 +179,8 @@ fn timeout(query: &str) -> Result<Option<u64>, Status> {
     Ok(timeout)
 }
 
-fn unknown_operation(path: &str) -> Status {
-    let paths = schema::operations().map(|operation| operation.path.as_str());
+fn unknown_operation(operations: &Operations, path: &str) -> Status {
+    let paths = operations.all().map(|operation| operation.path.as_str());
     let hint = match schema::closest(path, paths) {
         Some(path) => format!("did you mean {path}? {DOCUMENT} lists them all"),
         None => format!("{DOCUMENT} lists them all"),

@@ -6,7 +6,7 @@ use super::env::Env;
 use super::{address_of, peers_file, who_is};
 use crate::membership::level;
 use crate::node_error::NodeError;
-use crate::service::serve;
+use crate::serve;
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
 use sojourn_cluster::transport::admission::Admission;

@@ -10,7 +10,7 @@ use crate::folder::{Folder, NewFolder};
 use crate::listeners::{GrpcPorts, rules};
 use crate::membership::join;
 use crate::node_error::NodeError;
-use crate::service::serve;
+use crate::serve;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_proto::cluster::identity_server::IdentityServer;

@@ -105,11 +105,22 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
             .map_or(0, |seconds| seconds.cast_signed().saturating_mul(1_000_000)),
         warnings,
         history_damage: membership.history_damage().unwrap_or_default().to_owned(),
+        job_failures: membership.jobs.failures(),
+        replica_failures: replica_failures(membership),
         relay: membership.actions.relay.as_ref().map(|relay| relay.state()),
     }
 }
 
-/// How every group of this node is.
+fn replica_failures(membership: &ClusterContext) -> Vec<v1::ReplicaFailure> {
+    let failures = membership.replica_failures.lock();
+    let failures = failures.iter().map(|(shard, error)| v1::ReplicaFailure {
+        shard: (*shard).into(),
+        error: error.clone(),
+    });
+    failures.collect()
+}
+
+/// The status of every group on this node.
 pub fn statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
     let catalog = membership.catalog.group();
     let mut all = vec![group_status(

@@ -2,7 +2,7 @@
 
 use super::{ClusterContext, join, level, own_groups};
 use crate::errors;
-use crate::service::serve;
+use crate::serve;
 use prost::Message;
 use sojourn_cluster::Role;
 use sojourn_engine::catalog::cluster::state_of;
@@ -373,7 +373,7 @@ impl PeerApi {
         &self,
         request: Request<wire::SeenSignalsRequest>,
     ) -> Answered<stored::SeenSignals> {
-        let catalogue = &self.membership.shards.catalogue;
+        let catalogue = &self.membership.shards.signal_types;
         Ok(Response::new(catalogue.changes(request.get_ref().since)))
     }
 
@@ -381,7 +381,7 @@ impl PeerApi {
         &self,
         request: Request<v1::ListRecentSignalsRequest>,
     ) -> Answered<v1::ListRecentSignalsResponse> {
-        let catalogue = &self.membership.shards.catalogue;
+        let catalogue = &self.membership.shards.signal_types;
         Ok(Response::new(
             catalogue.recent(self.membership.me, request.get_ref()),
         ))

@@ -20,7 +20,7 @@ use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::machine::ShardMachine;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
@@ -39,7 +39,10 @@ const REOPEN_AFTER: Duration = Duration::from_secs(10);
 // Only replicas of shards are opened again. The catalog's own, which `bootstrap` opens, is not: when it closes itself, the node has
 // to be started again.
 
-/// What a replica is made with.
+/// The latest error of each replica that cannot be opened, reopened or removed, by shard.
+pub type ReplicaFailures = Arc<Mutex<BTreeMap<u16, String>>>;
+
+/// Opens and removes this node's replicas.
 pub struct ReplicaManager {
     /// This node.
     pub me: NodeId,
@@ -75,6 +78,18 @@ pub struct ReplicaManager {
     pub reopened: Mutex<HashMap<u16, Instant>>,
     /// A replica has closed itself.
     pub closed: Arc<Notify>,
+    /// The failures that the node's status reports.
+    pub failures: ReplicaFailures,
+}
+
+/// Why a replica does not match the layout.
+#[derive(Debug, thiserror::Error)]
+enum Mismatch {
+    /// Its group has not confirmed that it may be removed, which is normal during a change.
+    #[error("{0}")]
+    StillNeeded(String),
+    #[error(transparent)]
+    Failed(#[from] NodeError),
 }
 
 /// Whether a replica belongs on a node: the layout names it, or it is being moved away and has not been yet.
@@ -159,10 +174,12 @@ impl ReplicaManager {
                         if !named(&number) && cluster.has_changed().unwrap_or(true) {
                             break;
                         }
-                        match self.adjust(&now, &layout, number).await {
+                        let adjusted = self.adjust(&now, &layout, number).await;
+                        self.record(number, adjusted.as_ref().err());
+                        match adjusted {
                             Ok(()) => drop(reported.remove(&number)),
-                            Err(error) => {
-                                let why = error.to_string();
+                            Err(mismatch) => {
+                                let why = mismatch.to_string();
                                 if reported.get(&number) != Some(&why) {
                                     tracing::warn!(
                                         shard = number,
@@ -194,12 +211,21 @@ impl ReplicaManager {
         }
     }
 
+    /// Updates a replica's entry in the node's status.
+    fn record(&self, number: u16, mismatch: Option<&Mismatch>) {
+        let mut failures = self.failures.lock();
+        match mismatch {
+            Some(Mismatch::Failed(error)) => failures.insert(number, error.to_string()),
+            Some(Mismatch::StillNeeded(_)) | None => failures.remove(&number),
+        };
+    }
+
     async fn adjust(
         self: &Arc<Self>,
         cluster: &ClusterState,
         layout: &Layout,
         number: u16,
-    ) -> Result<(), NodeError> {
+    ) -> Result<(), Mismatch> {
         let named = layout.voters(ShardId(number)).contains(&self.me);
         let wanted = is_wanted(cluster, layout, number, self.me);
         let id = GroupId::of_shard(ShardId(number));
@@ -213,7 +239,7 @@ impl ReplicaManager {
                 self.topology.own_changed();
                 return Ok(());
             }
-            Some(shard) if wanted => return self.open_again(shard, layout).await,
+            Some(shard) if wanted => return Ok(self.open_again(shard, layout).await?),
             Some(_) => true,
             None => self.host.stored_groups().contains(&id),
         };
@@ -222,7 +248,7 @@ impl ReplicaManager {
         }
         self.belongs_no_more(number)
             .await
-            .map_err(NodeError::Other)?;
+            .map_err(Mismatch::StillNeeded)?;
         tracing::info!(
             shard = number,
             "this node is no longer a member; removing its replica"
@@ -235,7 +261,7 @@ impl ReplicaManager {
             running.cancel();
         }
         drop(shard);
-        self.end_leaving(id, number, false).await
+        Ok(self.end_leaving(id, number, false).await?)
     }
 
     /// Opens a replica again that has closed itself; any other is left alone. A race in openraft can end a group's task while

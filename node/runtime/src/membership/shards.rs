@@ -1,6 +1,6 @@
 //! The shard replicas that are open on this node, by shard number.
 
-use crate::catalogue::Catalogue;
+use crate::signal_types::SignalTypes;
 use parking_lot::RwLock;
 use sojourn_cluster::ring;
 use sojourn_engine::owner::Shard;
@@ -11,16 +11,16 @@ pub struct Shards {
     slots: RwLock<Vec<Option<Arc<Shard>>>>,
     count: u16,
     /// Learns of the signals that these replicas decide.
-    pub catalogue: Arc<Catalogue>,
+    pub signal_types: Arc<SignalTypes>,
 }
 
 impl Shards {
     /// Creates an empty set for a cluster of `count` shards.
-    pub fn new(count: u16, catalogue: Arc<Catalogue>) -> Shards {
+    pub fn new(count: u16, signal_types: Arc<SignalTypes>) -> Shards {
         Shards {
             slots: RwLock::new(vec![None; usize::from(count)]),
             count,
-            catalogue,
+            signal_types,
         }
     }
 

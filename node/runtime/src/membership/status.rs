@@ -106,6 +106,10 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
             history_damage: reported
                 .map(|s| s.history_damage.clone())
                 .unwrap_or_default(),
+            job_failures: reported.map(|s| s.job_failures.clone()).unwrap_or_default(),
+            replica_failures: reported
+                .map(|s| s.replica_failures.clone())
+                .unwrap_or_default(),
             relay: reported.and_then(|s| s.relay.clone()),
             info: Some(node_to(node)),
             reachable: node.id == membership.me || heard.is_some_and(|h| h.why.is_none()),

@@ -1,4 +1,4 @@
-//! Metrics for the cluster's status, the email relay, endpoints and hooks.
+//! Metrics for the cluster's status, the email relay and endpoints.
 
 use super::scrape::Scrape;
 use crate::context::ApiContext;
@@ -32,19 +32,6 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
         node(scrape, own);
     }
     endpoints(scrape, api);
-    hooks(scrape, api);
-}
-
-#[rustfmt::skip]
-fn hooks(scrape: &mut Scrape, api: &ApiContext) {
-    api.deliveries.retain(&api.catalog.state().hooks);
-    for ((workspace, hook), counts) in api.deliveries.counts() {
-        for (outcome, count) in counts {
-            scrape.add(&[("workspace", workspace.as_str()), ("hook", hook.as_str()), ("outcome", outcome.name())], &[
-                ("sojourn_hook_events_total", "Events delivered to a hook, and requests that had none or were refused", count),
-            ]);
-        }
-    }
 }
 
 fn seconds(microseconds: i64) -> u64 {
@@ -55,6 +42,7 @@ fn seconds(microseconds: i64) -> u64 {
 fn node(scrape: &mut Scrape, own: &NodeStatus) {
     scrape.add(&[("version", own.program.as_str())], &[("sojourn_build_info", "The program's version", 1)]);
     scrape.add(&[], &[("sojourn_disk_free_bytes", "Free space on the disk of the data directory", own.disk_free)]);
+    scrape.add(&[], &[("sojourn_replicas_failing", "Replicas that this node cannot open or remove", own.replica_failures.len() as u64)]);
     if own.certificate_until != 0 {
         let help = "When the first of this node's certificates expires";
         scrape.add(&[], &[("sojourn_tls_expiry_timestamp_seconds", help, seconds(own.certificate_until))]);

@@ -1,7 +1,7 @@
 //! Opens a node's history when it starts.
 
-use super::NodeError;
 use crate::folder::Folder;
+use crate::node_error::NodeError;
 use sojourn_cluster::OpenError;
 use sojourn_engine::history::Store;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The part of a node's start that waits for shards with no other voter.
 
-use super::NodeError;
 use crate::membership::shards::Shards;
+use crate::node_error::NodeError;
 use sojourn_cluster::layout::Layout;
 use sojourn_cluster::{Host, NodeId, Role, ShardId};
 use sojourn_engine::history::Store;

@@ -1,10 +1,8 @@
 //! Starts a node, in phases that each build on the ones before.
 
 use super::history::open_history;
-use super::{MakeEnv, Node, NodeError, sole_owner};
-use crate::api::suppressions::ClusterAuthority;
+use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, Seeds};
-use crate::catalogue::{self, Catalogue};
 use crate::config::Config;
 use crate::context::ApiContext;
 use crate::folder::{Folder, Found};
@@ -13,38 +11,35 @@ use crate::forward::late_routes::LateRoutes;
 use crate::forward::own_signals::OwnSignals;
 use crate::forward::queue::{ForwardQueue, Forwarder, Handed};
 use crate::forward::to_owner::Owners;
-use crate::http::{LatePages, OwnPages};
+use crate::http::{self, LatePages, OwnPages};
 use crate::identity::introductions::{IdentityService, Introductions};
 use crate::identity::newcomer;
 use crate::identity::search::Search;
-use crate::limits;
-use crate::linking::signals::SignalRouter;
+use crate::jobs::{Job, Jobs};
 use crate::listeners::{AdminSocket, GrpcPorts, Listeners, Port, Ports, rules, serve_http};
-use crate::membership::disk::{self, Disk};
-use crate::membership::peer_api::PeerApi;
+use crate::membership::disk::Disk;
 use crate::membership::replica_manager::ReplicaManager;
 use crate::membership::shards::Shards;
 use crate::membership::topology::Topology;
-use crate::membership::{
-    ClusterContext, auto_rebalance, catalog_members, executor, history_check, leader_balancer,
-    level, peer_status,
-};
+use crate::membership::{ClusterContext, level, peer_status};
 use crate::metrics::Metrics;
-use crate::people::first_administrator;
-use crate::watchdogs;
+use crate::registry::Registry;
+use crate::router::signals::SignalRouter;
+use crate::signal_types::SignalTypes;
+use crate::{grpc, limits};
 use parking_lot::Mutex;
 use ractor::Actor;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_cluster::{Host, HostConfig};
 use sojourn_engine::actions::attempt::ActionContext;
 use sojourn_engine::actions::endpoints::{Endpoints, Gone};
+use sojourn_engine::actions::gate::Authority;
 use sojourn_engine::actors::node::NodeActor;
 use sojourn_engine::catalog::Catalog;
 use sojourn_engine::history::{Keep, Store};
 use sojourn_journey::time::Span;
 use sojourn_proto::cluster::JoinResponse;
 use sojourn_proto::cluster::identity_server::IdentityServer;
-use sojourn_proto::cluster::nodes_server::NodesServer;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -59,7 +54,7 @@ struct Startup<'a> {
     me: NodeInfo,
     listeners: Arc<Listeners>,
     stop: CancellationToken,
-    tasks: JoinSet<()>,
+    jobs: Jobs,
     folder: Folder,
 }
 
@@ -74,14 +69,12 @@ struct Storage {
     ran_without_peers_file: bool,
 }
 
-/// The open replicas, and the channels that their background tasks need.
+/// The open replicas, and the channels that their background jobs need.
 struct Replicas {
     replicas: Arc<ReplicaManager>,
     membership: Arc<ClusterContext>,
     /// Reports whether this node's clock agrees with its peers.
     trusted: watch::Sender<bool>,
-    /// Endpoints that responded with 410 Gone.
-    gone: mpsc::UnboundedReceiver<Gone>,
 }
 
 /// The parts of the API that actions also use, and that must therefore exist before the replicas open.
@@ -90,10 +83,15 @@ struct Intake {
     handed: Handed,
     router: Arc<SignalRouter>,
     disk_full: Arc<AtomicBool>,
-    authority: Arc<ClusterAuthority>,
+    /// Endpoints that responded with 410 Gone.
+    gone: mpsc::UnboundedReceiver<Gone>,
 }
 
-pub(super) async fn start(config: &Config, env: Option<MakeEnv>) -> Result<Node, NodeError> {
+pub(super) async fn start(
+    config: &Config,
+    env: Option<MakeEnv>,
+    features: Features,
+) -> Result<Node, NodeError> {
     // reqwest's TLS needs a provider. A second start in the same process finds it installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     if rules::is_known_guarded(config) {
@@ -134,7 +132,7 @@ pub(super) async fn start(config: &Config, env: Option<MakeEnv>) -> Result<Node,
         me,
         listeners: security,
         stop: CancellationToken::new(),
-        tasks: JoinSet::new(),
+        jobs: Jobs::default(),
         folder,
     };
     let storage = startup.open_storage(peer, joined.as_ref(), env).await?;
@@ -142,25 +140,40 @@ pub(super) async fn start(config: &Config, env: Option<MakeEnv>) -> Result<Node,
     for warning in rules::check(config, catalog.access().guarded).map_err(NodeError::Usage)? {
         tracing::warn!("{warning}");
     }
-    let marker = rules::follow(catalog.clone(), config.data.dir.clone());
-    startup.tasks.spawn(marker);
-    let (replicas, intake) = startup.open_replicas(&storage, search, catalog).await?;
+    let context = (catalog.clone(), config.data.dir.clone());
+    let follow = |(catalog, dir)| rules::follow(catalog, dir);
+    startup
+        .jobs
+        .spawn(Job::restartable("guarded_marker", &context, follow));
+    let (replicas, intake) = startup
+        .open_replicas(&storage, search, catalog, features.authority)
+        .await?;
     let closing = CancellationToken::new();
-    let api = startup.build_api(
-        &replicas.membership,
-        intake,
-        &storage.peer_services,
-        &closing,
-    )?;
-    let supervisor = replicas.replicas.supervisor.clone();
     let own_address = admin_socket.as_ref().and_then(AdminSocket::server);
     let own_address = own_address.unwrap_or_else(|| format!("http://{}", grpc.address()));
+    let mut registry = startup.build_api(&replicas.membership, intake, &closing, own_address)?;
+    let api = registry.api.clone();
+    crate::register::register(&mut registry);
+    (features.register)(&mut registry);
+    // Other nodes send requests and forward calls before this one is ready, so serve them before waiting for anything.
+    storage.peer_services.set(registry.all_peer_services());
+
+    let supervisor = replicas.replicas.supervisor.clone();
     let grpc_ports = GrpcPorts::new(&grpc, admin_socket.as_ref())?;
     let unwanted = startup
-        .spawn_tasks(&storage, replicas, &api, seeds, own_address)
+        .start_jobs(&storage, replicas, &mut registry, seeds)
         .await?;
 
-    let node = Node {
+    let own_pages = own_pages(config, &startup.listeners);
+    public_pages.set(http::public_routes(&registry, own_pages.clone()));
+    pages.set(http::routes(&registry, own_pages.clone()));
+    listeners.spawn(grpc::listen(
+        &registry,
+        grpc_ports,
+        own_pages,
+        unlisten.clone(),
+    ));
+    Ok(Node {
         grpc: grpc.address(),
         http: http_address,
         public: public_address,
@@ -174,7 +187,7 @@ pub(super) async fn start(config: &Config, env: Option<MakeEnv>) -> Result<Node,
         closing,
         unlisten,
         listeners,
-        tasks: startup.tasks,
+        jobs: startup.jobs,
         supervisor,
         failed: storage.host.failed(),
         unwanted,
@@ -182,11 +195,7 @@ pub(super) async fn start(config: &Config, env: Option<MakeEnv>) -> Result<Node,
         linger: Duration::from_secs(config.listen.linger_seconds),
         _admin_socket: admin_socket,
         _folder: startup.folder,
-    };
-    let own_pages = own_pages(config, &startup.listeners);
-    public_pages.set(crate::http::public_routes(&api, own_pages.clone()));
-    pages.set(crate::http::routes(api, storage.host, own_pages.clone()));
-    Ok(node.listen(grpc_ports, own_pages))
+    })
 }
 
 fn own_pages(config: &Config, listeners: &Listeners) -> OwnPages {
@@ -202,7 +211,7 @@ fn own_pages(config: &Config, listeners: &Listeners) -> OwnPages {
     )
 }
 
-impl Startup<'_> {
+impl<'a> Startup<'a> {
     /// Opens the history, the peer port, the log and the checkpoints.
     async fn open_storage(
         &mut self,
@@ -278,7 +287,8 @@ impl Startup<'_> {
             catalog: Default::default(),
         });
         search.first().await;
-        self.tasks.spawn(search.clone().run());
+        self.jobs
+            .spawn(Job::essential("node_identity", search.clone().run()));
         let catalog = bootstrap::open_catalog(host, folder, config, history.clone(), me, joined);
         let catalog = tokio::select! {
             biased;
@@ -303,6 +313,7 @@ impl Startup<'_> {
         storage: &Storage,
         search: Arc<Search>,
         catalog: Arc<Catalog>,
+        authority: Arc<dyn Authority>,
     ) -> Result<(Replicas, Intake), NodeError> {
         let (config, folder, me) = (self.config, &self.folder, &self.me);
         let Storage {
@@ -314,9 +325,10 @@ impl Startup<'_> {
         let retention = config.retention.ended().map_err(NodeError::Usage)?;
         let shards = Arc::new(Shards::new(
             bootstrap::shards_of(&catalog, folder, config)?,
-            Catalogue::open(&folder.dir, retention),
+            SignalTypes::open(&folder.dir, retention),
         ));
-        self.tasks.spawn(catalog.clone().follow());
+        self.jobs
+            .spawn(Job::restartable("catalog_views", &catalog, Catalog::follow));
         let topology = Arc::new(Topology::new(
             folder.node,
             shards.clone(),
@@ -338,14 +350,13 @@ impl Startup<'_> {
         let disk = Disk::of(folder.dir.clone(), config.limits.disk_free_min);
         let disk_full = Arc::new(AtomicBool::new(disk.is_short()));
         let (queue, handed) = ForwardQueue::new(shards.clone(), disk_full.clone());
-        let authority = Arc::new(ClusterAuthority::default());
-        let link_url = has_links(config).then(|| me.public_url(config));
+        let link_url = config.has_email_links().then(|| me.public_url(config));
         let router = SignalRouter::new(&queue, catalog.clone());
         let relay = config.email.relay(link_url.as_deref());
         let relay = relay.map_err(NodeError::Other)?;
         let sandbox = sojourn_engine::actions::email::Relay::for_sandboxes(relay.as_ref());
         let actions = Arc::new(ActionContext {
-            authority: authority.clone(),
+            authority,
             endpoints,
             relay,
             sandbox: sandbox.map_err(NodeError::Other)?,
@@ -372,6 +383,7 @@ impl Startup<'_> {
             leaving: Mutex::default(),
             reopened: Mutex::default(),
             closed: Arc::default(),
+            failures: Arc::default(),
         });
         replicas.open_all().await?;
         let membership = Arc::new(ClusterContext {
@@ -390,6 +402,8 @@ impl Startup<'_> {
             actions,
             backup_failure: Mutex::default(),
             may_own,
+            jobs: self.jobs.monitor().clone(),
+            replica_failures: replicas.failures.clone(),
             folder_level: folder.level.clone(),
         });
         level::refresh(&membership).await;
@@ -398,32 +412,31 @@ impl Startup<'_> {
                 replicas,
                 membership,
                 trusted,
-                gone,
             },
             Intake {
                 queue,
                 handed,
                 router,
                 disk_full,
-                authority,
+                gone,
             },
         ))
     }
 
-    /// Builds the API and serves it to the other nodes.
+    /// Builds the services that all features share, and a registry for the features.
     fn build_api(
         &mut self,
         membership: &Arc<ClusterContext>,
         intake: Intake,
-        peer_services: &LateRoutes,
         closing: &CancellationToken,
-    ) -> Result<Arc<ApiContext>, NodeError> {
+        own_address: String,
+    ) -> Result<Registry<'a>, NodeError> {
         let Intake {
             queue,
             handed,
             router,
             disk_full,
-            authority,
+            gone,
         } = intake;
         let topology = &membership.topology;
         let metrics = Metrics::new().map_err(|e| NodeError::other(&e))?;
@@ -433,7 +446,7 @@ impl Startup<'_> {
         ));
         let forwarder =
             Forwarder::new(queue.clone(), handed, topology.clone(), connections.clone());
-        self.tasks.spawn(forwarder.run(self.stop.clone()));
+        self.jobs.spawn(forwarder.into_job(self.stop.clone()));
         let api = Arc::new(ApiContext {
             shards: membership.shards.clone(),
             topology: topology.clone(),
@@ -447,68 +460,43 @@ impl Startup<'_> {
             router,
             disk_full,
             watches: Arc::new(tokio::sync::Semaphore::new(limits::WATCHES)),
-            watches_handed: Arc::new(tokio::sync::Semaphore::new(limits::WATCHES_HANDED)),
             trials: Arc::new(tokio::sync::Semaphore::new(limits::TRIALS)),
             endpoints: membership.actions.endpoints.clone(),
             actions: membership.actions.clone(),
             public_url: self.me.public_url(self.config),
             console_url: self.me.console_url(self.config),
             observed: Default::default(),
-            logins: Default::default(),
-            deliveries: Default::default(),
-            paths: Default::default(),
             audit: Default::default(),
-            privacy: crate::privacy::Privacy::new(
-                self.config,
-                membership.catalog.history().clone(),
-            ),
-            exports: Default::default(),
-            batch_scans: Default::default(),
             secrets_dir: self.config.secrets.absolute_dir(),
             arrival: Default::default(),
             closing: closing.clone(),
             metrics: Arc::new(metrics),
         });
-        authority.connect(&api);
         api.router.connect(&api);
-        let nodes = NodesServer::new(PeerApi {
-            membership: membership.clone(),
-        });
-        // Other nodes send requests and forward calls before this one is ready, so serve them before waiting for anything.
-        peer_services.set(
-            crate::api::services(&api)
-                .add_service(crate::privacy::peer::service(&api))
-                .add_service(crate::linking::peer::service(&api))
-                .add_service(crate::batches::service(&api))
-                .add_service(crate::audit::chains::service(&api))
-                .add_service(nodes.max_decoding_message_size(limits::MESSAGE_BYTES)),
-        );
-        Ok(api)
+        Ok(Registry::new(api, self.config, own_address, gone))
     }
 
-    /// Waits for the shards that only this node can own, and starts the background tasks. The returned channel reports why
+    /// Waits for the shards that only this node can own, and starts the background jobs. The returned channel reports why
     /// the cluster has rejected this node, if it does.
-    async fn spawn_tasks(
+    async fn start_jobs(
         &mut self,
         storage: &Storage,
         replicas: Replicas,
-        api: &Arc<ApiContext>,
+        registry: &mut Registry<'_>,
         seeds: Seeds,
-        own_address: String,
     ) -> Result<watch::Receiver<Option<String>>, NodeError> {
-        let (config, folder, me) = (self.config, &self.folder, &self.me);
+        let (folder, me) = (&self.folder, &self.me);
         let Replicas {
             replicas,
             membership,
             trusted,
-            gone,
         } = replicas;
         let topology = &membership.topology;
         let layout = topology.cluster().layout().map_err(NodeError::Other)?;
         // Start listening to peers before waiting for anything. Without their addresses, this node could not be elected,
         // although its log may be the longest.
         let (unwanted_tx, unwanted) = watch::channel(None);
-        self.tasks.spawn(peer_status::hear(
+        let hear = peer_status::hear(
             topology.clone(),
             storage.introductions.clone(),
             storage.transport.clone(),
@@ -516,7 +504,8 @@ impl Startup<'_> {
             membership.catalog.cluster(),
             unwanted_tx.clone(),
             self.stop.clone(),
-        ));
+        );
+        self.jobs.spawn(Job::essential("peer_status", hear));
         sole_owner::own_what_nobody_else_can(
             &storage.host,
             &membership.shards,
@@ -524,67 +513,27 @@ impl Startup<'_> {
             (folder.node, &layout),
         )
         .await?;
-        self.tasks.spawn(replicas.follow());
-        self.tasks.spawn(membership.clone().tell_own_changes());
-        self.tasks
-            .spawn(peer_status::watch_clocks(topology.clone(), trusted));
-        self.tasks.spawn(level::follow(membership.clone()));
-        if has_links(config) && api.actions.relay.is_some() {
-            self.tasks.spawn(crate::api::keep_cluster_key(api.clone()));
+
+        let clocks = (topology.clone(), trusted);
+        let compare = |(topology, trusted)| peer_status::watch_clocks(topology, trusted);
+        let announcement = bootstrap::announcement(me, folder);
+        let announce = move |membership| {
+            bootstrap::say_where(
+                membership,
+                announcement.clone(),
+                seeds.clone(),
+                unwanted_tx.clone(),
+            )
+        };
+        let own = [
+            // A restart could find a replica half opened or half removed.
+            Job::essential("replicas", replicas.follow()),
+            Job::restartable("clock_comparison", &clocks, compare),
+            Job::restartable("announcement", &membership, announce),
+        ];
+        for job in own.into_iter().chain(registry.take_jobs()) {
+            self.jobs.spawn(job);
         }
-        self.tasks
-            .spawn(crate::api::disable_gone(api.clone(), gone));
-        self.tasks.spawn(crate::access::usage::report(api.clone()));
-        if config.access.enabled {
-            self.tasks
-                .spawn(crate::access::first_start::enable_when_possible(
-                    api.clone(),
-                ));
-        }
-        let first_administrator = first_administrator::maintain(api.clone(), folder.dir.clone());
-        self.tasks.spawn(first_administrator);
-        self.tasks.spawn(executor::run(membership.clone()));
-        self.tasks
-            .spawn(catalog_members::keep_catalog(membership.clone()));
-        self.tasks
-            .spawn(crate::workspaces::exchange::run(membership.clone()));
-        self.tasks
-            .spawn(crate::workspaces::upkeep::run(api.clone()));
-        self.tasks
-            .spawn(crate::dashboards::delivery::run(api.clone()));
-        self.tasks.spawn(leader_balancer::run(membership.clone()));
-        self.tasks.spawn(auto_rebalance::run(
-            membership.clone(),
-            config.cluster.clone(),
-        ));
-        self.tasks.spawn(bootstrap::say_where(
-            membership.clone(),
-            bootstrap::announcement(me, folder),
-            seeds,
-            unwanted_tx,
-        ));
-        self.tasks.spawn(catalogue::sync::run(membership.clone()));
-        self.tasks.spawn(watchdogs::watch_clock());
-        self.tasks
-            .spawn(disk::watch(membership.clone(), api.disk_full.clone()));
-        self.tasks.spawn(history_check::run(membership.clone()));
-        self.tasks
-            .spawn(crate::health::log_changes(membership.clone()));
-        self.tasks.spawn(crate::alerts::run(api.clone()));
-        self.tasks.spawn(crate::audit::run(api.clone()));
-        self.tasks.spawn(crate::privacy::run(api.clone()));
-        self.tasks.spawn(crate::batches::run(api.clone()));
-        self.tasks.spawn(crate::api::backups::expire(api.clone()));
-        self.tasks.spawn(crate::backup::schedule::run(
-            membership.clone(),
-            config.backup.clone(),
-            own_address,
-        ));
         Ok(unwanted)
     }
-}
-
-/// Whether email may contain links back to this node.
-fn has_links(config: &Config) -> bool {
-    config.listen.public_url.is_some() || config.email.local_tracking
 }

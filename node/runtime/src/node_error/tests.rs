@@ -1,6 +1,6 @@
 //! Why a node does not start.
 
-use crate::node::NodeError;
+use crate::node_error::NodeError;
 
 #[test]
 fn an_error_is_shown_with_its_causes() {

@@ -4,7 +4,7 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use crate::forward::to_owner::Kind;
-use crate::service::serve;
+use crate::serve;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;

@@ -2,8 +2,8 @@
 //! visit several records, so signals with the same first identifier are routed one at a time to keep their order.
 
 use super::peer;
-use crate::api::executions::timeline;
 use crate::context::ApiContext;
+use crate::dispatch::Outcome;
 use crate::errors;
 use crate::forward::context::CallContext;
 use crate::forward::queue::{ForwardQueue, bytes_of};
@@ -49,10 +49,15 @@ struct Lanes {
     bytes: usize,
 }
 
+/// Reads a page of an execution's timeline, wherever it is.
+pub type ReadTimeline =
+    fn(Arc<ApiContext>, v1::TimelineRequest) -> Outcome<'static, v1::TimelineResponse>;
+
 /// Routes signals to their customers. The shards hold this, so it keeps neither the queue nor the services alive.
 pub struct SignalRouter {
     queue: Weak<ForwardQueue>,
     api: OnceLock<Weak<ApiContext>>,
+    timelines: OnceLock<ReadTimeline>,
     catalog: Arc<Catalog>,
     lanes: Mutex<Lanes>,
 }
@@ -74,9 +79,15 @@ impl SignalRouter {
         Arc::new(SignalRouter {
             queue: Arc::downgrade(queue),
             api: OnceLock::new(),
+            timelines: OnceLock::new(),
             catalog,
             lanes: Mutex::default(),
         })
+    }
+
+    /// Tells the router how to read timelines.
+    pub fn read_timelines_with(&self, read: ReadTimeline) {
+        let _ = self.timelines.set(read);
     }
 
     /// Lets the router reach other nodes.
@@ -283,7 +294,8 @@ impl Records for SignalRouter {
     ) -> BoxFuture<'_, Option<v1::TimelineResponse>> {
         Box::pin(async move {
             let api = self.api.get().and_then(Weak::upgrade)?;
-            match timeline::read(&api, &CallContext::internal(), &request).await {
+            let read = *self.timelines.get()?;
+            match read(api, request).await {
                 Err(status) if status.code() == tonic::Code::NotFound => Some(Default::default()),
                 page => page.ok(),
             }

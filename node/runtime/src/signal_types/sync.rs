@@ -58,7 +58,7 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
 
 /// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not respond.
 pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
-    let catalogue = &cluster.shards.catalogue;
+    let catalogue = &cluster.shards.signal_types;
     let revisions = {
         let mut peers = catalogue.peers.lock();
         peers.asked_at = Some(Instant::now());
@@ -83,7 +83,7 @@ pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
 
 /// Like [`pull`], unless that happened a moment ago.
 pub async fn refresh(cluster: &ClusterContext) {
-    let asked_at = cluster.shards.catalogue.peers.lock().asked_at;
+    let asked_at = cluster.shards.signal_types.peers.lock().asked_at;
     if asked_at.is_none_or(|at| at.elapsed() >= LINT_EVERY) {
         pull(cluster, LINT_WAIT).await;
     }
@@ -101,7 +101,7 @@ pub async fn recent(
         async move { client.recent_signals(request).await }
     };
     let parts = ask_all(cluster, within, ask).await;
-    let mut all = cluster.shards.catalogue.recent(cluster.me, request);
+    let mut all = cluster.shards.signal_types.recent(cluster.me, request);
     for (node, part) in parts {
         match part {
             Some(part) => {
@@ -126,7 +126,7 @@ pub async fn recent(
 
 /// Keeps the catalogue merged, within retention and on disk while the node runs.
 pub async fn run(cluster: Arc<ClusterContext>) {
-    let catalogue = &cluster.shards.catalogue;
+    let catalogue = &cluster.shards.signal_types;
     let mut saved_layout = catalogue.store.lock().layout();
     let mut round = Instant::now();
     let mut failing = false;

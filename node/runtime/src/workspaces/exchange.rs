@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The time between exchanges. A cluster can exceed a daily quota by what its nodes use in about twice this time.
-pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
+pub const INTERVAL: Duration = Duration::from_secs(2);
 /// The time between attempts while quotas wait for the first exchange.
 const FIRST_RETRY: Duration = Duration::from_millis(100);
 
 /// Exchanges usage once at the start, and then regularly while any workspace has a quota that needs it.
-pub(crate) async fn run(cluster: Arc<ClusterContext>) {
+pub async fn run(cluster: Arc<ClusterContext>) {
     let mut views = cluster.catalog.watch();
     loop {
         let meters = views.borrow_and_update().meters.clone();
@@ -37,7 +37,7 @@ pub(crate) async fn run(cluster: Arc<ClusterContext>) {
 }
 
 /// Stores the latest usage before the node stops.
-pub(crate) async fn flush(cluster: &ClusterContext) {
+pub async fn flush(cluster: &ClusterContext) {
     if is_metered(cluster) {
         exchange(cluster).await;
     }

@@ -29,12 +29,7 @@ pub(crate) fn people(access: &AccessState, workspace: &str) -> u64 {
 }
 
 /// The use of each quota, as far as this node knows.
-pub(crate) fn of(
-    state: &CatalogState,
-    view: &View,
-    workspace: &str,
-    now: Time,
-) -> Vec<v1::QuotaUsage> {
+pub fn of(state: &CatalogState, view: &View, workspace: &str, now: Time) -> Vec<v1::QuotaUsage> {
     let quotas = quotas(state, workspace);
     let allowance = view.workspace(workspace).and_then(|w| w.allowance.as_ref());
     let allowance = allowance.filter(|_| view.meters.is_synced());

@@ -162,7 +162,8 @@ fn copy(dir: &Path, name: &str) -> Result<Option<TempDir>, String> {
             std::env::temp_dir().display()
         ));
     }
-    crate::folder::copy_durably(&from, &temporary.path().join(name)).map_err(unread)?;
+    sojourn_node_runtime::folder::copy_durably(&from, &temporary.path().join(name))
+        .map_err(unread)?;
     Ok(Some(temporary))
 }
 

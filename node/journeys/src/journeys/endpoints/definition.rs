@@ -1,14 +1,14 @@
 //! Completes and checks an endpoint's definition and secrets before it is stored.
 
 use super::{validate, validate_url};
-use crate::context::ApiContext;
-use crate::errors::{self, with_reason};
-use crate::forward::context::CallContext;
-use crate::secrets;
 use sojourn_engine::actions::endpoints::read_credential;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_journey::endpoint::{Auth, Definition, Operation, credential};
 use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::secrets;
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::{Code, Status};
@@ -17,8 +17,10 @@ use tonic::{Code, Status};
 const NO_DEFINITION: &str = "{}";
 
 /// An endpoint that is ready to be stored.
-pub(crate) struct Prepared {
+pub struct Prepared {
+    /// The endpoint.
     pub endpoint: v1::Endpoint,
+    /// Warnings about its definition.
     pub warnings: Vec<String>,
 }
 
@@ -58,7 +60,7 @@ async fn parse(text: String) -> Result<Definition, Status> {
 }
 
 /// Fills in what the request leaves to the stored endpoint, and checks the result.
-pub(crate) async fn prepare(
+pub async fn prepare(
     api: &ApiContext,
     call: &CallContext,
     space: &str,
@@ -200,7 +202,7 @@ fn broken_journeys(
 }
 
 /// Describes the operations of an endpoint.
-pub(crate) fn operations(endpoint: &str, definition: &Definition) -> Vec<v1::EndpointOperation> {
+pub fn operations(endpoint: &str, definition: &Definition) -> Vec<v1::EndpointOperation> {
     let describe = |operation: &Operation| v1::EndpointOperation {
         endpoint: endpoint.to_owned(),
         name: operation.name.clone(),

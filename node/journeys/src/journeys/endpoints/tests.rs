@@ -1,6 +1,6 @@
 //! An endpoint as all nodes know it.
 
-use crate::api::journeys::endpoints::add;
+use crate::journeys::endpoints::add;
 use sojourn_proto::v1::{Breaker, EndpointState};
 
 #[test]

@@ -5,8 +5,9 @@ use super::{Event, ForwardQueue, Handed, Item, RETRY_AFTER, submit_here};
 use crate::errors::{self, Moved, NOT_OWNER};
 use crate::forward::connections::Connections;
 use crate::forward::stream;
-use crate::linking::peer;
+use crate::jobs::Job;
 use crate::membership::topology::{Owner, Topology};
+use crate::router::peer;
 use sojourn_cluster::NodeId;
 use sojourn_engine::request::{CustomerKey, Input, Reply, Responder, Undelivered};
 use sojourn_proto::v1;
@@ -86,8 +87,13 @@ impl Forwarder {
         }
     }
 
-    /// Keeps them until the node stops; what waits is answered then.
-    pub async fn run(mut self, stop: CancellationToken) {
+    /// Returns the job that forwards signals. It holds their responders, so it cannot be restarted.
+    pub(crate) fn into_job(self, stop: CancellationToken) -> Job {
+        Job::essential("signal_forwarding", self.run(stop))
+    }
+
+    /// Forwards signals until the node stops, and then answers those that still wait.
+    pub(crate) async fn run(mut self, stop: CancellationToken) {
         let mut version = self.topology.version();
         let mut events = Vec::with_capacity(AT_ONCE);
         let mut replies = Vec::with_capacity(AT_ONCE);

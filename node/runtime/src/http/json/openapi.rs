@@ -1,24 +1,21 @@
 //! Generates the OpenAPI 3.1 document from the protos, their comments and the table of RPCs.
 
-use super::schema::{self, Operation};
+use super::schema::{self, Operation, Operations};
 use crate::access::Rule;
 use crate::limits;
 use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
 const DESCRIPTION: &str = "Every operation is a POST with a JSON body. Times are microseconds since 1970-01-01T00:00:00Z. \
     Integers beyond 2^53 are returned as strings. Streaming methods are available only over gRPC.";
 
-/// The document, as JSON.
-pub static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_string());
-
-fn document() -> Value {
+/// Generates the document.
+pub fn document(operations: &Operations) -> Value {
     let mut schemas = Schemas::default();
     let mut paths = Map::new();
     let mut tags = BTreeMap::new();
-    for operation in schema::operations() {
+    for operation in operations.all() {
         let service = operation.method.parent_service();
         let description = comment(&service.parent_file(), service.path());
         let tag = json!({ "name": service.name(), "description": description });

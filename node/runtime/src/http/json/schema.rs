@@ -3,7 +3,7 @@
 use crate::access::Rule;
 use prost_reflect::{DescriptorPool, FieldDescriptor, MethodDescriptor};
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 /// The message that appears as a plain JSON value. Only responses contain it.
 pub const DYNAMIC_VALUE: &str = "sojourn.v1.Value";
@@ -33,10 +33,38 @@ pub struct Operation {
     pub method: MethodDescriptor,
 }
 
-static OPERATIONS: LazyLock<BTreeMap<String, Operation>> = LazyLock::new(|| {
+/// The operations of the JSON API. They are worked out on first use, because decoding the descriptors takes time and memory.
+pub struct Operations {
+    rules: Vec<(&'static str, Rule)>,
+    by_path: OnceLock<BTreeMap<String, Operation>>,
+}
+
+impl Operations {
+    /// Creates the operations of the RPCs that have these gRPC paths and rules.
+    pub fn new(rules: Vec<(&'static str, Rule)>) -> Operations {
+        let by_path = OnceLock::new();
+        Operations { rules, by_path }
+    }
+
+    /// Every operation, ordered by path.
+    pub fn all(&self) -> impl Iterator<Item = &Operation> {
+        self.by_path().values()
+    }
+
+    /// The operation at an HTTP path.
+    pub fn at(&self, path: &str) -> Option<&Operation> {
+        self.by_path().get(path)
+    }
+
+    fn by_path(&self) -> &BTreeMap<String, Operation> {
+        self.by_path.get_or_init(|| describe(&self.rules))
+    }
+}
+
+fn describe(rules: &[(&'static str, Rule)]) -> BTreeMap<String, Operation> {
     let pool = DescriptorPool::decode(sojourn_proto::DESCRIPTORS);
     let pool = pool.expect("the build script compiled these descriptors");
-    let unary = crate::api::RULES.iter().filter_map(|&(grpc_path, rule)| {
+    let unary = rules.iter().filter_map(|&(grpc_path, rule)| {
         let (service, name) = grpc_path.strip_prefix('/')?.split_once('/')?;
         let service = pool.get_service_by_name(service)?;
         let method = service.methods().find(|method| method.name() == name)?;
@@ -53,16 +81,6 @@ static OPERATIONS: LazyLock<BTreeMap<String, Operation>> = LazyLock::new(|| {
         Some((path, operation))
     });
     unary.collect()
-});
-
-/// Every operation, ordered by path.
-pub fn operations() -> impl Iterator<Item = &'static Operation> {
-    OPERATIONS.values()
-}
-
-/// The operation at an HTTP path.
-pub fn operation(path: &str) -> Option<&'static Operation> {
-    OPERATIONS.get(path)
 }
 
 /// Whether a `bytes` field holds JSON.

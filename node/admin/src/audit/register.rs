@@ -1,0 +1,13 @@
+//! Registers the RPCs that read the audit trail.
+
+use super::{AUDIT_QUERY_BYTES, AuditService};
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, AuditService::from(registry.api.clone()) => audit {
+        List => AuditService::list, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
+        Watch => AuditService::watch, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
+        Export => AuditService::export, Receiver, AuditRead, needs Audit, limit AUDIT_QUERY_BYTES;
+    });
+}

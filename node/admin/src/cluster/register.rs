@@ -1,0 +1,23 @@
+//! Registers the RPCs that operate the cluster.
+
+use super::ClusterService;
+use super::setup::SetupService;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, ClusterService::from(registry.api.clone()) => cluster {
+        WatchTopology => ClusterService::watch_topology, Receiver, AnyIdentity;
+        GetStatus => ClusterService::get_status, Receiver, ClusterRead;
+        Plan => ClusterService::plan, Receiver, ClusterRead;
+        Apply => ClusterService::apply, CatalogOwner, ClusterChange;
+        Control => ClusterService::control, CatalogOwner, ClusterChange;
+        Transfer => ClusterService::transfer, Receiver, ClusterChange;
+        Verify => ClusterService::verify, Receiver, ClusterChange;
+        FinishUpgrade => ClusterService::finish_upgrade, CatalogOwner, ClusterChange, check ClusterService::check_upgrade;
+    });
+    rpcs!(registry, SetupService::from(registry.api.clone()) => setup {
+        Init => SetupService::init, Receiver, ClusterChange, limit SMALL_MESSAGE_BYTES;
+        BeginRestored => SetupService::begin_restored, CatalogOwner, ClusterChange, limit SMALL_MESSAGE_BYTES;
+    });
+}

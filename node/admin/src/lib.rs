@@ -1,0 +1,25 @@
+//! The Sojourn server's people, workspaces, audit trail, privacy, backups and cluster operations.
+//!
+//! Each feature is one folder, whose `register.rs` lists what it adds to a node.
+
+mod access;
+mod audit;
+pub mod backups;
+pub mod cluster;
+pub mod limits;
+pub mod people;
+pub mod privacy;
+mod workspaces;
+
+use sojourn_node_runtime::registry::Registry;
+
+/// Adds this crate's features to a node.
+pub fn register(registry: &mut Registry<'_>) {
+    access::register(registry);
+    audit::register(registry);
+    backups::register(registry);
+    cluster::register(registry);
+    people::register(registry);
+    let privacy = privacy::register(registry);
+    workspaces::register(registry, &privacy);
+}

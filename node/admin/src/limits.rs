@@ -1,0 +1,28 @@
+//! The limits of this crate's features, together with the runtime's.
+
+pub use sojourn_node_runtime::limits::*;
+
+/// Unexpired tokens of one service account.
+pub const ACCOUNT_TOKENS: usize = 100;
+/// Custom profiles in a workspace.
+pub const PROFILES: usize = 100;
+/// Grants, sources or certificate names of one account or token.
+pub const ACCESS_LIST_ITEMS: usize = 64;
+/// Bytes of a description, label or certificate name.
+pub const ACCESS_TEXT_BYTES: usize = 256;
+/// Workspace records in one cluster, including those of deleted workspaces.
+pub const WORKSPACES: usize = 1_000;
+/// Bytes of a workspace's title, of one of its allowed origins, and of each line of its company details.
+pub const WORKSPACE_TEXT_BYTES: usize = 200;
+/// Lines of a company's postal address.
+pub const ADDRESS_LINES: usize = 10;
+/// Allowed origins of one workspace.
+pub const ORIGINS: usize = 100;
+/// The highest value of a quota.
+pub const QUOTA: u64 = 999_999_999_999;
+/// Backups that a node holds data for at the same time; one more ends the one that was idle longest.
+pub const BACKUPS: usize = 4;
+/// Bytes of the id and the place of a backup.
+pub const BACKUP_NAME_BYTES: usize = 8 << 10;
+/// Receipts of erasures in all workspaces. Every node keeps them in memory.
+pub const ERASURES: usize = 100_000;

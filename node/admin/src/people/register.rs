@@ -1,0 +1,40 @@
+//! Registers the RPCs for people and logins, and the job that issues the first administrator's code.
+
+use super::{PeopleService, account, first_administrator, login, members, providers};
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let service = PeopleService {
+        api: registry.api.clone(),
+        logins: Default::default(),
+    };
+    rpcs!(registry, service => people {
+        GetLoginOptions => login::options, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        Login => login::login, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        BeginLogin => providers::begin_login, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        FinishLogin => login::finish, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        GetInvitation => login::get_invitation, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        AcceptInvitation => login::accept_invitation, Receiver, Public, limit SMALL_MESSAGE_BYTES;
+        Logout => account::logout, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
+        CreateLoginCode => account::create_login_code, CatalogOwner, AnyIdentity, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        GetSelf => account::get, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
+        UpdateSelf => account::update, CatalogOwner, AnyIdentity, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        ChangePassword => account::change_password, CatalogOwner, AnyIdentity, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        ListSessions => account::list_sessions, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
+        EndSession => account::end_session, CatalogOwner, AnyIdentity, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        List => members::list, Receiver, MembersRead, limit SMALL_MESSAGE_BYTES;
+        Get => members::get, Receiver, MembersRead, limit SMALL_MESSAGE_BYTES;
+        Invite => members::invite, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        Grant => members::grant, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        Remove => members::remove, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        ResetPassword => members::reset_password, CatalogOwner, MembersWrite, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        PutProvider => providers::put, CatalogOwner, ClusterAccess, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+        ListProviders => providers::list, Receiver, ClusterRead, limit SMALL_MESSAGE_BYTES;
+        DeleteProvider => providers::delete, CatalogOwner, ClusterAccess, needs AccessControl, limit SMALL_MESSAGE_BYTES;
+    });
+    let context = (registry.api.clone(), registry.config.data.dir.clone());
+    let maintain = |(api, dir)| first_administrator::maintain(api, dir);
+    registry.add_job(Job::restartable("first_administrator", &context, maintain));
+}

@@ -1,0 +1,35 @@
+//! Registers the RPCs that export and erase customers, and this node's part in erasures.
+
+use super::service::PrivacyService;
+use super::{Privacy, coordinator, export, peer, purge, request};
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
+
+pub(crate) fn register(registry: &mut Registry<'_>) -> PrivacyService {
+    let service = PrivacyService {
+        api: registry.api.clone(),
+        privacy: Arc::new(Privacy::new(registry)),
+    };
+    rpcs!(registry, service.clone() => privacy {
+        Export => export::export, Receiver, CustomersExport, limit SMALL_MESSAGE_BYTES;
+        Erase => request::erase, CatalogOwner, CustomersErase, needs Erasure, limit SMALL_MESSAGE_BYTES;
+        GetErasure => PrivacyService::get, CatalogOwner, CustomersErase, limit SMALL_MESSAGE_BYTES;
+        ListErasures => PrivacyService::list, CatalogOwner, CustomersErase, limit SMALL_MESSAGE_BYTES;
+        ConfirmErasure => request::confirm, CatalogOwner, CustomersErase, needs Erasure, limit SMALL_MESSAGE_BYTES;
+    });
+    registry.peer_services.add_service(peer::service(&service));
+    let jobs = [
+        Job::restartable("erasure_records", &service, coordinator::remove_records),
+        Job::restartable("erasure_sweeps", &service, coordinator::sweep_shards),
+        Job::restartable("erasure_receipts", &service, coordinator::settle),
+        Job::restartable("erasure_backups", &service, coordinator::record_in_backups),
+        Job::restartable("erasure_memory", &service, purge::clear_memory),
+        Job::restartable("erasure_files", &service, purge::purge_files),
+    ];
+    for job in jobs {
+        registry.add_job(job);
+    }
+    service
+}

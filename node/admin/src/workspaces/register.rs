@@ -1,0 +1,20 @@
+//! Registers the RPCs for workspaces, and the job that erases deleted ones.
+
+use super::{WorkspacesService, upkeep};
+use crate::privacy::service::PrivacyService;
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
+    rpcs!(registry, WorkspacesService::from(registry.api.clone()) => workspaces {
+        List => WorkspacesService::list, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
+        Get => WorkspacesService::get, Receiver, AnyIdentity, limit SMALL_MESSAGE_BYTES;
+        Create => WorkspacesService::create, CatalogOwner, ClusterAccess, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+    });
+    registry.add_job(Job::restartable("workspace_upkeep", privacy, upkeep::run));
+}

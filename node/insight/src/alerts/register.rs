@@ -1,0 +1,27 @@
+//! Registers the RPCs, jobs and metrics of alerts.
+
+use super::service::AlertsService;
+use super::{deliver, metrics, watch};
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let api = registry.api.clone();
+    rpcs!(registry, AlertsService::from(api.clone()) => alerts {
+        List => AlertsService::list, Receiver, ReportsRead, limit SMALL_MESSAGE_BYTES;
+        GetSettings => AlertsService::get_settings, CatalogOwner, ReportsRead, needs Alerts, limit SMALL_MESSAGE_BYTES;
+        PutSettings => AlertsService::put_settings, CatalogOwner, JourneysPublish, needs Alerts;
+        SendTest => AlertsService::send_test, CatalogOwner, JourneysPublish, needs Alerts, limit SMALL_MESSAGE_BYTES;
+        GetShardCounts => AlertsService::get_shard_counts, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+    });
+    let checks = Arc::<metrics::Checks>::default();
+    registry.add_job(Job::restartable(
+        "alert_checks",
+        &(api.clone(), checks.clone()),
+        watch,
+    ));
+    registry.add_job(Job::restartable("alert_notifications", &api, deliver::run));
+    registry.add_metrics(move |scrape| metrics::collect(scrape, &api, &checks));
+}

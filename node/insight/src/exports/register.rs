@@ -1,0 +1,23 @@
+//! Registers the RPCs for exports.
+
+use super::{ExportsService, shard};
+use crate::limits;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let service = ExportsService {
+        api: registry.api.clone(),
+        downloads: Arc::new(Semaphore::new(limits::EXPORT_DOWNLOADS)),
+    };
+    rpcs!(registry, service => exports {
+        Start => ExportsService::start, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        Read => ExportsService::read, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        Download => ExportsService::download, Receiver, ExecutionsRead, needs Audit, limit SMALL_MESSAGE_BYTES;
+        GetShardIndex => shard::index, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        ListShardRows => shard::rows, Receiver, NodesOnly, limit SMALL_MESSAGE_BYTES;
+        ListAdoptions => shard::adoptions, Receiver, NodesOnly;
+    });
+}

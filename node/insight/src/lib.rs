@@ -1,0 +1,26 @@
+//! The Sojourn server's paths, dashboards, experiments, exports and alerts.
+//!
+//! Each feature is one folder, whose `register.rs` lists what it adds to a node.
+
+mod alerts;
+mod dashboards;
+mod event_logs;
+mod experiments;
+mod exports;
+pub mod limits;
+pub mod notify;
+pub mod paths;
+mod views;
+
+use sojourn_node_runtime::registry::Registry;
+
+/// Adds this crate's features to a node.
+pub fn register(registry: &mut Registry<'_>) {
+    alerts::register(registry);
+    event_logs::register(registry);
+    experiments::register(registry);
+    exports::register(registry);
+    let paths = paths::register(registry);
+    views::register(registry);
+    dashboards::register(registry, paths);
+}

@@ -1,0 +1,58 @@
+//! The limits of this crate's features, together with the runtime's.
+
+pub use sojourn_node_runtime::limits::*;
+
+/// The size of a path report, or of all reports in one response.
+pub const REPORT_BYTES: usize = 15 << 20;
+/// Path reports in one request.
+pub const REPORTS_PER_REQUEST: usize = 50;
+/// Path reports that a node computes at once. Each may copy the paths that it selects.
+pub const REPORTS_AT_ONCE: usize = 2;
+/// The memory for cached paths. Datasets in use are kept even if they need more.
+pub const CACHED_PATH_BYTES: usize = 1 << 30;
+/// Cached datasets per node.
+pub const CACHED_DATASETS: usize = 64;
+/// Cached reports per dataset.
+pub const CACHED_REPORTS: usize = 64;
+/// Cached results of path definitions per dataset.
+pub const CACHED_VIEWS: usize = 2;
+/// Variables that different reports may put in one dataset.
+pub const SHARED_VARIABLES: usize = 16;
+/// Rows in a page of an export.
+pub const EXPORT_PAGE_ROWS: u32 = 10_000;
+/// The size at which a page of an export is full. Its last row may exceed it.
+pub const EXPORT_PAGE_BYTES: u32 = 2 << 20;
+/// Journeys or signal types in the filter of an export.
+pub const EXPORT_FILTER_NAMES: usize = 100;
+/// Exports that one node streams as files at the same time.
+pub const EXPORT_DOWNLOADS: usize = 4;
+/// Dashboards in a workspace.
+pub const DASHBOARDS: usize = 50;
+/// Bytes of a dashboard's file.
+pub const DASHBOARD_BYTES: usize = 64 << 10;
+/// Cards on a dashboard.
+pub const DASHBOARD_CARDS: usize = 50;
+/// Bytes of the computed cards of a dashboard.
+pub const DASHBOARD_RESULT_BYTES: usize = 12 << 20;
+/// Recipients of a dashboard's email.
+pub const DASHBOARD_RECIPIENTS: usize = 20;
+/// Steps of a funnel card.
+pub const FUNNEL_CARD_STEPS: usize = 20;
+/// Weeks or months for which a cohort card follows each cohort.
+pub const COHORT_CARD_PERIODS: u32 = 52;
+/// Empty periods that a card adds at either end of a time axis.
+pub const CARD_EMPTY_PERIODS: usize = 400;
+/// Alerts that can fire at once in a workspace. Further ones wait for room.
+pub const ALERTS_FIRING: usize = 200;
+/// Resolved alerts that a workspace keeps.
+pub const ALERTS_RESOLVED: usize = 100;
+/// Alert rules in a workspace.
+pub const ALERT_RULES: usize = 500;
+/// Recipients of a workspace's alerts.
+pub const ALERT_RECIPIENTS: usize = 10;
+/// Bytes of an alert rule's subject, of a recipient, and of a notification's error.
+pub const ALERT_TEXT_BYTES: usize = 500;
+/// Bytes of an uploaded event log.
+pub const EVENT_LOG_BYTES: usize = 15 << 20;
+/// Rows of an uploaded event log.
+pub const EVENT_LOG_ROWS: u64 = 500_000;

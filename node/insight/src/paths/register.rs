@@ -1,0 +1,29 @@
+//! Registers Path Finder's RPCs.
+
+use super::{PathsService, definitions, drafts};
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
+    let service = PathsService {
+        api: registry.api.clone(),
+        cache: Default::default(),
+    };
+    rpcs!(registry, service.clone() => paths {
+        Report => PathsService::report, Receiver, PathsRead;
+        Reports => PathsService::reports, Receiver, PathsRead;
+        Traces => PathsService::traces, Receiver, ExecutionsRead;
+        Draft => PathsService::draft, Receiver, PathsDraft;
+        PublishDefinition => definitions::publish, CatalogOwner, PathsPublish, needs PathDefinitions;
+        ListDefinitions => PathsService::list_definitions, Receiver, PathsRead;
+        GetDefinition => PathsService::get_definition, Receiver, PathsRead;
+        ChangeDefinition => definitions::change, CatalogOwner, PathsPublish, needs PathDefinitions;
+        PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft, needs PathDefinitions;
+        ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
+    });
+    let cache = service.cache.clone();
+    registry
+        .caches
+        .add(move |workspace| cache.forget(workspace));
+    service
+}

@@ -1,0 +1,13 @@
+//! Registers the RPCs for saved views.
+
+use super::ViewsService;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, ViewsService::from(registry.api.clone()) => views {
+        Put => ViewsService::save, CatalogOwner, ReportsWrite, needs SavedViews;
+        List => ViewsService::list, Receiver, ReportsRead;
+        Delete => ViewsService::remove, CatalogOwner, ReportsWrite, needs SavedViews;
+    });
+}

@@ -1,0 +1,16 @@
+//! Registers the RPCs for integrations.
+
+use super::IntegrationsService;
+use crate::hooks::HooksService;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>, hooks: HooksService) {
+    let api = registry.api.clone();
+    rpcs!(registry, IntegrationsService { api, hooks } => integrations {
+        ListPresets => IntegrationsService::list_presets, Receiver, EndpointsRead;
+        List => IntegrationsService::list, Receiver, EndpointsRead;
+        Put => IntegrationsService::put, CatalogOwner, EndpointsWrite, needs Operations;
+        Delete => IntegrationsService::delete, CatalogOwner, EndpointsWrite, needs Operations;
+    });
+}

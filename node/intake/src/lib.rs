@@ -1,0 +1,21 @@
+//! The Sojourn server's ways of receiving signals: gRPC, CloudEvents, hooks and integrations.
+//!
+//! Each feature is one folder, whose `register.rs` lists what it adds to a node.
+
+mod cloud_events;
+pub mod hooks;
+mod integrations;
+pub mod limits;
+mod signal_types;
+pub mod signals;
+
+use sojourn_node_runtime::registry::Registry;
+
+/// Adds this crate's features to a node.
+pub fn register(registry: &mut Registry<'_>) {
+    cloud_events::register(registry);
+    let hooks = hooks::register(registry);
+    integrations::register(registry, hooks);
+    signal_types::register(registry);
+    signals::register(registry);
+}

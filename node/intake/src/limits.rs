@@ -1,0 +1,10 @@
+//! The limits of this crate's features, together with the runtime's.
+
+pub use sojourn_node_runtime::limits::*;
+
+/// Signals of one stream under way.
+pub const STREAM_WINDOW: usize = 1_024;
+/// Bytes of the signals of one stream under way.
+pub const STREAM_BYTES: usize = 4 << 20;
+/// Signals in one response of the live feed.
+pub const FEED_PAGE: u32 = 200;

@@ -1,0 +1,14 @@
+//! Registers the RPCs that accept signals.
+
+use super::SignalsService;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, SignalsService::from(registry.api.clone()) => signals {
+        Send => SignalsService::send, Direct, SignalsSend;
+        SendBatch => SignalsService::send_batch, Direct, SignalsSend;
+        Stream => SignalsService::stream, Direct, SignalsSend;
+        ListUnmatched => SignalsService::list_unmatched, Receiver, SignalsRead;
+    });
+}

@@ -1,0 +1,38 @@
+//! Registers the RPCs for batches, and the jobs that coordinate them.
+
+use super::{BatchesService, change, coordinator, preview, read};
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let service = BatchesService {
+        api: registry.api.clone(),
+        scans: Arc::new(Semaphore::new(1)),
+    };
+    rpcs!(registry, service.clone() => batches {
+        Preview => preview::preview, Receiver, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Start => change::start, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Get => read::get, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        List => read::list, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Pause => change::pause, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Resume => change::resume, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Cancel => change::cancel, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        ListResults => read::results, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
+    });
+    registry
+        .peer_services
+        .add_service(coordinator::service(&service));
+    registry.add_job(Job::restartable(
+        "batch_lists",
+        &service,
+        coordinator::make_lists,
+    ));
+    registry.add_job(Job::restartable(
+        "batch_completion",
+        &service,
+        coordinator::finish,
+    ));
+}

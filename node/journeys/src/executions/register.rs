@@ -1,0 +1,40 @@
+//! Registers the RPCs for executions.
+
+use super::watch::{self, WatchService};
+use super::{ExecutionsService, timeline};
+use crate::limits;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, ExecutionsService::from(registry.api.clone()) => executions {
+        Get => ExecutionsService::get, Receiver, ExecutionsRead;
+        List => ExecutionsService::list, Receiver, ExecutionsRead;
+        Count => ExecutionsService::count, Receiver, ExecutionsRead;
+        CountByWeek => ExecutionsService::count_by_week, Receiver, ExecutionsRead;
+        Timeline => ExecutionsService::timeline, Receiver, ExecutionsRead;
+        Why => ExecutionsService::why, Receiver, ExecutionsRead;
+        Override => ExecutionsService::r#override, Receiver, ExecutionsOverride;
+        Migrate => ExecutionsService::migrate, Receiver, ExecutionsOverride, needs Migration;
+        Hold => ExecutionsService::hold, Receiver, ExecutionsAct;
+        Resume => ExecutionsService::resume, Receiver, ExecutionsAct;
+        Stop => ExecutionsService::stop, Receiver, ExecutionsAct;
+        RetryAction => ExecutionsService::retry_action, Receiver, ExecutionsAct;
+        SkipAction => ExecutionsService::skip_action, Receiver, ExecutionsAct;
+        ClearIncident => ExecutionsService::clear_incident, Receiver, ExecutionsAct;
+        GetReceipt => ExecutionsService::get_receipt, Receiver, SignalsSend;
+    });
+    let watches = WatchService {
+        api: registry.api.clone(),
+        forwarded: Arc::new(Semaphore::new(limits::WATCHES_HANDED)),
+    };
+    rpcs!(registry, watches => executions {
+        Watch => watch::watch, Receiver, ExecutionsRead;
+    });
+    registry.api.router.read_timelines_with(|api, request| {
+        Box::pin(async move { timeline::read(&api, &CallContext::internal(), &request).await })
+    });
+}

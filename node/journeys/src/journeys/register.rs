@@ -1,0 +1,39 @@
+//! Registers the RPCs for journeys, drafts and endpoints.
+
+use super::{JourneysService, drafts, endpoints};
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, JourneysService::from(registry.api.clone()) => journeys {
+        Validate => JourneysService::validate, Receiver, JourneysDraft;
+        Publish => JourneysService::publish, CatalogOwner, JourneysPublish, check JourneysService::can_publish;
+        List => JourneysService::list, Receiver, JourneysRead;
+        Get => JourneysService::get, Receiver, JourneysRead;
+        Activate => JourneysService::activate, CatalogOwner, JourneysPublish;
+        Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish;
+        Delete => JourneysService::delete, CatalogOwner, JourneysPublish, needs JourneyDeletion;
+        Report => JourneysService::report, Receiver, ReportsRead;
+        PutEndpoint => JourneysService::put_endpoint, CatalogOwner, EndpointsWrite, check endpoints::definition::check_level;
+        ListEndpoints => JourneysService::list_endpoints, Receiver, EndpointsRead;
+        DeleteEndpoint => JourneysService::delete_endpoint, CatalogOwner, EndpointsWrite;
+        Try => JourneysService::r#try, Receiver, JourneysDraft;
+        PlanPublish => JourneysService::plan_publish, CatalogOwner, JourneysDraft;
+        PlanMigration => JourneysService::plan_migration, Receiver, ExecutionsRead, needs Migration;
+        Replay => JourneysService::replay, Receiver, ExecutionsRead;
+        PutDraft => drafts::put, CatalogOwner, JourneysDraft, check drafts::check;
+        CopyJourney => JourneysService::copy, CatalogOwner, JourneysDraft, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        GetDraft => JourneysService::get_draft, Receiver, JourneysRead;
+        ListDrafts => JourneysService::list_drafts, Receiver, JourneysRead;
+        DeleteDraft => drafts::delete, CatalogOwner, JourneysDraft, check drafts::check;
+    });
+    let context = (registry.api.clone(), registry.gone_endpoints.clone());
+    registry.add_job(Job::restartable(
+        "gone_endpoints",
+        &context,
+        |(api, gone)| async move {
+            endpoints::disable_gone(api, &mut *gone.lock().await).await;
+        },
+    ));
+}

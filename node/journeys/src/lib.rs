@@ -1,0 +1,28 @@
+//! The Sojourn server's journeys, executions, customers, batches, tasks and workers.
+//!
+//! Each feature is one folder, whose `register.rs` lists what it adds to a node.
+
+mod audiences;
+mod batches;
+pub mod customers;
+pub mod executions;
+pub mod journeys;
+pub mod limits;
+pub mod linking;
+mod migrations;
+mod tasks;
+mod workers;
+
+use sojourn_node_runtime::registry::Registry;
+
+/// Adds this crate's features to a node.
+pub fn register(registry: &mut Registry<'_>) {
+    audiences::register(registry);
+    batches::register(registry);
+    customers::register(registry);
+    executions::register(registry);
+    journeys::register(registry);
+    linking::register(registry);
+    tasks::register(registry);
+    workers::register(registry);
+}

@@ -1,0 +1,36 @@
+//! The limits of this crate's features, together with the runtime's.
+
+pub use sojourn_node_runtime::limits::*;
+
+/// Watches of single shards that other nodes follow here for theirs.
+pub const WATCHES_HANDED: usize = 8_192;
+/// Drafts in a workspace.
+pub const DRAFTS: usize = 1_000;
+/// Bytes of all drafts in all workspaces: every node has them in memory.
+pub const DRAFTS_BYTES: usize = 64 << 20;
+/// Customers of a replay, unless another number is asked for.
+pub const REPLAYED: usize = 1_000;
+/// Customers of a replay at most.
+pub const REPLAYED_MAX: usize = 10_000;
+/// Recorded decisions of one customer that are replayed at most.
+pub const REPLAYED_RECORDS: usize = 10_000;
+/// Customers who end elsewhere that a replay names.
+pub const REPLAY_NAMED: usize = 100;
+/// Bytes of all that the steps of a test file show: an answer may have 4 MiB, the file again included.
+pub const TRIED_BYTES: usize = 2 << 20;
+/// The batches of one workspace that are listing, running or paused.
+pub const UNFINISHED_BATCHES: usize = 10;
+/// The execution IDs that a batch can name.
+pub const BATCH_NAMED_EXECUTIONS: usize = 1_000;
+/// The size of a batch's operation and selection, which the catalog stores.
+pub const BATCH_REQUEST_BYTES: usize = 64 << 10;
+/// A batch's default rate, in executions per second.
+pub const BATCH_RATE: u32 = 1_000;
+/// A batch's highest rate.
+pub const BATCH_RATE_MAX: u32 = 100_000;
+/// Weeks that one request can count.
+pub const WEEKS: u32 = 106;
+/// Bytes of an audience file.
+pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
+/// Bytes of the data that an enrolment adds to every member's signal.
+pub const AUDIENCE_DATA_BYTES: usize = 4 << 10;

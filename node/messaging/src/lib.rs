@@ -1,0 +1,17 @@
+//! The Sojourn server's templates, suppressions and email links.
+//!
+//! Each feature is one folder, whose `register.rs` lists what it adds to a node.
+
+pub mod limits;
+mod links;
+pub mod suppressions;
+mod templates;
+
+use sojourn_node_runtime::registry::Registry;
+
+/// Adds this crate's features to a node.
+pub fn register(registry: &mut Registry<'_>) {
+    links::register(registry);
+    suppressions::register(registry);
+    templates::register(registry);
+}

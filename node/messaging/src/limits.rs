@@ -1,0 +1,8 @@
+//! The limits of this crate's features, together with the runtime's.
+
+pub use sojourn_node_runtime::limits::*;
+
+/// Entries in the suppression lists of all workspaces. Every node keeps them in memory.
+pub const SUPPRESSIONS: usize = 500_000;
+/// Bytes of a suppression file that is uploaded to the server.
+pub const SUPPRESSION_FILE_BYTES: usize = 8 << 20;

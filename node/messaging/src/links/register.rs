@@ -1,0 +1,29 @@
+//! Registers the routes behind the links in emails.
+
+use super::{clicked, opened, preview, unsubscribe};
+use axum::Router;
+use axum::routing::get;
+use sojourn_engine::actions::email::links::PREVIEW_PATH;
+use sojourn_node_runtime::access::Rule;
+use sojourn_node_runtime::cluster_key::keep_cluster_key;
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::{Audience, Registry};
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let api = registry.api.clone();
+    let routes = Router::new()
+        .route("/mail/o/{token}", get(opened))
+        .route("/mail/c/{token}", get(clicked))
+        .route(PREVIEW_PATH, get(preview).post(preview))
+        .route(
+            "/mail/u/{token}",
+            get(unsubscribe::ask).post(unsubscribe::confirm),
+        )
+        .with_state(api.clone());
+    // Each link is signed.
+    let rule = ("/mail/*", Rule::Public);
+    registry.add_routes(Audience::CrossSite, rule, routes);
+    if registry.config.has_email_links() && api.actions.relay.is_some() {
+        registry.add_job(Job::restartable("cluster_key", &api, keep_cluster_key));
+    }
+}

@@ -1,0 +1,19 @@
+//! Registers the RPCs for templates, the inbox and the contact policy.
+
+use super::TemplatesService;
+use sojourn_node_runtime::registry::Registry;
+use sojourn_node_runtime::rpcs;
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    rpcs!(registry, TemplatesService::from(registry.api.clone()) => templates {
+        PutContactPolicy => TemplatesService::save_policy, CatalogOwner, WorkspaceWrite, needs ContactPolicies, check TemplatesService::check_policy;
+        GetContactPolicy => TemplatesService::get_contact_policy, Receiver, JourneysRead;
+        Put => TemplatesService::save, CatalogOwner, JourneysPublish, needs Templates, check TemplatesService::check;
+        List => TemplatesService::list, Receiver, JourneysRead;
+        Delete => TemplatesService::remove, CatalogOwner, JourneysPublish, needs Templates;
+        Preview => TemplatesService::preview, Receiver, JourneysRead;
+        SendTest => TemplatesService::send_test, Receiver, JourneysDraft;
+        ListInbox => TemplatesService::list_inbox, Receiver, ExecutionsRead;
+        GetInboxMessage => TemplatesService::get_inbox_message, Receiver, ExecutionsRead;
+    });
+}

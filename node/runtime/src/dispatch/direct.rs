@@ -1,0 +1,111 @@
+//! Serves signals and workers with their own types, which saves boxing and copying each message.
+
+use super::Responses;
+use super::admit::{authorise, until_lapsed};
+use super::table::{Conditions, HttpResponse, Outcome, Row, Spec};
+use crate::access::Admission;
+use crate::context::ApiContext;
+use crate::forward::context::CallContext;
+use axum::body::Body;
+use sojourn_proto::codec::NamingCodec;
+use sojourn_proto::rpc::{Bidirectional, Rpc, Unary};
+use sojourn_proto::scope::Scoped;
+use std::sync::Arc;
+use tonic::server::Grpc;
+use tonic::{Request, Response, Status, Streaming};
+use tower::service_fn;
+
+type Server<R> = Grpc<NamingCodec<<R as Rpc>::Response, <R as Rpc>::Request>>;
+type Input<R> = <<R as Rpc>::Shape as Transport<R>>::Input;
+type Output<R> = <<R as Rpc>::Shape as Transport<R>>::Output;
+
+/// Decodes requests and encodes responses for one shape of RPC.
+pub trait Transport<R: Rpc> {
+    /// The handler's argument: a message, or a stream of them.
+    type Input: Scoped + Send + 'static;
+    /// The handler's result: a message, or a stream of them.
+    type Output: Send + 'static;
+
+    fn serve(
+        server: Server<R>,
+        request: http::Request<Body>,
+        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        + Send
+        + 'static,
+    ) -> HttpResponse;
+
+    /// Makes a stream of responses end when its caller loses access.
+    fn guard(output: Self::Output, api: &Arc<ApiContext>, admission: Admission) -> Self::Output;
+}
+
+impl<R: Rpc<Request: Scoped>> Transport<R> for Unary {
+    type Input = R::Request;
+    type Output = R::Response;
+
+    fn serve(
+        mut server: Server<R>,
+        request: http::Request<Body>,
+        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        + Send
+        + 'static,
+    ) -> HttpResponse {
+        Box::pin(async move { server.unary(service_fn(handler), request).await })
+    }
+
+    fn guard(response: R::Response, _: &Arc<ApiContext>, _: Admission) -> R::Response {
+        response
+    }
+}
+
+impl<R: Rpc> Transport<R> for Bidirectional {
+    type Input = Streaming<R::Request>;
+    type Output = Responses<R::Response>;
+
+    fn serve(
+        mut server: Server<R>,
+        request: http::Request<Body>,
+        handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
+        + Send
+        + 'static,
+    ) -> HttpResponse {
+        Box::pin(async move { server.streaming(service_fn(handler), request).await })
+    }
+
+    fn guard(responses: Self::Output, api: &Arc<ApiContext>, admission: Admission) -> Self::Output {
+        until_lapsed(responses, api, admission)
+    }
+}
+
+impl Row {
+    /// Creates the row of an RPC whose route is `Direct`.
+    pub fn direct<R, H, F>(conditions: Conditions, handler: H) -> Row
+    where
+        R: Rpc<Shape: Transport<R>>,
+        H: Fn(CallContext, Input<R>) -> F + Clone + Send + Sync + 'static,
+        F: Future<Output = Result<Output<R>, Status>> + Send + 'static,
+    {
+        let spec = Spec::new(R::PATH, Input::<R>::SCOPE, conditions);
+        let serve = move |api: Arc<ApiContext>, request| {
+            let server = Grpc::new(NamingCodec::default()).max_decoding_message_size(spec.limit);
+            let handler = handler.clone();
+            R::Shape::serve(server, request, move |request| {
+                let (api, handler) = (api.clone(), handler.clone());
+                Box::pin(async move {
+                    let call = CallContext::of(&request)?;
+                    let (metadata, extensions, input) = request.into_parts();
+                    let headers = (&metadata, &extensions);
+                    let admission = authorise(&api, &call, &spec, headers, input.workspace())?;
+                    drop((metadata, extensions));
+                    spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
+                    let output = handler(call, input).await?;
+                    Ok(Response::new(match admission {
+                        Some(admission) => R::Shape::guard(output, &api, admission),
+                        None => output,
+                    }))
+                })
+            })
+        };
+        let serve = Arc::new(serve);
+        Row { spec, serve }
+    }
+}

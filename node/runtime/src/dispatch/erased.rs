@@ -1,0 +1,96 @@
+//! Serves every RPC that has a single request message, without knowing its types.
+
+use super::admit::{authorise, until_lapsed, workspace_of};
+use super::table::{Decoded, HttpResponse, Prepared, Reply, Row, Spec};
+use super::{Responses, gated_at_catalog_owner};
+use crate::audit::AuditedCall;
+use crate::context::ApiContext;
+use crate::forward::context::CallContext;
+use crate::forward::erased::{Handling, Outgoing, Response};
+use axum::body::Body;
+use bytes::Bytes;
+use sojourn_proto::codec::RawCodec;
+use std::sync::Arc;
+use tonic::server::Grpc;
+use tonic::{Request, Status};
+
+type Decode = Arc<dyn Fn(Bytes) -> Result<Box<dyn Decoded>, Status> + Send + Sync>;
+
+/// Creates the row of an RPC whose requests `decode` reads.
+pub(super) fn row(spec: Spec, decode: Decode) -> Row {
+    let serve = move |api: Arc<ApiContext>, request: http::Request<Body>| -> HttpResponse {
+        let decode = decode.clone();
+        let handler = tower::service_fn(move |request| {
+            Box::pin(handle(api.clone(), spec, decode.clone(), request))
+        });
+        let mut server = Grpc::new(RawCodec).max_decoding_message_size(spec.limit);
+        // On the wire, a unary response is a stream of one message.
+        Box::pin(async move { server.server_streaming(handler, request).await })
+    };
+    let serve = Arc::new(serve);
+    Row { spec, serve }
+}
+
+async fn handle(
+    api: Arc<ApiContext>,
+    spec: Spec,
+    decode: Decode,
+    request: Request<Bytes>,
+) -> Result<tonic::Response<Responses<Bytes>>, Status> {
+    let call = CallContext::of(&request);
+    let (metadata, extensions, encoded) = request.into_parts();
+    let (mut request, call) = (decode(encoded)?, call?);
+    let headers = (&metadata, &extensions);
+    let admission = authorise(&api, &call, &spec, headers, request.workspace())?;
+    if let (Some(_), Some(actor)) = (&admission, request.actor_mut()) {
+        call.caller.set_actor(&api.catalog.access(), actor);
+    }
+    if let Some(check) = request.check(&call) {
+        check.await?;
+    }
+
+    let workspace = workspace_of(&spec, request.workspace()).unwrap_or_default();
+    let encode = || request.encode().into();
+    let audited = AuditedCall::begin(&api, &call, (spec.path, spec.rule), workspace, &encode);
+    let handled = run(&api, &call, &spec, request.prepare(call));
+    let reply = sojourn_engine::audit::within(audited.operation.clone(), handled).await;
+    let reply = reply.map_err(|status| audited.failed(&api, &call, status))?;
+    if audited.needs_row() {
+        let inspected = match &reply {
+            Reply::Message(encoded) => encoded.to_vec(),
+            Reply::Stream(_) => Vec::new(),
+        };
+        audited.succeeded(&api, inspected).await?;
+    }
+
+    Ok(tonic::Response::new(match (reply, admission) {
+        (Reply::Message(encoded), _) => Box::pin(tokio_stream::once(Ok(encoded))),
+        (Reply::Stream(responses), Some(admission)) => until_lapsed(responses, &api, admission),
+        (Reply::Stream(responses), None) => responses,
+    }))
+}
+
+/// Runs a handler on the node that its row names.
+async fn run(
+    api: &ApiContext,
+    call: &CallContext,
+    spec: &Spec,
+    prepared: Prepared,
+) -> Result<Reply, Status> {
+    match prepared {
+        Prepared::Receiver(handler) => {
+            spec.needs.map_or(Ok(()), |feature| api.require(feature))?;
+            handler.await
+        }
+        Prepared::CatalogOwner { encoded, attempt } => {
+            let (path, encode) = (spec.path, &|| encoded.clone());
+            let here = || -> Handling<'static> {
+                let attempt = attempt();
+                Box::pin(async move { attempt.await.map(Response::Encoded) })
+            };
+            let request = Outgoing { path, encode };
+            let response = gated_at_catalog_owner(api, call, spec.needs, request, &here).await?;
+            response.into_encoded().map(Reply::Message)
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! What every request to a Sojourn node needs: configuration, storage, membership, routing and access control.
+//!
+//! The runtime knows no feature. Features add themselves to a [`registry::Registry`] at start-up, and share an
+//! [`context::ApiContext`].
+
+pub mod access;
+pub mod audit;
+pub mod bootstrap;
+pub mod cluster_key;
+mod coalescing;
+pub mod config;
+pub mod connections;
+pub mod context;
+pub mod dispatch;
+pub mod errors;
+pub mod every_shard;
+pub mod fields;
+pub mod folder;
+pub mod forward;
+mod grpc;
+pub mod health;
+pub mod http;
+pub mod identity;
+pub mod jobs;
+pub mod limits;
+pub mod listeners;
+pub mod live;
+pub mod membership;
+pub mod metrics;
+pub mod node;
+pub mod node_error;
+mod register;
+pub mod registry;
+pub mod router;
+pub mod secrets;
+pub mod service_manager;
+pub mod signal_types;
+pub mod signals;
+pub mod tonic_traits;
+mod watchdogs;
+pub mod workspaces;

@@ -1,0 +1,48 @@
+//! Registers the runtime's own background jobs and peer services.
+
+use crate::jobs::Job;
+use crate::membership::peer_api::PeerApi;
+use crate::membership::{
+    ClusterContext, auto_rebalance, catalog_members, disk, executor, history_check,
+    leader_balancer, level,
+};
+use crate::registry::Registry;
+use crate::{access, audit, health, limits, router, signal_types, watchdogs, workspaces};
+use sojourn_proto::cluster::nodes_server::NodesServer;
+
+/// Adds what a node runs whatever its features are.
+pub fn register(registry: &mut Registry<'_>) {
+    let api = registry.api.clone();
+    let node = &api.membership;
+    let nodes = NodesServer::new(PeerApi {
+        membership: node.clone(),
+    });
+    registry
+        .peer_services
+        .add_service(router::peer::service(&api))
+        .add_service(audit::chains::service(&api))
+        .add_service(nodes.max_decoding_message_size(limits::MESSAGE_BYTES));
+
+    let (cluster, disk_full) = (registry.config.cluster.clone(), api.disk_full.clone());
+    let rebalance = move |node| auto_rebalance::run(node, cluster.clone());
+    let watch_disk = move |node| disk::watch(node, disk_full.clone());
+    let jobs = [
+        Job::restartable("own_status", node, ClusterContext::tell_own_changes),
+        Job::restartable("feature_level", node, level::follow),
+        Job::restartable("credential_usage", &api, access::usage::report),
+        Job::restartable("membership_changes", node, executor::run),
+        Job::restartable("catalog_voters", node, catalog_members::keep_catalog),
+        Job::restartable("quota_usage", node, workspaces::exchange::run),
+        Job::restartable("leader_balance", node, leader_balancer::run),
+        Job::restartable("auto_rebalance", node, rebalance),
+        Job::restartable("signal_types", node, signal_types::sync::run),
+        Job::restartable("clock_jumps", &(), |()| watchdogs::watch_clock()),
+        Job::restartable("disk_space", node, watch_disk),
+        Job::restartable("history_check", node, history_check::run),
+        Job::restartable("health_log", node, health::log_changes),
+        Job::restartable("audit_rows", &api, audit::run),
+    ];
+    for job in jobs {
+        registry.add_job(job);
+    }
+}

@@ -1,0 +1,187 @@
+//! Validates signals and submits them to their customers, for every feature that sends any.
+
+use crate::access::signals::SourceCheck;
+use crate::context::ApiContext;
+use crate::dispatch::Outcome;
+use crate::errors::{self, invalid, item_error, item_of};
+use crate::fields::workspace;
+use crate::forward::context::CallContext;
+use crate::limits;
+use crate::workspaces::admit;
+use prost::Message;
+use sojourn_engine::request::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
+use sojourn_proto::rpc::{Rpc, signals};
+use sojourn_proto::v1;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tonic::Status;
+
+/// Validates a signal, checks that the caller may use its source, and returns its customer.
+///
+/// # Errors
+/// The signal is invalid, or the caller may not send it.
+pub fn prepare(
+    api: &ApiContext,
+    access: &mut SourceCheck,
+    space: &str,
+    signal: Option<v1::Signal>,
+) -> Result<(CustomerKey, Input), Status> {
+    let space = workspace(space)?;
+    let Some(signal) = signal else {
+        return Err(errors::invalid_field("signal", "it is missing"));
+    };
+    access.check(api, space, &signal.source)?;
+    Input::signal(space, signal).map_err(|wrong| invalid(&wrong))
+}
+
+/// Sends a signal on the node's own behalf, and returns whether it has a receipt.
+pub async fn send_own(api: &ApiContext, workspace: &str, signal: v1::Signal) -> bool {
+    let request = v1::SendBatchRequest {
+        workspace: workspace.to_owned(),
+        signals: vec![signal],
+    };
+    let response = send_batch(api, CallContext::internal(), request).await;
+    let result = response
+        .ok()
+        .and_then(|mut sent| sent.results.pop()?.result);
+    matches!(result, Some(v1::item_result::Result::Receipt(_)))
+}
+
+/// Sends signals in order, and returns a result for each. It fails only if they are too many or too large.
+pub fn send_batch(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::SendBatchRequest,
+) -> Outcome<'_, v1::SendBatchResponse> {
+    // Behind the box, this is compiled here, with full optimisation, and not in each crate that awaits it.
+    Box::pin(submit_batch(api, call, request))
+}
+
+async fn submit_batch(
+    api: &ApiContext,
+    call: CallContext,
+    request: v1::SendBatchRequest,
+) -> Result<v1::SendBatchResponse, Status> {
+    let (count, bytes) = (request.signals.len(), request.encoded_len());
+    if count > limits::BATCH_SIGNALS || bytes > limits::BATCH_BYTES {
+        return Err(errors::invalid_field(
+            "signals",
+            format!(
+                "{count} signals of {bytes} bytes: expected at most {} and {}; send several batches, or use the stream",
+                limits::BATCH_SIGNALS,
+                limits::BATCH_BYTES
+            ),
+        ));
+    }
+    let (tx, mut rx) = mpsc::unbounded_channel();
+    let mut results: Vec<Option<v1::ItemResult>> = vec![None; count];
+    let mut access = SourceCheck::new(api, &call, signals::SendBatch::PATH);
+    let mut admitted = None;
+    for (number, signal) in request.signals.into_iter().enumerate() {
+        match prepare(api, &mut access, &request.workspace, Some(signal)) {
+            Ok((customer, input)) => {
+                // a batch may hold more of one customer than may be under way: then its items wait their turn
+                let responder = Responder::stream(number as u64, tx.clone(), None);
+                let whole_batch = || admit(api, &call, &customer.workspace, count);
+                match admitted.get_or_insert_with(whole_batch).clone() {
+                    Ok(()) => submit_in_turn(api, customer, input, responder, &call).await,
+                    Err(reply) => responder.give(reply),
+                }
+            }
+            Err(status) => {
+                api.metrics.invalid();
+                results[number] = Some(refused(&status));
+            }
+        }
+    }
+    drop(tx);
+    let by = call.answer_by();
+    while let Ok(Some((number, reply))) = tokio::time::timeout_at(by, rx.recv()).await {
+        self::count(api, &call, &reply);
+        if let Some(slot) = results.get_mut(number as usize) {
+            *slot = Some(item_of(reply));
+        }
+    }
+    let late = || {
+        item_of(Reply::Unknown(format!(
+            "no response within {:?}",
+            call.within
+        )))
+    };
+    let results = results
+        .into_iter()
+        .map(|r| r.unwrap_or_else(late))
+        .collect();
+    Ok(v1::SendBatchResponse { results })
+}
+
+/// The result of one signal of several that was rejected.
+pub fn refused(status: &Status) -> v1::ItemResult {
+    v1::ItemResult {
+        result: Some(v1::item_result::Result::Error(item_error(status))),
+    }
+}
+
+/// Counts a reply, on the node that received its signal.
+pub fn count(api: &ApiContext, call: &CallContext, reply: &Reply) {
+    if !call.forwarded {
+        api.metrics.answered(reply);
+    }
+}
+
+/// Submits one signal of several. While its customer or shard is overloaded, it waits, so that the signals stay in order. A
+/// forwarded signal does not wait, because other customers' signals are behind it.
+pub async fn submit_in_turn(
+    api: &ApiContext,
+    customer: CustomerKey,
+    input: Input,
+    responder: Responder,
+    call: &CallContext,
+) {
+    let mut submitted = api.submit(customer, Arc::new(input), responder, call);
+    // the first try is mostly the last; only then is it worth to register for what ends
+    while let Err(undelivered) = submitted {
+        let of_turns = matches!(
+            undelivered.reply,
+            Reply::Overloaded {
+                cause: "overloaded_customer"
+                    | "overloaded_shard"
+                    | "overloaded_node"
+                    | "overloaded_hop",
+                ..
+            }
+        );
+        if call.forwarded || !of_turns {
+            return undelivered.responder.give(undelivered.reply);
+        }
+        let all_in_flight: Vec<Arc<InFlight>> = match api.local(undelivered.customer.hash) {
+            Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
+            None => Vec::new(),
+        };
+        // registered before the try, so that nothing that ends in between is missed
+        let mut freed: Vec<_> = all_in_flight.iter().map(|g| Box::pin(g.freed())).collect();
+        freed.push(Box::pin(api.queue.freed()));
+        for waiting in &mut freed {
+            waiting.as_mut().enable();
+        }
+        let Undelivered {
+            customer,
+            input,
+            responder,
+            ..
+        } = undelivered;
+        submitted = api.submit(customer, input, responder, call);
+        let Err(still) = submitted else { return };
+        let any = futures::future::select_all(freed);
+        if tokio::time::timeout_at(call.until, any).await.is_err() {
+            return still.responder.give(still.reply);
+        }
+        let Undelivered {
+            customer,
+            input,
+            responder,
+            ..
+        } = still;
+        submitted = api.submit(customer, input, responder, call);
+    }
+}

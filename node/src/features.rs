@@ -1,0 +1,29 @@
+//! The features of the server.
+
+use sojourn_node_messaging::suppressions::ClusterAuthority;
+use sojourn_node_runtime::node::Features;
+use sojourn_node_runtime::registry::Registry;
+use std::sync::Arc;
+
+/// Adds features to a node.
+pub(crate) type Extend = Box<dyn FnOnce(&mut Registry<'_>)>;
+
+/// All built-in features, followed by those that `extend` adds.
+pub(crate) fn all(extend: Option<Extend>) -> Features {
+    let authority = Arc::new(ClusterAuthority::default());
+    Features {
+        authority: authority.clone(),
+        register: Box::new(move |registry| {
+            authority.connect(&registry.api);
+            sojourn_node_journeys::register(registry);
+            sojourn_node_intake::register(registry);
+            sojourn_node_messaging::register(registry);
+            sojourn_node_insight::register(registry);
+            sojourn_node_admin::register(registry);
+            registry.fallback = axum::routing::get(crate::console::serve);
+            if let Some(extend) = extend {
+                extend(registry);
+            }
+        }),
+    }
+}
