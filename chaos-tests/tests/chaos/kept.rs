@@ -1,6 +1,8 @@
 //! What earlier versions wrote is read: data folders are kept as they were when their node was killed, with a checkpoint
 //! and a log behind it, and a backup of the same. Added to, never edited; [`what_this_version_writes_is_read`] makes another one.
 
+mod level_8;
+
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use flate2::Compression;

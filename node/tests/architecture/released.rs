@@ -11,7 +11,10 @@ use sojourn_node::cli::CommandLine;
 use std::collections::BTreeSet;
 
 /// The commit of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 2] = [("b8c0607", 35), ("57cc7a0", 83)];
+const RELEASES: [(&str, usize); 3] = [("b8c0607", 35), ("57cc7a0", 83), ("586e3ea5", 198)];
+
+#[path = "released/586e3ea5/node.rs"]
+mod node_modules;
 
 fn released(release: &str, file: &str) -> String {
     read(&format!(

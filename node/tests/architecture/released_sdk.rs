@@ -51,3 +51,6 @@ impl<T, F: Future<Output = T> + Send> Sendable<T> for F {}
 
 #[path = "released/57cc7a0/sdk.rs"]
 mod level_7;
+
+#[path = "released/586e3ea5/sdk.rs"]
+mod level_8;

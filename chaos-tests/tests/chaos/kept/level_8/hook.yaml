@@ -1,0 +1,5 @@
+each: body.events
+type: '"shop." + item.type'
+id: item.id
+customer:
+  email: item.email

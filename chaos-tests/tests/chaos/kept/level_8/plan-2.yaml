@@ -1,0 +1,6 @@
+journey: plan
+entry: [{ on: plan.chosen }]
+stages:
+  - stage: step_2
+    transitions: [{ to: done, on: plan.paid }]
+  - { stage: done, end: converted }
