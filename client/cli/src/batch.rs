@@ -4,6 +4,7 @@ mod print;
 
 use crate::execution::filter::FilterArgs;
 use crate::exit::{CliError, Exit};
+use crate::pager::Pager;
 use crate::{ActorArgs, GlobalOpts, Output, args, show};
 use indicatif::{ProgressBar, ProgressStyle};
 use sojourn_proto::v1::batch_operation::{self, Operation};
@@ -303,16 +304,13 @@ async fn results(
     args: &ResultsArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
-    let (outcome, mut token) = (args.outcome.map(OutcomeArg::wire), String::new());
-    let mut printer = print::Results::new();
-    loop {
-        let page = client.batch_results(args.number, outcome, &token).await;
-        let page = page.map_err(CliError::reading)?;
+    let outcome = args.outcome.map(OutcomeArg::wire);
+    let fetch =
+        |token: String| async move { client.batch_results(args.number, outcome, &token).await };
+    let (mut printer, mut pager) = (print::Results::new(), Pager::reading());
+    while let Some(page) = pager.next(fetch).await? {
         printer.add(page.results, output);
-        token = page.next_page_token;
-        if token.is_empty() {
-            printer.finish(output);
-            return Ok(Exit::Done);
-        }
     }
+    printer.finish(output);
+    Ok(Exit::Done)
 }

@@ -3,6 +3,7 @@
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
+use crate::pager::Pager;
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, DEADLINE_MAX, Identifier};
@@ -168,14 +169,10 @@ pub(crate) fn conflict_json(conflict: &v1::IdentityConflict) -> Value {
 }
 
 async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError> {
-    let (mut all, mut token) = (Vec::new(), String::new());
-    loop {
-        let page = client.conflicts(&token).await.map_err(CliError::reading)?;
+    let fetch = |token: String| async move { client.conflicts(&token).await };
+    let (mut all, mut pager) = (Vec::new(), Pager::reading());
+    while let Some(page) = pager.next(fetch).await? {
         all.extend(page.conflicts);
-        token = page.next_page_token;
-        if token.is_empty() {
-            break;
-        }
     }
     all.sort_by_key(|conflict| conflict.at);
     if output.json() {
@@ -208,18 +205,14 @@ async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError>
 }
 
 async fn backfill(client: &Client, apply: bool, output: &mut Output) -> Result<(), CliError> {
-    let client = client.with_deadline(DEADLINE_MAX);
-    let mut total = v1::BackfillResponse::default();
-    loop {
-        let page = client.backfill(apply, &total.next_page_token).await?;
+    let client = &client.with_deadline(DEADLINE_MAX);
+    let fetch = |token: String| async move { client.backfill(apply, &token).await };
+    let (mut total, mut pager) = (v1::BackfillResponse::default(), Pager::writing());
+    while let Some(page) = pager.next(fetch).await? {
         total.customers += page.customers;
         total.identifiers += page.identifiers;
         total.linked += page.linked;
         total.conflicts += page.conflicts;
-        total.next_page_token = page.next_page_token;
-        if total.next_page_token.is_empty() {
-            break;
-        }
     }
     if output.json() {
         output.value(&json!({

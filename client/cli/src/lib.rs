@@ -46,6 +46,7 @@ mod json;
 mod login;
 mod mapping;
 mod output;
+mod pager;
 mod path;
 mod period;
 mod prompt;

@@ -3,6 +3,7 @@
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
+use crate::pager::Pager;
 use serde_json::{Value, json};
 use sojourn_formats::AddressList;
 use sojourn_paths::write::text_cell;
@@ -257,17 +258,17 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
 }
 
 async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let mut request = ListSuppressionsRequest {
-        page_size: BATCH as u32,
-        ..Default::default()
+    let fetch = |page_token| {
+        client.suppressions(ListSuppressionsRequest {
+            page_size: BATCH as u32,
+            page_token,
+            ..Default::default()
+        })
     };
     let mut lines =
         Vec::from_iter((!output.json()).then(|| "address,reason,at,actor,note".to_owned()));
-    loop {
-        let page = client
-            .suppressions(request.clone())
-            .await
-            .map_err(CliError::reading)?;
+    let mut pager = Pager::reading();
+    while let Some(page) = pager.next(fetch).await? {
         lines.extend(page.suppressions.iter().map(|entry| match output.json() {
             true => to_json(entry).to_string(),
             false => {
@@ -285,11 +286,8 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
         if !lines.is_empty() {
             output.data(std::mem::take(&mut lines).join("\n"));
         }
-        if page.next_page_token.is_empty() {
-            return Ok(Exit::Done);
-        }
-        request.page_token = page.next_page_token;
     }
+    Ok(Exit::Done)
 }
 
 /// An entry's reason as it appears in output and in exported files.

@@ -3,6 +3,7 @@
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{GlobalOpts, Output, json, show};
+use crate::pager::Pager;
 use sojourn_sdk::UnmatchedFilter;
 
 /// `sojourn signal unmatched`.
@@ -49,17 +50,18 @@ pub(super) async fn run(
         ("execution", Align::Left),
         ("signal", Align::Left),
     ]);
-    let mut token = String::new();
     let mut shown = 0;
     let mut more = false;
     let mut no_match = Vec::new();
-    'pages: loop {
-        let page = if narrowed {
-            client.unmatched_page(&filter, &token).await
-        } else {
-            client.nothing_at_all_page(&filter, &token).await
-        };
-        let page = page.map_err(CliError::reading)?;
+    let (filter, client) = (&filter, &client);
+    let fetch = |token: String| async move {
+        match narrowed {
+            true => client.unmatched_page(filter, &token).await,
+            false => client.nothing_at_all_page(filter, &token).await,
+        }
+    };
+    let mut pager = Pager::reading();
+    'pages: while let Some(page) = pager.next(fetch).await? {
         no_match.extend(page.no_match);
         for s in page.signals {
             if shown == limit {
@@ -80,12 +82,8 @@ pub(super) async fn run(
                 format!("{} {}", s.source, s.signal_id),
             ]);
         }
-        token = page.next_page_token;
-        if token.is_empty() {
-            break;
-        }
         if shown == limit {
-            more = true;
+            more = pager.has_more();
             break;
         }
     }

@@ -2,6 +2,7 @@
 
 use super::PAGE_ROWS;
 use crate::exit::CliError;
+use crate::pager::Pager;
 use crate::{GlobalOpts, Output};
 use jiff::Timestamp;
 use serde_json::json;
@@ -75,16 +76,17 @@ async fn compare(
     mut hashes: Hashes,
 ) -> Result<Option<String>, CliError> {
     let settled = file.header.exported_at.as_microsecond() - COMMIT_MICROS;
-    let mut request = v1::ListAuditRequest {
-        workspace: file.header.workspace.clone(),
-        filter: Some(file.header.filter()),
-        limit: PAGE_ROWS as u32,
-        page_token: String::new(),
-        oldest_first: true,
+    let fetch = |page_token| {
+        client.audit(v1::ListAuditRequest {
+            workspace: file.header.workspace.clone(),
+            filter: Some(file.header.filter()),
+            limit: PAGE_ROWS as u32,
+            page_token,
+            oldest_first: true,
+        })
     };
-    loop {
-        let page = client.audit(request.clone()).await;
-        let page = page.map_err(CliError::reading)?;
+    let mut pager = Pager::reading();
+    while let Some(page) = pager.next(fetch).await? {
         for row in page.rows {
             let name = row_name(row.shard, row.number);
             let last = file.chains.get(&row.shard).map_or(0, |chain| chain.last);
@@ -99,10 +101,6 @@ async fn compare(
                 }
                 _ => {}
             }
-        }
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
         }
     }
     let now = Timestamp::now().as_microsecond();

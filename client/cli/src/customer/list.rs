@@ -1,6 +1,7 @@
 //! `customer list`: browses and searches customers.
 
 use crate::exit::CliError;
+use crate::pager::Pager;
 use crate::table::{Align, Table};
 use crate::{Output, json};
 use sojourn_sdk::Client;
@@ -24,7 +25,7 @@ pub(super) async fn run(
     args: &ListArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let search = args.search.join(" ");
+    let search = &args.search.join(" ");
     let columns = ["customer", "name", "journeys", "matches"];
     let columns = &columns[..if search.is_empty() { 3 } else { 4 }];
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
@@ -33,11 +34,15 @@ pub(super) async fn run(
     } else {
         args.limit
     };
-    let mut token = String::new();
-    loop {
-        let size = room.min(PAGE) as u32;
-        let page = client.list_customers(&search, size, &token).await;
-        let page = page.map_err(CliError::reading)?;
+    let fetch = |token: String, room: usize| async move {
+        client
+            .list_customers(search, room.min(PAGE) as u32, &token)
+            .await
+    };
+    let mut pager = Pager::reading();
+    while room > 0
+        && let Some(page) = pager.next(|token| fetch(token, room)).await?
+    {
         room = room.saturating_sub(page.customers.len());
         for customer in page.customers {
             if output.json() {
@@ -59,17 +64,13 @@ pub(super) async fn run(
                 Vec::from_iter(matches).join(", "),
             ]);
         }
-        token = page.next_page_token;
-        if token.is_empty() || room == 0 {
-            break;
-        }
     }
     if !table.is_empty() {
         output.data(table);
     } else if !output.json() {
         output.talk("no customers");
     }
-    if !token.is_empty() {
+    if pager.has_more() {
         output.talk("there may be more; --limit 0 shows all");
     }
     Ok(())

@@ -1,6 +1,7 @@
 //! `customer export`, `erase`, `erasure` and `erasures`.
 
 use crate::exit::{CliError, Exit};
+use crate::pager::Pager;
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output, json, show};
 use serde_json::{Value, json};
@@ -79,10 +80,9 @@ pub(super) async fn export(
     args: &ExportArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let mut token = String::new();
-    loop {
-        let page = client.export_customer(&args.customer, &token).await;
-        let page = page.map_err(CliError::reading)?;
+    let fetch = |token: String| async move { client.export_customer(&args.customer, &token).await };
+    let mut pager = Pager::reading();
+    while let Some(page) = pager.next(fetch).await? {
         // Unlike other output, an export that is cut short must not look like a success.
         let stream = output.stream();
         let written = page
@@ -91,11 +91,8 @@ pub(super) async fn export(
             .try_for_each(|line| writeln!(stream, "{line}"));
         let written = written.and_then(|()| stream.flush());
         written.map_err(|error| CliError::no(format!("the export is incomplete: {error}")))?;
-        token = page.next_page_token;
-        if token.is_empty() {
-            return Ok(());
-        }
     }
+    Ok(())
 }
 
 pub(super) async fn erase(
@@ -183,10 +180,13 @@ pub(super) async fn list(
     let mut room = Some(args.limit)
         .filter(|limit| *limit > 0)
         .unwrap_or(usize::MAX);
-    let mut token = String::new();
-    loop {
-        let page = client.erasures(room.min(PAGE) as u32, &token).await;
-        let page = page.map_err(CliError::reading)?;
+    let fetch = |token: String, room: usize| async move {
+        client.erasures(room.min(PAGE) as u32, &token).await
+    };
+    let mut pager = Pager::reading();
+    while room > 0
+        && let Some(page) = pager.next(|token| fetch(token, room)).await?
+    {
         room = room.saturating_sub(page.erasures.len());
         for erasure in page.erasures {
             if output.json() {
@@ -199,17 +199,13 @@ pub(super) async fn list(
             );
             table.row([erasure.id, state, at, erasure.actor, erasure.reason]);
         }
-        token = page.next_page_token;
-        if token.is_empty() || room == 0 {
-            break;
-        }
     }
     if !table.is_empty() {
         output.data(table);
     } else if !output.json() {
         output.talk("no erasures");
     }
-    if !token.is_empty() {
+    if pager.has_more() {
         output.talk("there are more; --limit 0 shows all");
     }
     Ok(())

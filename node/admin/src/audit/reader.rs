@@ -2,10 +2,7 @@
 //!
 //! The cursor has a position for each chain, so a row that commits late is still returned.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures::{StreamExt as _, TryStreamExt as _};
-use prost::Message;
 use sojourn_engine::access::{AccessState, EVERYWHERE};
 use sojourn_engine::audit::{USER, pseudonym_text, query};
 use sojourn_node_runtime::audit::chains;
@@ -13,6 +10,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{PageToken as _, Protobuf};
 use sojourn_proto::cluster::{ReadChainRequest, ReadChainResponse};
 use sojourn_proto::stored::{AuditCursor, AuditPosition, Principal};
 use sojourn_proto::v1::{AuditFilter, AuditRow};
@@ -109,13 +107,12 @@ impl Reader {
 
     /// The cursor as text.
     pub fn token(&self) -> String {
-        URL_SAFE_NO_PAD.encode(self.cursor.encode_to_vec())
+        Protobuf(self.cursor.clone()).encode()
     }
 
     /// Continues from a token, which may be empty.
     pub fn resume(&mut self, field: &str, token: &str) -> Result<(), Status> {
-        let bytes = URL_SAFE_NO_PAD.decode(token).ok();
-        let cursor = bytes.and_then(|b| AuditCursor::decode(b.as_slice()).ok());
+        let cursor = Protobuf::<AuditCursor>::decode(token).map(|token| token.0);
         self.cursor = cursor.ok_or_else(|| {
             errors::invalid_field(field, "expected a token from an earlier response")
         })?;
@@ -269,4 +266,20 @@ fn with_names(access: &AccessState, mut row: AuditRow) -> AuditRow {
         row.object_name = name(id, USER);
     }
     row
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let text = "CgAKAggBChEI__8DEgsI8ratj73zmAMQAg";
+        let token = Protobuf::<AuditCursor>::decode(text).unwrap();
+        assert_eq!(
+            Vec::from_iter(token.0.chains.keys().copied()),
+            [0, 1, CATALOG]
+        );
+        assert_eq!(token.encode(), text);
+    }
 }

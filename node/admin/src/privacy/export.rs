@@ -15,9 +15,10 @@ use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_journeys::linking::{customer_or_empty, is_on};
-use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, Hex, PageToken};
 use sojourn_proto::cluster::{ExportRecord, ExportedPage, erasure_request::Step};
 use sojourn_proto::v1;
 use std::collections::BTreeSet;
@@ -29,11 +30,16 @@ const PAGE_BYTES: usize = 1 << 20;
 /// How many ended executions are read at once.
 const ENDED_AT_ONCE: usize = 16;
 
-fn bad_token() -> Status {
-    errors::invalid_field("page_token", "expected the token of the previous page")
+sojourn_node_runtime::page_token! {
+    /// A hash of the customer's identifiers, the number of the one being exported, and the text of a [`Cursor`].
+    struct Token {
+        links: Hex<16>,
+        number: usize,
+        cursor: String,
+    } joined by "/"
 }
 
-/// Handles `Privacy.Export`. A token is a hash of the customer's identifiers, the number of one, and a [`Cursor`].
+/// Handles `Privacy.Export`.
 pub(crate) async fn export(
     api: &PrivacyService,
     call: CallContext,
@@ -52,38 +58,38 @@ pub(crate) async fn export(
     let links = keys.iter().fold(0_u64, |all, key| {
         all.rotate_left(1) ^ customer_hash(space, key)
     });
-    let links = format!("{links:016x}");
-    let (mut number, mut cursor) = (0, String::new());
-    if !request.page_token.is_empty() {
-        let parts: Vec<&str> = request.page_token.split('/').collect();
-        let [earlier, at, rest] = parts[..] else {
-            return Err(bad_token());
-        };
-        (number, cursor) = (at.parse().map_err(|_| bad_token())?, rest.to_owned());
-        if earlier != links {
+    let links = Hex(links);
+    let (mut number, cursor) = match page_token::read::<Token>(&request.page_token)? {
+        None => (0, String::new()),
+        Some(token) if token.links == links => (token.number, token.cursor),
+        Some(_) => {
             let text =
                 "the customer was merged, unlinked or erased during the export; start it again";
             return Err(with_reason(Code::FailedPrecondition, "refused", text));
         }
-    }
-    let key = Some(identifier_to(keys.get(number).ok_or_else(bad_token)?));
+    };
+    let key = Some(identifier_to(
+        keys.get(number).ok_or_else(page_token::invalid)?,
+    ));
     let step = Step::Export(ExportRecord { key, cursor });
     let page = peer::ask(api, &call, space, step)
         .await?
         .page
         .unwrap_or_default();
     number += usize::from(page.cursor.is_empty());
+    let next = (number < keys.len()).then_some(Token {
+        links,
+        number,
+        cursor: page.cursor,
+    });
     Ok(v1::ExportCustomerResponse {
         lines: page.lines,
-        next_page_token: match number < keys.len() {
-            true => format!("{links}/{number}/{}", page.cursor),
-            false => String::new(),
-        },
+        next_page_token: next.encode(),
     })
 }
 
 /// Where a record's next page starts.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Cursor {
     Start,
     /// At this execution in memory.
@@ -94,8 +100,8 @@ enum Cursor {
     History(u64, u32),
 }
 
-impl Cursor {
-    fn parse(text: &str) -> Option<Cursor> {
+impl PageToken for Cursor {
+    fn decode(text: &str) -> Option<Cursor> {
         Some(match text.split('.').collect::<Vec<_>>()[..] {
             [""] => Cursor::Start,
             ["a", at] => Cursor::Active(at.parse().ok()?),
@@ -105,7 +111,7 @@ impl Cursor {
         })
     }
 
-    fn text(self) -> String {
+    fn encode(&self) -> String {
         match self {
             Cursor::Start => String::new(),
             Cursor::Active(at) => format!("a.{at}"),
@@ -122,7 +128,7 @@ pub(super) async fn page(
     workspace: &str,
     request: &ExportRecord,
 ) -> Result<ExportedPage, Status> {
-    let cursor = Cursor::parse(&request.cursor).ok_or_else(bad_token)?;
+    let cursor = Cursor::decode(&request.cursor).ok_or_else(page_token::invalid)?;
     let key = identifier_from(request.key.clone().unwrap_or_default());
     let (workspace, catalog) = (workspace.to_owned(), api.catalog.state());
     reading(move || {
@@ -145,7 +151,7 @@ pub(super) async fn page(
         }
         Ok(ExportedPage {
             lines: page.lines,
-            cursor: next.map(Cursor::text).unwrap_or_default(),
+            cursor: next.encode(),
         })
     })
     .await
@@ -228,5 +234,25 @@ impl Page<'_> {
                 return Ok(next);
             }
         }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = |cursor: &str| Token {
+            links: Hex(0x77338955e20cc5eb),
+            number: 1,
+            cursor: cursor.to_owned(),
+        };
+        page_token::assert_text(token(""), "77338955e20cc5eb/1/");
+        page_token::assert_text(token("h.70.2"), "77338955e20cc5eb/1/h.70.2");
+        page_token::assert_text(Cursor::Start, "");
+        page_token::assert_text(Cursor::Active(3), "a.3");
+        page_token::assert_text(Cursor::Ended(255, 1), "e.255.1");
+        page_token::assert_text(Cursor::History(70, 2), "h.70.2");
     }
 }

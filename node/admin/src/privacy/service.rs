@@ -7,6 +7,7 @@ use sojourn_engine::erasure::RecordId;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token;
 use sojourn_node_runtime::service;
 use sojourn_proto::cluster::{SearchNode, erasure_request::Step};
 use sojourn_proto::v1;
@@ -90,19 +91,18 @@ impl PrivacyService {
         _: &CallContext,
         request: &v1::ListErasuresRequest,
     ) -> Result<v1::ListErasuresResponse, Status> {
-        let (space, token) = (workspace(&request.workspace)?, &request.page_token);
+        let space = workspace(&request.workspace)?;
         let size = match request.page_size as usize {
             0 => PAGE,
             size => size.min(PAGE_MAX),
         };
         let state = self.api.catalog.state();
-        if !token.is_empty() && receipt::find(&state, space, token).is_err() {
-            let why = "expected the token of the previous page";
-            return Err(errors::invalid_field("page_token", why));
-        }
+        // The token is the ID of the page's first receipt.
+        let exists = |id: &String| receipt::find(&state, space, id).is_ok();
+        let first = page_token::read_if(&request.page_token, exists)?;
         let newest_first = state.erasures.all().rev();
-        let mut rest =
-            newest_first.filter(|e| e.workspace == space && (token.is_empty() || e.id <= *token));
+        let mut rest = newest_first
+            .filter(|e| e.workspace == space && first.as_ref().is_none_or(|id| e.id <= *id));
         let page = rest.by_ref().take(size);
         Ok(v1::ListErasuresResponse {
             erasures: page

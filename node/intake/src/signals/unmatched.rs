@@ -15,9 +15,9 @@ use sojourn_journey::identifier::{ExecutionId, Origin, customer_hash};
 use sojourn_journey::plan::Catalog;
 use sojourn_node_journeys::executions::unreadable;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, stored, v1};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -36,6 +36,16 @@ const SAMPLE_WITHIN: Duration = Duration::from_secs(1);
 const LEAST: usize = 1_024;
 /// Waiting ones looked at under one lock.
 const AT_ONCE: usize = 1_024;
+
+sojourn_node_runtime::page_token! {
+    /// The hash of a filter, and the shard and position before which the next page starts.
+    struct Token {
+        filter: Hex<16>,
+        shard: u16,
+        index: u64,
+        sub: u32,
+    } joined by "."
+}
 
 struct Filter {
     workspace: String,
@@ -80,7 +90,7 @@ pub async fn list(
         ..request.clone()
     };
     let hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
-    let token = token(&request.page_token, hash)?;
+    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == hash)?;
     let filter = &Arc::new(Filter {
         workspace: workspace(&request.workspace)?.to_owned(),
         journey: request.journey,
@@ -102,19 +112,24 @@ pub async fn list(
         answer.no_match.truncate(limits::PAGE);
     }
     let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
-    let (first, mut before) = token.map_or((0, None), |(shard, place)| (shard, Some(place)));
+    let (first, mut before) = token.map_or((0, None), |t| (t.shard, Some((t.index, t.sub))));
     for number in call.shards(first, api.shards.count()) {
-        let from = before.take();
+        let from = before.take().unwrap_or(NEWEST);
+        let at = move |(index, sub): RecordPosition| Token {
+            filter: Hex(hash),
+            shard: number,
+            index,
+            sub,
+        };
         let full = answer.signals.len() >= page;
         if full || (number != first && Instant::now() >= until) {
-            // the shard before gave its last with this page, or the time of the page is over
-            let (index, sub) = from.unwrap_or(NEWEST);
-            answer.next_page_token = format!("{hash:016x}.{number}.{index}.{sub}");
+            // The previous shard filled the page, or the time is up.
+            answer.next_page_token = at(from).encode();
             return Ok(answer);
         }
         let room = page - answer.signals.len();
         let here = |shard: Arc<Shard>, _| async move {
-            let (filter, from) = (filter.clone(), from.unwrap_or(NEWEST));
+            let filter = filter.clone();
             // history may have to be read from disk
             let scanned =
                 tokio::task::spawn_blocking(move || scan(&shard, &filter, from, room, until));
@@ -124,16 +139,13 @@ pub async fn list(
                 .map_err(|e| unreadable(&e))?;
             Ok(v1::ListUnmatchedResponse {
                 signals,
-                next_page_token: stopped.map_or_else(String::new, |(index, sub)| {
-                    format!("{hash:016x}.{number}.{index}.{sub}")
-                }),
+                next_page_token: stopped.map(at).encode(),
                 no_match: Vec::new(),
             })
         };
-        let (index, sub) = from.unwrap_or(NEWEST);
         let part = v1::ListUnmatchedRequest {
             page_size: u32::try_from(room).unwrap_or(u32::MAX),
-            page_token: format!("{hash:016x}.{number}.{index}.{sub}"),
+            page_token: at(from).encode(),
             ..bare.clone()
         };
         let of_shard = &call.of_shard(number);
@@ -180,26 +192,6 @@ async fn samples_of_others(
     });
     let samples = futures::future::join_all(asked).await;
     samples.into_iter().flatten().flatten().collect()
-}
-
-fn token(text: &str, filter: u64) -> Result<Option<(u16, RecordPosition)>, Status> {
-    if text.is_empty() {
-        return Ok(None);
-    }
-    let mine = text.strip_prefix(&format!("{filter:016x}."));
-    let read = |rest: &str| {
-        let mut parts = rest.split('.');
-        let shard = parts.next()?.parse().ok()?;
-        let place = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-        parts.next().is_none().then_some((shard, place))
-    };
-    let token = mine.and_then(read).ok_or_else(|| {
-        errors::invalid_field(
-            "page_token",
-            "it does not match these filters: expected the token of an earlier page of the same request",
-        )
-    })?;
-    Ok(Some(token))
 }
 
 /// The newest signals of the workspace that concerned no execution, newest first. They know no journey and no stage.
@@ -378,4 +370,20 @@ fn show(
         signal_id: from.signal_id,
         source: from.source,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = Token {
+            filter: Hex(0x2d06800538d394c2),
+            shard: 0,
+            index: 10,
+            sub: 0,
+        };
+        page_token::assert_text(token, "2d06800538d394c2.0.10.0");
+    }
 }

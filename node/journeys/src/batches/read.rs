@@ -9,6 +9,7 @@ use sojourn_engine::catalog::batches::has_ended;
 use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::stored::{self, CatalogBatch, batch_request::Step};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -126,13 +127,12 @@ pub(crate) async fn list(
     })
 }
 
-/// Reads a page token, which is a shard and an index into its list.
-fn page_start(token: &str) -> Option<(u16, u64)> {
-    if token.is_empty() {
-        return Some((0, 0));
-    }
-    let (shard, index) = token.split_once('.')?;
-    Some((shard.parse().ok()?, index.parse().ok()?))
+sojourn_node_runtime::page_token! {
+    /// A shard, and an index into its list.
+    struct Token {
+        shard: u16,
+        index: u64,
+    } joined by "."
 }
 
 pub(crate) async fn results(
@@ -142,8 +142,8 @@ pub(crate) async fn results(
 ) -> Result<v1::ListBatchResultsResponse, Status> {
     let (space, number) = (workspace(&request.workspace)?, request.number);
     let size = page_of(request.page_size)?;
-    let (first, mut from) = page_start(&request.page_token)
-        .ok_or_else(|| invalid_field("page_token", "expected the token of an earlier page"))?;
+    let token = page_token::read::<Token>(&request.page_token)?;
+    let (first, mut from) = token.map_or((0, 0), |token| (token.shard, token.index));
     if v1::BatchOutcome::try_from(request.outcome).is_err() {
         let expected = "expected pending, done, skipped, refused or cancelled";
         return Err(invalid_field("outcome", expected));
@@ -176,10 +176,26 @@ pub(crate) async fn results(
         };
         let answer = crate::batches::coordinator::ask(api, &onward, &read).await?;
         response.results.extend(answer.results);
-        if let Some(next) = answer.next {
-            response.next_page_token = format!("{shard}.{next}");
+        if let Some(index) = answer.next {
+            response.next_page_token = Token { shard, index }.encode();
             break;
         }
     }
     Ok(response)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        page_token::assert_text(
+            Token {
+                shard: 12,
+                index: 1_000,
+            },
+            "12.1000",
+        );
+    }
 }

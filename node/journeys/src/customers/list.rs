@@ -16,6 +16,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -32,12 +33,20 @@ const SEARCH_BYTES: usize = 512;
 /// Characters shown of a name or an attribute's value.
 const SHOWN: usize = 80;
 
+sojourn_node_runtime::page_token! {
+    /// The ID of a search, and the hash of the next customer to examine.
+    struct Token {
+        search: Hex<16>,
+        from: Hex<16>,
+    } joined by "."
+}
+
 struct Search {
     workspace: String,
     /// In folded form.
     words: Vec<String>,
     /// Ties a page token to this search.
-    id: String,
+    id: u64,
 }
 
 pub(super) async fn list(
@@ -147,24 +156,18 @@ impl Search {
         Ok(Search {
             workspace: space.to_owned(),
             words: text.split_whitespace().map(str::to_owned).collect(),
-            id: format!("{id:016x}"),
+            id,
         })
     }
 
     fn token(&self, hash: u64) -> String {
-        format!("{}.{hash:016x}", self.id)
+        let (search, from) = (Hex(self.id), Hex(hash));
+        Token { search, from }.encode()
     }
 
     fn position(&self, token: &str) -> Result<u64, Status> {
-        if token.is_empty() {
-            return Ok(0);
-        }
-        let own = token.split_once('.').filter(|(id, _)| *id == self.id);
-        own.and_then(|(_, hash)| u64::from_str_radix(hash, 16).ok())
-            .ok_or_else(|| {
-                let expected = "expected the token of an earlier page of the same search";
-                errors::invalid_field("page_token", expected)
-            })
+        let token = page_token::read_if(token, |t: &Token| t.search.0 == self.id)?;
+        Ok(token.map_or(0, |token| token.from.0))
     }
 
     /// If every word occurs in the customer's record, the attributes that contain one.
@@ -231,5 +234,23 @@ fn shorten(text: &str) -> String {
     match text.char_indices().nth(SHOWN) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let request = v1::ListCustomersRequest {
+            workspace: "default".into(),
+            ..Default::default()
+        };
+        let search = Search::new(&request).unwrap();
+        let text = "4fb1b99e534a7b1d.51becc81d6e0209f";
+        assert_eq!(search.token(0x51becc81d6e0209f), text);
+        assert_eq!(search.position(text).ok(), Some(0x51becc81d6e0209f));
+        assert_eq!(search.token(0), "4fb1b99e534a7b1d.0000000000000000");
     }
 }

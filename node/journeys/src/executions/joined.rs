@@ -4,7 +4,7 @@
 //! record.
 
 use super::ExecutionsService;
-use super::timeline::{Asked, foreign_token, read};
+use super::timeline::{Asked, read};
 use crate::limits;
 use crate::linking::customer_or_empty;
 use prost::Message;
@@ -14,9 +14,26 @@ use sojourn_journey::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::identifier;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, Hex, List, PageToken as _};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, VecDeque};
 use tonic::{Code, Status};
+
+sojourn_node_runtime::page_token! {
+    /// The position in each record, and the hash of the request that they belong to.
+    struct Token {
+        filter: Hex<16>,
+        records: List<RecordToken, '~'>,
+    } joined by "~"
+}
+
+sojourn_node_runtime::page_token! {
+    /// A record's hash, and the token of its own timeline.
+    struct RecordToken {
+        hash: Hex<1>,
+        token: String,
+    } joined by "-"
+}
 
 /// The unread part of one record's page.
 struct Source {
@@ -34,7 +51,9 @@ pub(super) async fn timeline(
     asked: &Asked,
 ) -> Result<v1::TimelineResponse, Status> {
     let (api, workspace) = (&*service.api, &asked.target.workspace);
-    let mut tokens = parse(&request.page_token, asked.filter).ok_or_else(foreign_token)?;
+    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter)?;
+    let positions = token.into_iter().flat_map(|token| token.records.0);
+    let mut tokens: BTreeMap<u64, String> = positions.map(|at| (at.hash.0, at.token)).collect();
     let (id, records) = records(service, call, request, asked).await?;
     let page_of = |record: &Identifier| {
         let hash = customer_hash(workspace, record);
@@ -72,17 +91,18 @@ pub(super) async fn timeline(
         });
     }
     let entries = merge(&mut sources, &mut tokens, asked.page, request.newest_first);
-    let mut next_page_token = String::new();
-    if sources.iter().any(|s| s.has_more || !s.entries.is_empty()) {
-        let positions = tokens
-            .iter()
-            .map(|(hash, token)| format!("~{hash:x}-{token}"));
-        next_page_token = format!("{:016x}", asked.filter);
-        next_page_token.extend(positions);
-    }
+    let has_more = sources.iter().any(|s| s.has_more || !s.entries.is_empty());
+    let positions = tokens.into_iter().map(|(hash, token)| RecordToken {
+        hash: Hex(hash),
+        token,
+    });
+    let next = has_more.then(|| Token {
+        filter: Hex(asked.filter),
+        records: List(positions.collect()),
+    });
     Ok(v1::TimelineResponse {
         entries,
-        next_page_token,
+        next_page_token: next.encode(),
         position,
         entry_tokens: Vec::new(),
     })
@@ -163,18 +183,6 @@ fn merge(
     entries
 }
 
-fn parse(token: &str, filter: u64) -> Option<BTreeMap<u64, String>> {
-    if token.is_empty() {
-        return Some(BTreeMap::new());
-    }
-    let positions = token.strip_prefix(&format!("{filter:016x}~"))?.split('~');
-    let positions = positions.map(|position| {
-        let (hash, token) = position.split_once('-')?;
-        Some((u64::from_str_radix(hash, 16).ok()?, token.to_owned()))
-    });
-    positions.collect()
-}
-
 /// Reads the entries of several records, oldest first. It stops reading a record once it has more than `limit` entries.
 pub(crate) async fn all_entries(
     api: &ApiContext,
@@ -205,4 +213,27 @@ pub(crate) async fn all_entries(
     }
     all.sort_by_key(|entry| entry.at);
     Ok(all)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let record = |hash, token: &str| RecordToken {
+            hash: Hex(hash),
+            token: token.to_owned(),
+        };
+        let token = Token {
+            filter: Hex(0xa77209e86912db15),
+            records: List(vec![
+                record(0xcf66a249a3d635ca, "5e3b8fc350543710.12.0"),
+                record(0xdc2a958e20ed7810, "43364a0280cf4f99.7.0"),
+            ]),
+        };
+        let text = "a77209e86912db15~cf66a249a3d635ca-5e3b8fc350543710.12.0~dc2a958e20ed7810-43364a0280cf4f99.7.0";
+        page_token::assert_text(token, text);
+        page_token::assert_text(record(0xab, "x"), "ab-x");
+    }
 }

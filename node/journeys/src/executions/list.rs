@@ -4,7 +4,6 @@ use super::filter::Filter;
 use super::ordered::{Order, ordered};
 use super::unreadable;
 use crate::limits;
-use base64::Engine;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
@@ -16,6 +15,7 @@ use sojourn_journey::plan::Catalog;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::collections::HashSet;
 use std::ops::Bound;
@@ -37,45 +37,13 @@ fn place(hash: u64, e: &Execution) -> ListPosition {
     (hash, slot_hash(&e.journey, e.instance.as_deref()), e.run)
 }
 
-/// Where a page ended: shard, place within it, and the hash of the filter that it belongs to.
-struct Token {
-    shard: u16,
-    after: ListPosition,
-    filter: u64,
-}
-
-const TOKEN_FORMAT: u8 = 1;
-
-impl Token {
-    fn write(&self) -> String {
-        let mut bytes = Vec::with_capacity(31);
-        bytes.push(TOKEN_FORMAT);
-        bytes.extend_from_slice(&self.shard.to_be_bytes());
-        bytes.extend_from_slice(&self.after.0.to_be_bytes());
-        bytes.extend_from_slice(&self.after.1.to_be_bytes());
-        bytes.extend_from_slice(&self.after.2.to_be_bytes());
-        bytes.extend_from_slice(&self.filter.to_be_bytes());
-        base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
-    }
-
-    fn read(text: &str) -> Option<Token> {
-        let bytes = base64::engine::general_purpose::URL_SAFE_NO_PAD
-            .decode(text)
-            .ok()?;
-        let bytes = <[u8; 31]>::try_from(bytes).ok()?;
-        if bytes[0] != TOKEN_FORMAT {
-            return None;
-        }
-        Some(Token {
-            shard: u16::from_be_bytes(bytes[1..3].try_into().ok()?),
-            after: (
-                u64::from_be_bytes(bytes[3..11].try_into().ok()?),
-                u64::from_be_bytes(bytes[11..19].try_into().ok()?),
-                u32::from_be_bytes(bytes[19..23].try_into().ok()?),
-            ),
-            filter: u64::from_be_bytes(bytes[23..31].try_into().ok()?),
-        })
-    }
+sojourn_node_runtime::page_token! {
+    /// Where a page ended, and the hash of the filter that it belongs to.
+    struct Token {
+        shard: u16,
+        after: ListPosition,
+        filter: u64,
+    } packed after 1
 }
 
 /// How many a page may have.
@@ -124,12 +92,7 @@ pub async fn list(
             "it needs an order: started, entered, ended or due",
         ));
     }
-    let token = if request.page_token.is_empty() {
-        None
-    } else {
-        let token = Token::read(&request.page_token).filter(|t| t.filter == filter_hash);
-        Some(token.ok_or_else(another_list)?)
-    };
+    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let (first, mut after) = token.map_or((0, None), |t| (t.shard, Some(t.after)));
     let until = Instant::now() + PAGE_TIME.min(call.left() / 2);
     let (mut executions, mut bytes) = (Vec::new(), 0);
@@ -144,7 +107,7 @@ pub async fn list(
             // its time is over: this shard comes with the next page
             return Ok(v1::ListExecutionsResponse {
                 executions,
-                next_page_token: at(ListPosition::default()).write(),
+                next_page_token: at(ListPosition::default()).encode(),
                 ..Default::default()
             });
         }
@@ -160,13 +123,13 @@ pub async fn list(
             let token = scanned.stopped.map(at);
             Ok(v1::ListExecutionsResponse {
                 executions: scanned.found,
-                next_page_token: token.map_or_else(String::new, |t| t.write()),
+                next_page_token: token.encode(),
                 ..Default::default()
             })
         };
         let part = v1::ListExecutionsRequest {
             page_size: u32::try_from(room).unwrap_or(u32::MAX),
-            page_token: from.map_or_else(String::new, |from| at(from).write()),
+            page_token: from.map(at).encode(),
             ..bare.clone()
         };
         let call = &call.of_shard(number);
@@ -179,7 +142,7 @@ pub async fn list(
             // looked at again for the next page
             return Ok(v1::ListExecutionsResponse {
                 executions,
-                next_page_token: at(from.unwrap_or_default()).write(),
+                next_page_token: at(from.unwrap_or_default()).encode(),
                 ..Default::default()
             });
         }
@@ -196,14 +159,6 @@ pub async fn list(
         executions,
         ..Default::default()
     })
-}
-
-/// The token of another request.
-pub(crate) fn another_list() -> Status {
-    errors::invalid_field(
-        "page_token",
-        "it does not match these filters: expected the token of an earlier page of the same request",
-    )
 }
 
 /// What these take in an answer, about.
@@ -339,4 +294,19 @@ fn unindexed(
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = Token {
+            shard: 0,
+            after: (0x18cb2f0c2652d0e7, 0xb144f38d50193951, 1),
+            filter: 0x2d06800538d394c2,
+        };
+        page_token::assert_text(token, "AQAAGMsvDCZS0OexRPONUBk5UQAAAAEtBoAFONOUwg");
+    }
 }

@@ -2,10 +2,9 @@
 //! all executions.
 
 use super::filter::{Filter, deadline};
-use super::list::{ListPosition, another_list, walk};
+use super::list::{ListPosition, walk};
 use super::{reading, unreadable};
 use crate::limits;
-use base64::Engine;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
@@ -16,6 +15,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,52 +61,14 @@ impl Order {
     }
 }
 
-/// Where an ordered page ended, and the hash of the request that it belongs to.
-struct OrderedToken {
-    after: Rank,
-    filter: u64,
-}
-
-const ORDERED_FORMAT: u8 = 2;
-
-impl OrderedToken {
-    fn write(&self) -> String {
-        let Rank {
-            without,
-            time,
-            place,
-        } = self.after;
-        let mut bytes = vec![ORDERED_FORMAT, u8::from(without)];
-        bytes.extend_from_slice(&time.to_be_bytes());
-        bytes.extend_from_slice(&place.0.to_be_bytes());
-        bytes.extend_from_slice(&place.1.to_be_bytes());
-        bytes.extend_from_slice(&place.2.to_be_bytes());
-        bytes.extend_from_slice(&self.filter.to_be_bytes());
-        base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(bytes)
-    }
-
-    fn read(text: &str) -> Option<OrderedToken> {
-        let bytes = base64::engine::general_purpose::URL_SAFE_NO_PAD
-            .decode(text)
-            .ok()?;
-        let bytes = <[u8; 38]>::try_from(bytes).ok()?;
-        if bytes[0] != ORDERED_FORMAT {
-            return None;
-        }
-        let place = (
-            u64::from_be_bytes(bytes[10..18].try_into().ok()?),
-            u64::from_be_bytes(bytes[18..26].try_into().ok()?),
-            u32::from_be_bytes(bytes[26..30].try_into().ok()?),
-        );
-        Some(OrderedToken {
-            after: Rank {
-                without: bytes[1] != 0,
-                time: i64::from_be_bytes(bytes[2..10].try_into().ok()?),
-                place,
-            },
-            filter: u64::from_be_bytes(bytes[30..38].try_into().ok()?),
-        })
-    }
+sojourn_node_runtime::page_token! {
+    /// The [`Rank`] at which an ordered page ended, and the hash of the request that it belongs to.
+    struct Token {
+        without: bool,
+        time: i64,
+        place: ListPosition,
+        filter: u64,
+    } packed after 2
 }
 
 /// One page: the first of each shard, merged. Each looks at everything that the filter concerns.
@@ -121,12 +83,12 @@ pub(crate) async fn ordered(
     order: Order,
     (page, filter_hash): (usize, u64),
 ) -> Result<v1::ListExecutionsResponse, Status> {
-    let after = if request.page_token.is_empty() {
-        None
-    } else {
-        let token = OrderedToken::read(&request.page_token).filter(|t| t.filter == filter_hash);
-        Some(token.ok_or_else(another_list)?.after)
-    };
+    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
+    let after = token.map(|token| Rank {
+        without: token.without,
+        time: token.time,
+        place: token.place,
+    });
     let here = |shard: Arc<Shard>, until| {
         let filter = filter.clone();
         reading(move || {
@@ -157,12 +119,14 @@ pub(crate) async fn ordered(
     let more = shown < all.len() || shown == page;
     all.truncate(shown);
     let last = all.last().filter(|_| more);
-    let token = last.map(|(rank, _)| OrderedToken {
-        after: *rank,
+    let token = last.map(|(rank, _)| Token {
+        without: rank.without,
+        time: rank.time,
+        place: rank.place,
         filter: filter_hash,
     });
     Ok(v1::ListExecutionsResponse {
-        next_page_token: token.map_or_else(String::new, |t| t.write()),
+        next_page_token: token.encode(),
         executions: all.into_iter().map(|(_, e)| e).collect(),
         missing_shards,
     })
@@ -229,4 +193,20 @@ fn first(
         ));
     }
     Ok(first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = Token {
+            without: false,
+            time: -1_796_119_200_000_001,
+            place: (0x18cb2f0c2652d0e7, 0xb144f38d50193951, 1),
+            filter: 0x16a994717a1c13d2,
+        };
+        page_token::assert_text(token, "AgD_-Z5waRwX_xjLLwwmUtDnsUTzjVAZOVEAAAABFqmUcXocE9I");
+    }
 }

@@ -17,10 +17,20 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::identifier;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, stored, v1};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use tonic::{Code, Status};
+
+sojourn_node_runtime::page_token! {
+    /// The last entry of a page, and the hash of the request that it belongs to.
+    struct Token {
+        filter: Hex<16>,
+        index: u64,
+        sub: u32,
+    } joined by "."
+}
 
 /// What is asked for, checked.
 pub(crate) struct Asked {
@@ -101,7 +111,8 @@ pub(crate) async fn read(
     request: &v1::TimelineRequest,
 ) -> Result<v1::TimelineResponse, Status> {
     let asked = Arc::new(Asked::of(request)?);
-    let after = token(&request.page_token, asked.filter)?;
+    let token = page_token::read_if(&request.page_token, |t: &Token| t.filter.0 == asked.filter)?;
+    let after = token.map(|token| (token.index, token.sub));
     let hash = asked.record.as_ref().map_or(asked.target.hash, |r| r.hash);
     let here = |shard, seen: ReadFreshness| {
         let asked = asked.clone();
@@ -211,8 +222,10 @@ fn timeline(
     if asked.newest_first {
         shown.make_contiguous().reverse();
     }
-    let token =
-        |((index, sub), ..): &((u64, u32), usize, Decision)| format!("{filter:016x}.{index}.{sub}");
+    let token = |&((index, sub), ..): &((u64, u32), usize, Decision)| {
+        let filter = Hex(filter);
+        Token { filter, index, sub }.encode()
+    };
     let shard = found.shard.number;
     let entries = shown.iter().map(|((index, _), _, decision)| {
         entry(decision, shard, *index, |part| is_wanted(decision, part))
@@ -275,25 +288,6 @@ fn is_of(
     }
 }
 
-fn token(text: &str, filter: u64) -> Result<Option<(u64, u32)>, Status> {
-    if text.is_empty() {
-        return Ok(None);
-    }
-    let mine = text.strip_prefix(&format!("{filter:016x}."));
-    mine.and_then(|place| place.split_once('.'))
-        .and_then(|(index, sub)| Some((index.parse().ok()?, sub.parse().ok()?)))
-        .map(Some)
-        .ok_or_else(foreign_token)
-}
-
-/// The error for a page token of another request.
-pub(super) fn foreign_token() -> Status {
-    errors::invalid_field(
-        "page_token",
-        "it does not belong to this timeline: expected the token of an earlier page of the same request",
-    )
-}
-
 /// A decision as a timeline shows it.
 pub fn entry(
     decision: &Decision,
@@ -348,4 +342,19 @@ fn cause(cause: &stored::cause::Cause) -> v1::timeline_entry::Cause {
         From::Leave(_) => To::Other("leave".into()),
     };
     v1::timeline_entry::Cause { cause: Some(to) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = Token {
+            filter: Hex(0xa77209e86912db15),
+            index: 5,
+            sub: 0,
+        };
+        page_token::assert_text(token, "a77209e86912db15.5.0");
+    }
 }

@@ -10,9 +10,9 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{LinkCause, Settings};
 use sojourn_journey::signal::Identifier;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -24,31 +24,19 @@ const PAGE_TIME: Duration = Duration::from_secs(1);
 /// The most matching customers in one page.
 const PAGE_CUSTOMERS: usize = 128;
 
-/// The position at which a page starts.
-#[derive(Clone, Copy, Default)]
-struct Cursor {
-    shard: u16,
-    after: Option<u64>,
+sojourn_node_runtime::page_token! {
+    /// The position at which a page starts.
+    #[derive(Clone, Copy, Default)]
+    struct Cursor {
+        shard: u16,
+        after: Option<Hex<1>>,
+    } joined by "."
 }
 
 impl Cursor {
     fn parse(api: &ApiContext, token: &str) -> Result<Cursor, Status> {
-        if token.is_empty() {
-            return Ok(Cursor::default());
-        }
-        let parsed = token.split_once('.').and_then(|(shard, after)| {
-            let shard = shard
-                .parse::<u16>()
-                .ok()
-                .filter(|n| *n < api.shards.count())?;
-            let after = match after {
-                "" => None,
-                hash => Some(u64::from_str_radix(hash, 16).ok()?),
-            };
-            Some(Cursor { shard, after })
-        });
-        let why = "expected the token of the previous page";
-        parsed.ok_or_else(|| errors::invalid_field("page_token", why))
+        let cursor = page_token::read_if(token, |c: &Cursor| c.shard < api.shards.count())?;
+        Ok(cursor.unwrap_or_default())
     }
 
     /// Reads the page's matching customers. Also returns the token of the next page.
@@ -63,7 +51,8 @@ impl Cursor {
         reading(move || {
             let (mut found, until) = (Vec::new(), Instant::now() + PAGE_TIME);
             let is_late = || Instant::now() >= until;
-            let stopped = each_customer(&*shard, &workspace, self.after, is_late, |_, customer| {
+            let after = self.after.map(|hash| hash.0);
+            let stopped = each_customer(&*shard, &workspace, after, is_late, |_, customer| {
                 if matches(customer) {
                     found.push(customer.clone());
                 }
@@ -72,12 +61,12 @@ impl Cursor {
                     _ => ControlFlow::Break(()),
                 }
             });
-            let token = match stopped.map_err(|e| unreadable(&e))? {
-                Some(hash) => format!("{}.{hash:x}", self.shard),
-                None if self.shard + 1 < shards => format!("{}.", self.shard + 1),
-                None => String::new(),
+            let next = match stopped.map_err(|e| unreadable(&e))? {
+                Some(hash) => Some((self.shard, Some(Hex(hash)))),
+                None => (self.shard + 1 < shards).then_some((self.shard + 1, None)),
             };
-            Ok((found, token))
+            let next = next.map(|(shard, after)| Cursor { shard, after });
+            Ok((found, next.encode()))
         })
         .await
     }
@@ -175,5 +164,17 @@ async fn link_all(
             conflicts += 1;
         }
         tried.push(next);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let cursor = |shard, after| Cursor { shard, after };
+        page_token::assert_text(cursor(1, None), "1.");
+        page_token::assert_text(cursor(12, Some(Hex(0xabc))), "12.abc");
     }
 }

@@ -9,6 +9,7 @@ use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::stored::SuppressionChange;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::{self, Suppression, SuppressionReason};
@@ -157,11 +158,9 @@ pub(super) async fn list(
         "" => None,
         address => Some(listed_form(address).map_err(|why| errors::invalid_field("address", why))?),
     };
-    let from = match request.page_token.as_str() {
-        "" => (address.clone().unwrap_or_default(), 0),
-        token => page_start(token).ok_or_else(|| {
-            errors::invalid_field("page_token", "expected the token of an earlier page")
-        })?,
+    let from = match page_token::read::<Token>(&request.page_token)? {
+        Some(token) => (token.address, token.reason),
+        None => (address.clone().unwrap_or_default(), 0),
     };
     let confirmed = api.catalog.group().read_index(call.until).await;
     confirmed.map_err(|error| {
@@ -186,13 +185,11 @@ pub(super) async fn list(
             .filter(|entry| entry.reason >= from.1)
             .collect::<Vec<_>>();
         entries.sort_by_key(|entry| entry.reason);
-        let next = entries
-            .get(size)
-            .map(|next| format!("{}:{address}", next.reason));
+        let next = entries.get(size).map(Token::at);
         entries.truncate(size);
         return Ok(v1::ListSuppressionsResponse {
             suppressions: entries,
-            next_page_token: next.unwrap_or_default(),
+            next_page_token: next.encode(),
             total: list.count(space) as u64,
         });
     }
@@ -201,15 +198,39 @@ pub(super) async fn list(
         .filter(|entry| has_reason(entry, request.reason) && entry.address.contains(&search));
     Ok(v1::ListSuppressionsResponse {
         suppressions: entries.by_ref().take(size).cloned().collect(),
-        next_page_token: entries
-            .next()
-            .map(|next| format!("{}:{}", next.reason, next.address))
-            .unwrap_or_default(),
+        next_page_token: entries.next().map(Token::at).encode(),
         total: state.suppressions.count(space) as u64,
     })
 }
 
-fn page_start(token: &str) -> Option<EntryKey> {
-    let (reason, address) = token.split_once(':')?;
-    Some((address.to_owned(), reason.parse().ok()?))
+sojourn_node_runtime::page_token! {
+    /// The first entry of the next page.
+    struct Token {
+        reason: i32,
+        address: String,
+    } joined by ":"
+}
+
+impl Token {
+    fn at(entry: &Suppression) -> Token {
+        Token {
+            reason: entry.reason,
+            address: entry.address.clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_tokens_keep_their_released_text() {
+        let token = |reason, address: &str| Token {
+            reason,
+            address: address.to_owned(),
+        };
+        page_token::assert_text(token(4, "b@example.org"), "4:b@example.org");
+        page_token::assert_text(token(1, "a:b@example.org"), "1:a:b@example.org");
+    }
 }
