@@ -90,7 +90,7 @@ fn command_lines_that_are_not() {
         ),
         (
             "signal send a.b --customer a=b --time yesterday",
-            "error: invalid value 'yesterday' for '--time <TIME>': \"yesterday\" is not a valid time, expected one such as 2026-11-21T10:00:00Z",
+            "error: invalid value 'yesterday' for '--time <TIME>': \"yesterday\" is not a valid time; expected a date (2026-11-21), a time with or without an offset (2026-11-21T10:00:00Z, 2026-11-21T10:00), an age (7d, 12h) or now",
         ),
         (
             "journey list --deadline soon",

@@ -108,6 +108,68 @@ async fn every_format_keeps_identifiers_and_data_as_they_are() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_command_accepts_every_form_of_time() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, SHOP).await?;
+    let file = format!("{}/shop.yaml", server.scratch().display());
+    std::fs::write(&file, SHOP)?;
+    let opened = "signal send shop.opened --customer";
+    ends(&cli, 0, &format!("{opened} id=ann --time 2026-03-01T09:00")).await?;
+    ends(&cli, 0, &format!("{opened} id=bo --time 1h")).await?;
+
+    let replay = format!("journey replay {file}");
+    for (time, customers) in [
+        ("2026-03-01", 2),
+        ("2026-03-01T09:00", 2),
+        ("2026-03-01T10:00", 1),
+        ("2026-03-01T10:00:00+02:00", 2),
+        ("7d", 1),
+    ] {
+        let rows = lines(
+            &cli,
+            &format!("export executions --since {time}"),
+            "customer",
+        )
+        .await?;
+        ensure!(rows.len() == customers, "export {time}: {rows:?}");
+        for command in [replay.as_str(), "path customers"] {
+            let line = format!("{command} --since {time}");
+            let found = cli.json(&line.split(' ').collect::<Vec<_>>()).await?;
+            ensure!(found["customers"] == customers, "{line}: {found}");
+        }
+        for (flag, count) in [("--since", 1), ("--until", 0)] {
+            let audit = ["audit", "list", "--operation", "publish", flag, time];
+            let rows = cli.json(&audit).await?;
+            ensure!(
+                rows.as_array().map(Vec::len) == Some(count),
+                "{flag} {time}: {rows}"
+            );
+        }
+        ends(&cli, 0, &format!("path overview --since {time}")).await?;
+        ends(&cli, 0, &format!("execution weekly --at {time}")).await?;
+    }
+    for (command, code) in [
+        ("audit list", 2),
+        (replay.as_str(), 2),
+        ("export signals", 2),
+        ("path overview", 1),
+    ] {
+        let error = ends(&cli, code, &format!("{command} --since soon")).await?;
+        says(&error, "is not a valid time; expected a date")?;
+    }
+
+    // An age is a different time in each run, which must not make a repeated command send again.
+    for _ in 0..2 {
+        ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
+    }
+    ensure!(lines(&cli, "export signals --type shop.added", "customer").await? == ["bo"]);
+    let again = ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
+    says(&again, "duplicate")?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn filters_select_rows_and_a_position_continues_only_the_same_export() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());

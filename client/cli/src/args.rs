@@ -1,6 +1,5 @@
 //! Parsers for command-line values. Each error states what was found and what was expected.
 
-use jiff::Timestamp;
 use sojourn_formats::keep_digits;
 use std::borrow::Cow;
 use std::time::Duration;
@@ -24,13 +23,6 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
         .checked_mul(unit)
         .map(Duration::from_secs)
         .ok_or_else(expected)
-}
-
-/// Reads an RFC 3339 time with an offset.
-pub(super) fn time(text: &str) -> Result<Timestamp, String> {
-    text.parse().map_err(|_| {
-        format!("{text:?} is not a valid time, expected one such as 2026-11-21T10:00:00Z")
-    })
 }
 
 /// Reads a JSON object.

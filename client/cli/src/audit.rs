@@ -5,8 +5,10 @@ mod verify;
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{GlobalOpts, Output, args, show};
+use crate::pager::Pager;
+use crate::period::TimeArg;
 use futures_util::StreamExt as _;
-use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use sojourn_formats::audit::row_json;
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Identifier};
@@ -60,12 +62,12 @@ pub struct FilterArgs {
     /// Include all workspaces, logins and cluster operations; needs a grant on `*`
     #[arg(long)]
     all: bool,
-    /// Only rows from this time on, such as 2026-11-21T10:00:00Z, or from this long ago, such as 7d
-    #[arg(long, value_name = "TIME", value_parser = time_or_age)]
-    since: Option<i64>,
+    /// Only rows at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in UTC unless it has an offset
+    #[arg(long, value_name = "TIME")]
+    since: Option<TimeArg>,
     /// Only rows before this time
-    #[arg(long, value_name = "TIME", value_parser = time_or_age)]
-    until: Option<i64>,
+    #[arg(long, value_name = "TIME")]
+    until: Option<TimeArg>,
     /// Only rows of this person or service account, by name or ID
     #[arg(long, value_name = "WHO")]
     actor: Option<String>,
@@ -83,21 +85,12 @@ pub struct FilterArgs {
     customer: Option<Identifier>,
 }
 
-fn time_or_age(text: &str) -> Result<i64, String> {
-    match sojourn_journey::wait::exact(text) {
-        Ok(age) => Ok(Timestamp::now().as_microsecond().saturating_sub(age.0)),
-        Err(_) => args::time(text)
-            .map(Timestamp::as_microsecond)
-            .map_err(|why| format!("{why}, or an age such as 7d")),
-    }
-}
-
 impl FilterArgs {
     /// The request's workspace and filter.
     fn into_request(self) -> (String, Option<v1::AuditFilter>) {
         let filter = v1::AuditFilter {
-            since: self.since,
-            until: self.until,
+            since: self.since.map(|time| time.micros(&TimeZone::UTC)),
+            until: self.until.map(|time| time.micros(&TimeZone::UTC)),
             actor: self.actor.unwrap_or_default(),
             operation: self.operation.unwrap_or_default(),
             object: self.object.unwrap_or_default(),
@@ -135,21 +128,20 @@ async fn list(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let (workspace, filter) = filter.into_request();
-    let mut request = v1::ListAuditRequest {
-        workspace,
-        filter,
-        ..Default::default()
+    let fetch = |page_token, room: usize| {
+        client.audit(v1::ListAuditRequest {
+            workspace: workspace.clone(),
+            filter: filter.clone(),
+            limit: room.min(PAGE_ROWS) as u32,
+            page_token,
+            oldest_first: false,
+        })
     };
-    let mut rows = Vec::new();
-    while rows.len() < limit {
-        request.limit = (limit - rows.len()).min(PAGE_ROWS) as u32;
-        let page = client.audit(request.clone()).await;
-        let page = page.map_err(CliError::reading)?;
+    let (mut rows, mut pager) = (Vec::new(), Pager::reading());
+    while rows.len() < limit
+        && let Some(page) = pager.next(|token| fetch(token, limit - rows.len())).await?
+    {
         rows.extend(page.rows);
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
-        }
     }
     if output.json() {
         output.value(&rows.into_iter().map(row_json).collect());
@@ -170,7 +162,7 @@ async fn list(
         rows.iter().for_each(|row| table.row(cells(row)));
         output.data(table);
     }
-    if !request.page_token.is_empty() {
+    if pager.has_more() {
         output.talk("there may be older rows; raise --limit, or use `sojourn audit export`");
     }
     Ok(())

@@ -6,7 +6,8 @@ mod pages;
 
 use crate::exit::{CliError, Exit};
 use crate::output::Output;
-use crate::{GlobalOpts, period, show};
+use crate::period::TimeArg;
+use crate::{GlobalOpts, show};
 use jiff::tz::TimeZone;
 use pages::Pages;
 use serde_json::json;
@@ -52,7 +53,7 @@ pub struct ExportArgs {
     /// Only rows that occurred or started before this time
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
-    /// Time zone of the dates in --since and --until; exported times are always in UTC
+    /// Time zone of --since and --until, unless they have an offset; exported times are always in UTC
     #[arg(long, value_name = "ZONE", default_value = "UTC")]
     time_zone: String,
     /// Export only what is new or has changed since the position saved in this file, and then save the new position
@@ -125,9 +126,10 @@ impl ExportArgs {
             ))
         })?;
         let time = |flag: &str, text: &Option<String>| {
-            let time = text.as_deref().map(|text| period::moment(text, &zone));
+            let time = text.as_deref().map(str::parse::<TimeArg>);
             let invalid = |why: String| CliError::usage(format!("{flag}: {why}"));
-            time.transpose().map_err(invalid)
+            let time = time.transpose().map_err(invalid);
+            time.map(|time| time.map(|time| time.micros(&zone)))
         };
         let table = match self.table {
             Table::Signals => ExportTable::Signals,

@@ -1,9 +1,79 @@
-//! Parsers for the times and periods of filters.
+//! The parser for every flag that takes a point in time, and for the periods that are made of two.
 
 use jiff::Timestamp;
-use jiff::civil::Date;
+use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use sojourn_proto::v1::TimeRange;
+use std::str::FromStr;
+
+/// The value of a flag such as `--since`. Each command supplies the time zone for values without an offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TimeArg {
+    /// `now`, or an age such as `7d`, counted from when it was parsed.
+    Relative(Timestamp),
+    /// A time with an offset.
+    Exact(Timestamp),
+    /// A date, which stands for the start of that day.
+    Day(Date),
+    /// A time without an offset.
+    Local(DateTime),
+}
+
+impl FromStr for TimeArg {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<TimeArg, String> {
+        if let Some(age) = length(text).or((text == "now").then_some(0)) {
+            let time = Timestamp::from_microsecond(now().saturating_sub(age));
+            return Ok(TimeArg::Relative(time.unwrap_or(limit(age > 0))));
+        }
+        // The parser for dates also accepts a time of day, and discards it.
+        let is_date = text.bytes().all(|b| b.is_ascii_digit() || b == b'-');
+        let parsed = match is_date {
+            true => text.parse().map(TimeArg::Day),
+            false => {
+                (text.parse().map(TimeArg::Exact)).or_else(|_| text.parse().map(TimeArg::Local))
+            }
+        };
+        parsed.map_err(|_| {
+            format!(
+                "{text:?} is not a valid time; expected a date (2026-11-21), a time with or without an offset \
+                 (2026-11-21T10:00:00Z, 2026-11-21T10:00), an age (7d, 12h) or now"
+            )
+        })
+    }
+}
+
+impl TimeArg {
+    /// Whether the value depends on a time zone.
+    pub fn needs_zone(self) -> bool {
+        matches!(self, TimeArg::Day(_) | TimeArg::Local(_))
+    }
+
+    /// The point in time, reading a value without an offset in `zone`.
+    pub fn resolve(self, zone: &TimeZone) -> Timestamp {
+        let local = match self {
+            TimeArg::Relative(time) | TimeArg::Exact(time) => return time,
+            TimeArg::Day(day) => day.into(),
+            TimeArg::Local(local) => local,
+        };
+        zone.to_timestamp(local).unwrap_or(limit(local.year() < 0))
+    }
+
+    /// Like [`TimeArg::resolve`], in microseconds since 1970.
+    pub fn micros(self, zone: &TimeZone) -> i64 {
+        self.resolve(zone).as_microsecond()
+    }
+}
+
+/// Stands in for a time that is too far in the past or the future to represent.
+fn limit(is_past: bool) -> Timestamp {
+    if is_past {
+        Timestamp::MIN
+    } else {
+        Timestamp::MAX
+    }
+}
 
 /// Reads a length of time such as `7d`, in microseconds.
 fn length(text: &str) -> Option<i64> {
@@ -12,30 +82,6 @@ fn length(text: &str) -> Option<i64> {
 
 fn now() -> i64 {
     Timestamp::now().as_microsecond()
-}
-
-/// Reads a date without a time of day.
-fn date(text: &str) -> Option<Date> {
-    text.parse()
-        .ok()
-        .filter(|_| text.len() == "2026-11-21".len())
-}
-
-fn start_of(day: Date, zone: &TimeZone) -> Result<i64, String> {
-    let start = day.to_zoned(zone.clone()).map_err(|e| e.to_string())?;
-    Ok(start.timestamp().as_microsecond())
-}
-
-/// Reads an RFC 3339 time, the start of a day, or an age such as `7d`.
-pub(crate) fn moment(text: &str, zone: &TimeZone) -> Result<i64, String> {
-    if let Some(day) = date(text) {
-        return start_of(day, zone);
-    }
-    let time = text.parse().ok().map(Timestamp::as_microsecond);
-    let ago = || length(text).map(|age| now().saturating_sub(age));
-    time.or_else(ago).ok_or_else(|| {
-        format!("{text:?} is not a valid time; expected one such as 2026-11-21, 2026-11-21T10:00:00Z or 7d")
-    })
 }
 
 /// Reads `FROM..TO`, a single day, or a length such as `7d`, which ends now.
@@ -56,20 +102,107 @@ pub(crate) fn coming(text: &str) -> Result<TimeRange, String> {
     Ok(TimeRange { from: None, to })
 }
 
-/// Days are in UTC. A day at the end is included, and a time is not.
+/// Values without an offset are in UTC. A day at the end is included, and a time is not.
 fn range(text: &str) -> Result<TimeRange, String> {
-    let ends = text.split_once("..").or(date(text).map(|_| (text, text)));
+    let is_day = matches!(text.parse(), Ok(TimeArg::Day(_)));
+    let ends = text.split_once("..").or(is_day.then_some((text, text)));
     let (from, to) = ends.ok_or_else(|| {
         format!("{text:?} is not a valid period; expected one such as 7d, 2026-11-21 or 2026-11-01..2026-11-30")
     })?;
-    let zone = TimeZone::UTC;
-    let from = (!from.is_empty()).then(|| moment(from, &zone));
-    let to = (!to.is_empty()).then(|| match date(to) {
-        Some(day) => start_of(day.tomorrow().map_err(|e| e.to_string())?, &zone),
-        None => moment(to, &zone),
+    let parse = |end: &str| {
+        (!end.is_empty())
+            .then(|| end.parse::<TimeArg>())
+            .transpose()
+    };
+    let from = parse(from)?;
+    let to = parse(to)?.map(|to| match to {
+        TimeArg::Day(day) => TimeArg::Day(day.tomorrow().unwrap_or(day)),
+        time => time,
     });
-    match (from.transpose()?, to.transpose()?) {
-        (Some(from), Some(to)) if to <= from => Err("the period must end after it starts".into()),
-        (from, to) => Ok(TimeRange { from, to }),
+    match [from, to].map(|end| end.map(|time| time.micros(&TimeZone::UTC))) {
+        [Some(from), Some(to)] if to <= from => Err("the period must end after it starts".into()),
+        [from, to] => Ok(TimeRange { from, to }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn micros(time: &str) -> i64 {
+        time.parse::<Timestamp>().unwrap().as_microsecond()
+    }
+
+    #[test]
+    fn only_times_without_an_offset_are_read_in_the_zone() {
+        let zone = TimeZone::get("Europe/Amsterdam").unwrap();
+        for (text, expected, needs_zone) in [
+            ("2026-12-01", "2026-11-30T23:00:00Z", true),
+            ("20261201", "2026-11-30T23:00:00Z", true),
+            ("2026-12-01T10:00", "2026-12-01T09:00:00Z", true),
+            ("2026-12-01 10:00:30", "2026-12-01T09:00:30Z", true),
+            // The clocks skip this time.
+            ("2026-03-29T02:30", "2026-03-29T01:30:00Z", true),
+            ("2026-12-01T10:00Z", "2026-12-01T10:00:00Z", false),
+            (
+                "2026-12-01T10:00:00.5-05:00",
+                "2026-12-01T15:00:00.5Z",
+                false,
+            ),
+        ] {
+            let time: TimeArg = text.parse().unwrap();
+            assert_eq!(time.micros(&zone), micros(expected), "{text}");
+            assert_eq!(time.needs_zone(), needs_zone, "{text}");
+        }
+        let last: TimeArg = "9999-12-31".parse().unwrap();
+        assert_eq!(last.resolve(&zone), Timestamp::MAX);
+    }
+
+    #[test]
+    fn ages_count_back_from_now() {
+        for (text, hours) in [("now", 0), ("7d", 168), ("1d12h", 36), ("-2h", -2)] {
+            let before = now();
+            let time = text.parse::<TimeArg>().unwrap().micros(&TimeZone::UTC);
+            assert!(
+                (before..=now()).contains(&(time + hours * 3_600_000_000)),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_error_lists_the_accepted_forms() {
+        for text in [
+            "",
+            "yesterday",
+            "7",
+            "7y",
+            "10:00",
+            "2026-02-30",
+            "2026-12-01T25:00",
+        ] {
+            let error = text.parse::<TimeArg>().unwrap_err();
+            for part in ["not a valid time", "2026-11-21", "T10:00:00Z", "7d", "now"] {
+                assert!(error.contains(part), "{text}: {error}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_period_includes_its_last_day_but_not_its_end_time() {
+        let (first, second) = ("2026-12-01T00:00:00Z", "2026-12-02T00:00:00Z");
+        for (text, from, to) in [
+            ("2026-12-01", Some(first), Some(second)),
+            ("2026-12-01..2026-12-01", Some(first), Some(second)),
+            ("2026-12-01..2026-12-02T00:00", Some(first), Some(second)),
+            ("..2026-12-01T00:00:00Z", None, Some(first)),
+            ("2026-12-01T00:00..", Some(first), None),
+        ] {
+            let (from, to) = (from.map(micros), to.map(micros));
+            assert_eq!(past(text), Ok(TimeRange { from, to }), "{text}");
+        }
+        for text in ["2026-12-01T10:00", "2026-12-02..2026-12-01", "soon.."] {
+            assert!(past(text).is_err(), "{text}");
+        }
     }
 }

@@ -4,7 +4,8 @@ mod catalogue;
 
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, title, unmatched};
-use jiff::Timestamp;
+use crate::period::TimeArg;
+use jiff::tz::TimeZone;
 use sojourn_sdk::{Error, Identifier, Outcome, Receipt, Signal};
 
 /// `sojourn signal …`.
@@ -49,9 +50,9 @@ pub struct SendArgs {
     /// Name of the sending application
     #[arg(long, default_value = "cli")]
     source: String,
-    /// Time of the event, such as 2026-11-21T10:00:00Z [default: now]
-    #[arg(long, value_parser = args::time)]
-    time: Option<Timestamp>,
+    /// Time of the event, such as 2026-11-21T10:00, or 2h for two hours ago; in UTC unless it has an offset [default: now]
+    #[arg(long)]
+    time: Option<TimeArg>,
 }
 
 pub(super) async fn run(
@@ -85,7 +86,7 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
         signal = signal.attributes(&object("attributes", attributes)?)?;
     }
     if let Some(time) = args.time {
-        signal = signal.time(time);
+        signal = signal.time(time.resolve(&TimeZone::UTC));
     }
     let id = signal.signal_id().to_owned();
     let client = global.client().await?;

@@ -8,9 +8,10 @@ use super::exit::{CliError, Exit};
 use super::incidents::Incidents;
 use super::mapping::MappingArgs;
 use super::report::Report;
-use super::{GlobalOpts, Output, args, journey, show};
+use super::{GlobalOpts, Output, journey, show};
+use crate::period::TimeArg;
 use customers::{Counted, Customers};
-use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use sojourn_formats::{People, ReadSettings, RowError, Spool, Spooled};
 use sojourn_journey::event::EventKind;
 use sojourn_journey::linking::Settings;
@@ -36,9 +37,9 @@ pub struct SimulateArgs {
     input: Vec<PathBuf>,
     #[command(flatten)]
     mapping: MappingArgs,
-    /// After the last signal, advance the clock to this time, such as 2026-11-21T10:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = args::time)]
-    until: Option<Timestamp>,
+    /// After the last signal, advance the clock to this time, such as 2026-11-21 or 2026-11-21T10:00; in --time-zone (default UTC) unless it has an offset
+    #[arg(long, value_name = "TIME")]
+    until: Option<TimeArg>,
     /// Process signals in file order instead of time order
     #[arg(long)]
     file_order: bool,
@@ -86,7 +87,8 @@ pub(super) fn run(
         identity.clone().map(People::new),
         output,
     )?;
-    let until = args.until.map(|until| until.as_microsecond());
+    let zone = mapping.mapping.zone.clone().unwrap_or(TimeZone::UTC);
+    let until = args.until.map(|until| until.micros(&zone));
     if until.is_some() && until < latest {
         return Err(CliError::usage(
             "--until is before the time of the last signal",

@@ -1,9 +1,11 @@
 //! `execution weekly`: entries, exits, conversions and deadlines by calendar week.
 
 use crate::exit::{CliError, Exit};
+use crate::period::TimeArg;
 use crate::table::{Align, Table};
-use crate::{Output, args, json, show};
+use crate::{Output, json, show};
 use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde_json::{Map, Value, json};
 use sojourn_proto::v1::{ActivityCounts, CountByWeekRequest, PeriodCounts};
 use sojourn_sdk::Client;
@@ -20,9 +22,26 @@ pub struct WeeklyArgs {
     /// Time zone in which weeks start on Monday [default: the workspace's]
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
-    /// End with the week that contains this time [default: now]
-    #[arg(long, value_name = "TIME", value_parser = args::time)]
-    at: Option<Timestamp>,
+    /// End with the week that contains this time, such as 2026-11-21 or 30d; in --time-zone unless it has an offset [default: now]
+    #[arg(long, value_name = "TIME")]
+    at: Option<TimeArg>,
+}
+
+/// The zone with this name, or the workspace's if the name is empty.
+async fn zone_of_weeks(client: &Client, name: &str) -> Result<TimeZone, CliError> {
+    if !name.is_empty() {
+        return sojourn_journey::wait::zone(name).map_err(CliError::no);
+    }
+    // A count names the zone that it used, and needs no permission beyond the command's own.
+    let request = CountByWeekRequest {
+        weeks: 1,
+        ..Default::default()
+    };
+    let counted = client
+        .count_by_week(request)
+        .await
+        .map_err(CliError::reading)?;
+    sojourn_journey::wait::zone(&counted.time_zone).map_err(CliError::no)
 }
 
 pub(super) async fn run(
@@ -30,11 +49,16 @@ pub(super) async fn run(
     args: WeeklyArgs,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
+    let time_zone = args.time_zone.unwrap_or_default();
+    let at = match args.at {
+        Some(at) if at.needs_zone() => Some(at.micros(&zone_of_weeks(client, &time_zone).await?)),
+        at => at.map(|at| at.micros(&TimeZone::UTC)),
+    };
     let request = CountByWeekRequest {
-        time_zone: args.time_zone.unwrap_or_default(),
+        time_zone,
         weeks: args.weeks,
         journeys: args.journey,
-        at: args.at.map(|at| at.as_microsecond()),
+        at,
         ..Default::default()
     };
     let all = client.count_by_week(request).await;

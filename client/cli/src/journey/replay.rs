@@ -2,9 +2,10 @@
 
 use super::{read, tell_wire};
 use crate::exit::{CliError, Exit};
+use crate::period::TimeArg;
 use crate::table::{Align, Table};
-use crate::{GlobalOpts, Output, args, json, show};
-use jiff::Timestamp;
+use crate::{GlobalOpts, Output, json, show};
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -21,12 +22,12 @@ pub struct ReplayArgs {
     /// Maximum number of customers, taking those who started most recently [default: 1000]
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
-    /// Only customers who started at or after this time, such as 2026-11-21T10:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = args::time)]
-    since: Option<Timestamp>,
+    /// Only customers who started at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in UTC unless it has an offset
+    #[arg(long, value_name = "TIME")]
+    since: Option<TimeArg>,
     /// Only customers who started before this time
-    #[arg(long, value_name = "TIME", value_parser = args::time)]
-    until: Option<Timestamp>,
+    #[arg(long, value_name = "TIME")]
+    until: Option<TimeArg>,
 }
 
 pub(super) async fn run(
@@ -35,8 +36,8 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let span = (args.since.is_some() || args.until.is_some()).then(|| v1::TimeRange {
-        from: args.since.map(Timestamp::as_microsecond),
-        to: args.until.map(Timestamp::as_microsecond),
+        from: args.since.map(|time| time.micros(&TimeZone::UTC)),
+        to: args.until.map(|time| time.micros(&TimeZone::UTC)),
     });
     let request = v1::ReplayRequest {
         text: read(&args.file)?,
