@@ -95,8 +95,8 @@ impl CatalogState {
         }
     }
 
-    /// Applies a change; a text when it no longer fits what was applied before it, and then nothing is changed.
-    fn change(&mut self, index: u64, change: stored::CatalogChange) -> Option<String> {
+    /// Applies a change. If it conflicts with an earlier one, changes nothing and returns the reason.
+    pub(super) fn change(&mut self, index: u64, change: stored::CatalogChange) -> Option<String> {
         let (at, actor) = (change.at, change.actor);
         match change.change {
             // a change that is unknown to this version was refused before: the machine stops

@@ -13,9 +13,23 @@ pub type Texts = Revised<CatalogDraft>;
 /// Views of the console that somebody saved.
 pub type Views = Revised<CatalogView>;
 
-/// What texts are kept for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TextKind {
+/// Declares [`TextKind`] together with the list of its variants, so that the list cannot miss one.
+macro_rules! text_kinds {
+    ($($(#[$doc:meta])* $kind:ident,)+) => {
+        /// The kinds of text that the catalog stores.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum TextKind {
+            $($(#[$doc])* $kind,)+
+        }
+
+        impl TextKind {
+            /// Every kind.
+            pub const ALL: &[TextKind] = &[$(TextKind::$kind),+];
+        }
+    };
+}
+
+text_kinds! {
     /// Drafts of journeys, one for each, published or not.
     JourneyDraft,
     /// Drafts of path definitions, likewise.
@@ -24,7 +38,7 @@ pub enum TextKind {
     Dashboard,
     /// The email schedules of dashboards, each under its dashboard's name.
     DashboardSchedule,
-    /// What e-mails say.
+    /// Email templates.
     Template,
     /// Caps and quiet hours, one for each workspace.
     ContactPolicy,

@@ -3,6 +3,7 @@
 //! A workspace that other data names exists even without a record, and then has the default settings.
 
 use super::machine::CatalogState;
+use super::revised::TextKind;
 use sojourn_proto::stored::{ProcessUsage, UsageReport, WorkspaceChange, WorkspaceUsage};
 use sojourn_proto::v1::{Workspace, WorkspaceState};
 use std::collections::{BTreeMap, BTreeSet};
@@ -134,14 +135,8 @@ impl CatalogState {
         names.extend(keys.map(|(workspace, _)| workspace.as_str()));
         names.extend(self.identities.keys().map(String::as_str));
         names.extend(self.paths.all().map(|paths| paths.workspace.as_str()));
-        for texts in [
-            &self.drafts,
-            &self.paths_drafts,
-            &self.dashboards,
-            &self.templates,
-            &self.contact_policies,
-        ] {
-            names.extend(texts.workspaces());
+        for kind in TextKind::ALL {
+            names.extend(self.texts(*kind).workspaces());
         }
         let accounts = self.access.principals().flat_map(|one| &one.account);
         let places = accounts.map(|account| account.workspace.as_str());
@@ -158,6 +153,7 @@ impl CatalogState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use sojourn_proto::stored::{CatalogChange, DraftChange};
 
     fn report(day: u32, process: u64, moves: u64) -> UsageReport {
         let processes = vec![ProcessUsage {
@@ -199,5 +195,28 @@ mod tests {
             workspaces.report(report(20_260_301, process, 2));
         }
         assert_eq!(moves(&workspaces), 2_000);
+    }
+
+    #[test]
+    fn a_text_of_any_kind_makes_its_workspace_exist() {
+        for kind in TextKind::ALL {
+            let text = DraftChange {
+                workspace: "shop".into(),
+                journey: "one".into(),
+                expected: 0,
+                save: Some(Default::default()),
+            };
+            let change = CatalogChange {
+                change: Some(kind.change(text)),
+                ..Default::default()
+            };
+            let mut state = CatalogState::default();
+            assert_eq!(state.change(1, change), None, "{kind:?}");
+            assert_eq!(
+                state.workspace_names(),
+                [DEFAULT, "shop"].into(),
+                "{kind:?}"
+            );
+        }
     }
 }
