@@ -191,7 +191,7 @@ impl Client {
     /// Returns the reason that signals are waiting, if they are.
     #[doc(hidden)]
     pub fn trouble(&self) -> Option<Error> {
-        self.trouble.get().map(|e| explain(e, &self.server))
+        self.trouble.get().map(|e| e.at_server(&self.server))
     }
 
     /// Returns the receipt of a signal that was sent within the deduplication window.
@@ -328,7 +328,7 @@ impl Client {
                 }
                 // no code here cancels a call: that is how the transport words the time-out that went along with it
                 Some(Err(status)) if status.code() != tonic::Code::Cancelled => {
-                    explain(Error::of_status(&status), &node)
+                    Error::of_status(&status).at_server(&node)
                 }
                 Some(Err(_)) | None => {
                     // others are asked first for a while, by other calls too
@@ -385,7 +385,7 @@ impl Client {
 
     /// Records that a request made without [`Client::call`] failed on this node.
     pub(crate) fn failed(&self, node: &Address, status: &tonic::Status) -> Error {
-        let error = explain(Error::of_status(status), node);
+        let error = Error::of_status(status).at_server(node);
         if error.code() == Code::Unreachable && error.cause().is_empty() {
             self.nodes.failed(node);
         }
@@ -420,19 +420,6 @@ fn final_error(last: Error, answer: Option<Error>) -> Error {
             last.with_message(text)
         }
     }
-}
-
-/// Adds the server's address to connection errors.
-fn explain(error: Error, node: &str) -> Error {
-    if error.code() == Code::Unreachable && error.message().starts_with("no server answers:") {
-        let text = error.message().replacen(
-            "no server answers",
-            &format!("no server answers at {node}"),
-            1,
-        );
-        return error.with_message(text);
-    }
-    error
 }
 
 impl std::fmt::Debug for Client {

@@ -95,8 +95,16 @@ pub struct Error {
     retry_after: Option<Duration>,
     unknown: bool,
     unauthenticated: bool,
-    /// The address of the owner, if the server named one.
-    moved: Option<String>,
+    routing: Option<Routing>,
+}
+
+/// Why a request did not reach the node that should handle it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Routing {
+    /// The server named the owner, which has this address.
+    Moved(Box<str>),
+    /// No server responded, for this reason. The message does not name an address yet.
+    NoAnswer(Box<str>),
 }
 
 impl Error {
@@ -110,7 +118,7 @@ impl Error {
             retry_after: None,
             unknown: false,
             unauthenticated: false,
-            moved: None,
+            routing: None,
         }
     }
 
@@ -181,6 +189,23 @@ impl Error {
         self
     }
 
+    /// The error for a connection that failed or fell silent.
+    pub(crate) fn no_answer(reason: &str) -> Error {
+        Error {
+            routing: Some(Routing::NoAnswer(reason.into())),
+            ..Error::new(Code::Unreachable, format!("no server answers: {reason}"))
+        }
+    }
+
+    /// Adds the server's address to an error from [`Error::no_answer`]. Other errors are unchanged.
+    pub(crate) fn at_server(mut self, address: &str) -> Error {
+        if let Some(Routing::NoAnswer(reason)) = &self.routing {
+            self.message = format!("no server answers at {address}: {reason}");
+            self.routing = None;
+        }
+        self
+    }
+
     /// Converts the error for one signal in a batch or stream.
     #[doc(hidden)]
     pub fn of_item(item: &v1::ItemError) -> Error {
@@ -203,13 +228,16 @@ impl Error {
                 .map(Duration::from_millis),
             unknown: leaves_unknown(code),
             unauthenticated: code == tonic::Code::Unauthenticated,
-            moved: None,
+            routing: None,
         }
     }
 
     /// Returns the address to retry at, if the server named one.
     pub(crate) fn moved(&self) -> Option<&str> {
-        self.moved.as_deref()
+        match &self.routing {
+            Some(Routing::Moved(address)) => Some(address),
+            _ => None,
+        }
     }
 
     /// Converts a gRPC status. `sent` says whether the server may have seen the request.
@@ -229,14 +257,13 @@ impl Error {
         if let Some(info) = status.get_details_error_info() {
             error.cause = info.reason;
             let address = info.metadata.get("address").filter(|a| !a.is_empty());
-            error.moved = address.cloned();
+            error.routing = address.map(|address| Routing::Moved(address.as_str().into()));
         }
         error.retry_after = status.get_details_retry_info().and_then(|r| r.retry_delay);
         error.unknown = leaves_unknown(status.code());
         error.unauthenticated = status.code() == tonic::Code::Unauthenticated;
         if error.code == Code::Unreachable && is_connect_error(status) {
-            error.message = format!("no server answers: {}", root_cause(status));
-            error.unknown = false;
+            error = Error::no_answer(&root_cause(status));
         } else if std::error::Error::source(status).is_some()
             && matches!(
                 status.code(),
@@ -378,5 +405,18 @@ mod tests {
             };
             assert_eq!(Error::of_item(&item).is_unknown(), unknown, "{code:?}");
         }
+    }
+
+    #[test]
+    fn only_a_failed_connection_gets_the_address_whatever_the_wording() {
+        let error = Error::no_answer("connection refused").at_server("http://a:1");
+        assert_eq!(
+            error.message(),
+            "no server answers at http://a:1: connection refused"
+        );
+        assert!(error.is_retryable() && !error.is_unknown());
+        assert_eq!(error.clone().at_server("http://b:2"), error);
+        let lookalike = Error::of_status(&tonic::Status::unavailable("no server answers: relay"));
+        assert_eq!(lookalike.clone().at_server("http://a:1"), lookalike);
     }
 }

@@ -182,8 +182,7 @@ impl Link {
                 Poll::Ready(None) => Event::Broke(None),
                 Poll::Pending => {
                     std::task::ready!(stream.lost.poll_unpin(context));
-                    let text = "no server answers: its connection is silent";
-                    Event::Broke(Some(Error::new(Code::Unreachable, text)))
+                    Event::Broke(Some(Error::no_answer("its connection is silent")))
                 }
             },
         };
@@ -242,10 +241,9 @@ fn unreachable(status: &tonic::Status) -> Error {
     let error = Error::of_status(status);
     match error.code() {
         // nothing was sent on it, so whatever happened, no signal is in doubt
-        Code::Internal | Code::Cancelled | Code::Deadline | Code::Unreachable => Error::new(
-            Code::Unreachable,
-            format!("no server answers: {}", root_cause(status)),
-        ),
+        Code::Internal | Code::Cancelled | Code::Deadline | Code::Unreachable => {
+            Error::no_answer(&root_cause(status))
+        }
         _ => error,
     }
 }
