@@ -119,6 +119,54 @@ async fn the_unsubscribe_link_works_every_time_and_for_every_order_of_the_addres
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_reported_consent_agrees_with_what_is_sent() -> Result<()> {
+    let shop = open().await?;
+    let cli = shop.server.commands();
+    let show = ["customer", "show", "id=order1"];
+    for who in ["order1", "order2"] {
+        let email = json!({ "email": "ann@example.org" });
+        shop.tell("crm.synced", who, email).await?;
+    }
+    // The opt-out of order2 reaches order1 only through the suppression list.
+    for (change, unsubscribed, blocks, text) in [
+        ("suppression list", false, 0, "not unsubscribed"),
+        (
+            "customer unsubscribe id=order2",
+            true,
+            0,
+            "unsubscribed since",
+        ),
+        (
+            "customer subscribe id=order1",
+            false,
+            0,
+            "resubscribed since",
+        ),
+        (
+            "suppression add ann@example.org",
+            false,
+            1,
+            "suppression list (manual)",
+        ),
+    ] {
+        shop.run(&change.split(' ').collect::<Vec<_>>()).await?;
+        let consent = cli.json(&show).await?["consent"].take();
+        ensure!(
+            consent["unsubscribed_at"].is_string() == unsubscribed,
+            "{change}: {consent}"
+        );
+        ensure!(
+            consent["blocks"].as_array().map(Vec::len) == Some(blocks),
+            "{change}: {consent}"
+        );
+        says(&shop.run(&show).await?, text)?;
+        let arrived = shop.offer("order1", "ann@example.org").await?;
+        ensure!(arrived == (!unsubscribed && blocks == 0), "{change}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_address_that_does_not_exist_is_tried_once() -> Result<()> {
     let shop = open().await?;
     shop.relay.refuse("gone", "550 5.1.1 no such user");

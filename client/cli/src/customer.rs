@@ -21,7 +21,7 @@ pub enum CustomerCommand {
     List(list::ListArgs),
     /// Find customers by the start of an identifier
     Find(FindArgs),
-    /// Show a customer's identifiers, attributes and executions
+    /// Show a customer's identifiers, consent, attributes and executions
     Show(ShowArgs),
     /// Set a customer's attributes
     Set(set::SetArgs),
@@ -153,11 +153,7 @@ async fn set_consent(
         "unsubscribed"
     });
     for entry in &entries {
-        output.talk(format_args!(
-            "{} is on the suppression list ({})",
-            entry.address,
-            suppression::reason(entry)
-        ));
+        output.talk(suppression_text(entry));
     }
     Ok(())
 }
@@ -188,11 +184,30 @@ fn find(found: &v1::FindCustomersResponse, output: &mut Output) {
     output.missing(&found.missing_shards);
 }
 
+fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
+    let Some(consent) = consent else {
+        return "consent is unknown, because a node runs an earlier release".to_owned();
+    };
+    let status = match (consent.unsubscribed_at, consent.resubscribed_at) {
+        (at @ Some(_), _) => format!("unsubscribed since {}", show::time(at)),
+        (None, at @ Some(_)) => format!("resubscribed since {}", show::time(at)),
+        (None, None) => "not unsubscribed".to_owned(),
+    };
+    let blocks = consent.blocks.iter().map(suppression_text);
+    Vec::from_iter([status].into_iter().chain(blocks)).join("; ")
+}
+
+fn suppression_text(entry: &v1::Suppression) -> String {
+    let reason = suppression::reason(entry);
+    format!("{} is on the suppression list ({reason})", entry.address)
+}
+
 fn text(customer: &v1::GetCustomerResponse) -> String {
     let mut lines = vec![identifiers(&customer.identifiers)];
     let links = customer.links.iter().map(linking::link_text);
     let conflicts = customer.conflicts.iter().map(linking::conflict_text);
     lines.extend(links.chain(conflicts).map(|line| format!("  {line}")));
+    lines.push(format!("  {}", consent_text(customer.consent.as_ref())));
     for (name, attribute) in &customer.attributes {
         lines.push(format!(
             "  {name}: {}, since {}",
@@ -212,4 +227,25 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
         ));
     }
     lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consent_is_unknown_unless_the_server_reports_it() {
+        let text = |unsubscribed_at, resubscribed_at| {
+            consent_text(Some(&v1::CustomerConsent {
+                unsubscribed_at,
+                resubscribed_at,
+                blocks: Vec::new(),
+            }))
+        };
+        assert_eq!(text(None, None), "not unsubscribed");
+        assert!(text(None, Some(1)).starts_with("resubscribed since"));
+        assert!(text(Some(2), Some(1)).starts_with("unsubscribed since"));
+        assert!(consent_text(None).starts_with("consent is unknown"));
+        assert!(json::customer(&Default::default())["consent"].is_null());
+    }
 }

@@ -184,9 +184,17 @@ pub(super) fn customer(c: &v1::GetCustomerResponse) -> Value {
             "ended_at": time(r.ended_at),
         })
     };
+    let consent = |consent: &v1::CustomerConsent| {
+        json!({
+            "unsubscribed_at": time(consent.unsubscribed_at),
+            "resubscribed_at": time(consent.resubscribed_at),
+            "blocks": consent.blocks.iter().map(super::suppression::to_json).collect::<Vec<_>>(),
+        })
+    };
     json!({
         "identifiers": identifiers(&c.identifiers),
         "attributes": attributes,
+        "consent": c.consent.as_ref().map(consent),
         "runs": c.runs.iter().map(run).collect::<Vec<_>>(),
         "links": c.links.iter().map(super::customer::link_json).collect::<Vec<_>>(),
         "conflicts": c.conflicts.iter().map(super::identity::conflict_json).collect::<Vec<_>>(),

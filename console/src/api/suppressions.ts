@@ -1,4 +1,5 @@
 // The suppression list and customers' consent.
+import type { CustomerConsent } from "./generated/sojourn/v1/customers_pb";
 import { SuppressionReason } from "./generated/sojourn/v1/suppressions_pb";
 
 export {
@@ -17,3 +18,11 @@ export const reasons = [
 ] as const;
 
 export const describeReason = (reason: SuppressionReason) => reasons.find((one) => one.reason === reason) ?? reasons[3];
+
+/** Labels the consent that the server reports. A node of an earlier release reports none, which is not permission. */
+export function describeConsent(consent: CustomerConsent | undefined) {
+  if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
+  if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;
+  const label = consent.resubscribedAt === undefined ? "Not unsubscribed" : "Resubscribed";
+  return { label, tone: "good", icon: "check" } as const;
+}

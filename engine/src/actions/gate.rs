@@ -8,7 +8,7 @@
 use super::attempt::{ActionContext, Attempt};
 use super::email;
 use crate::catalog::View;
-use crate::catalog::suppressions::normalize;
+use crate::catalog::suppressions::{is_in_force, normalize};
 use crate::clock;
 use futures::future::BoxFuture;
 use sojourn_journey::action_kind::{ActionKind, Destination};
@@ -20,7 +20,7 @@ use sojourn_journey::event::Action;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::reminder;
-use sojourn_journey::time::{Span, Time};
+use sojourn_journey::time::Span;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 
 /// How long a message waits when the check cannot be completed.
@@ -234,7 +234,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         if audience != Audience::Customer {
             continue;
         }
-        if consent::resubscribed_at(&customer).is_none_or(|consent| consent <= Time(entry.at)) {
+        if is_in_force(&entry, &customer) {
             return Err(blocked(&entry, audience));
         }
         // The customer has given explicit consent since. A failure only leaves the entry for the next message to remove.

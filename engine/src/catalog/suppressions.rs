@@ -5,10 +5,12 @@
 
 use crate::erasure::hashed_address;
 use reqwest::Url;
+use sojourn_journey::contact::consent;
+use sojourn_journey::customer::Customer;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::stored::{CatalogSuppressions, SuppressionChange};
-use sojourn_proto::v1::Suppression;
-use std::collections::BTreeMap;
+use sojourn_proto::v1::{CustomerConsent, Suppression, SuppressionReason};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// An address and the number of a reason. Entries are listed in this order.
@@ -27,7 +29,38 @@ fn segment_of(address: &str) -> [u8; 2] {
     [byte(0), byte(1)]
 }
 
+/// Whether an entry applies to a customer. Explicit consent overrides an older opt-out, but no other reason.
+pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
+    entry.reason() != SuppressionReason::Unsubscribed
+        || consent::resubscribed_at(customer).is_none_or(|consent| consent.0 <= entry.at)
+}
+
 impl Suppressions {
+    /// Describes a customer's consent, with the functions that the check before sending uses.
+    pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
+        let addresses: BTreeSet<String> = ["email", "phone"]
+            .into_iter()
+            .flat_map(|name| consent::addresses(customer, name))
+            .filter_map(|address| normalize(&address).ok())
+            .collect();
+        let entries = addresses.iter().flat_map(|address| {
+            // An entry that an erasure has hashed is shown with the address that matched it.
+            self.of(workspace, address).map(|entry| Suppression {
+                address: address.clone(),
+                ..entry.clone()
+            })
+        });
+        let (opt_outs, blocks): (Vec<_>, Vec<_>) = entries
+            .filter(|entry| is_in_force(entry, customer))
+            .partition(|entry| entry.reason() == SuppressionReason::Unsubscribed);
+        let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
+        CustomerConsent {
+            unsubscribed_at: recorded.or(opt_outs.iter().map(|entry| entry.at).max()),
+            resubscribed_at: consent::resubscribed_at(customer).map(|at| at.0),
+            blocks,
+        }
+    }
+
     /// A workspace's entries in order, starting at `from`.
     pub fn starting_at(
         &self,
@@ -229,6 +262,67 @@ mod tests {
         assert_eq!(
             (restored.total(), restored.to_stored()),
             (4, list.to_stored())
+        );
+    }
+
+    #[test]
+    fn consent_overrides_older_opt_outs_but_not_bounces() {
+        use sojourn_journey::customer::Attribute;
+        use sojourn_journey::time::Time;
+        use sojourn_journey::value::Value;
+
+        let entry = |reason: SuppressionReason| Suppression {
+            address: "ann@example.org".into(),
+            reason: reason.into(),
+            at: 5,
+            ..Default::default()
+        };
+        let mut list = Suppressions::default();
+        list.change(SuppressionChange {
+            workspace: "shop".into(),
+            add: vec![
+                entry(SuppressionReason::Unsubscribed),
+                entry(SuppressionReason::HardBounce),
+            ],
+            remove: Vec::new(),
+        });
+        let customer = |opt_out: Option<i64>, consent: Option<i64>| {
+            let mut customer = Customer::new(Identifier::new("id", "ann").unwrap());
+            let mut set = |name: &str, value, at| {
+                let occurred = Time(at);
+                customer
+                    .attributes
+                    .insert(name.to_owned(), Attribute { value, occurred });
+            };
+            set("email", Value::String("Ann <ANN@example.org>".into()), 1);
+            if let Some(at) = opt_out {
+                set("Unsubscribed", Value::String("TRUE".into()), at);
+            }
+            if let Some(at) = consent {
+                set("resubscribed_at", Value::Timestamp(Time(at)), at);
+            }
+            customer
+        };
+        for (opt_out, resubscribed_at, unsubscribed_at) in [
+            (None, None, Some(5)),
+            (None, Some(5), Some(5)),
+            (None, Some(6), None),
+            (Some(3), Some(6), None),
+            (Some(7), Some(6), Some(7)),
+        ] {
+            let expected = CustomerConsent {
+                unsubscribed_at,
+                resubscribed_at,
+                blocks: vec![entry(SuppressionReason::HardBounce)],
+            };
+            assert_eq!(
+                list.consent("shop", &customer(opt_out, resubscribed_at)),
+                expected
+            );
+        }
+        assert_eq!(
+            list.consent("other", &customer(None, None)),
+            CustomerConsent::default()
         );
     }
 }

@@ -13,12 +13,14 @@ import {
   type Value,
   valueText,
 } from "../../api";
-import { isConsentAttribute } from "../../api/consent";
 import { sourceOf } from "../../api/timeline";
 import style from "./executions.module.css";
 
 const types = { text: "Text", number: "Number", boolean: "True or false", json: "JSON", none: "Not set" } as const;
 type ValueType = keyof typeof types;
+
+/** These attributes change through unsubscribing and resubscribing, not by editing. */
+const isConsentAttribute = (name: string) => name.toLowerCase() === "unsubscribed" || name === "resubscribed_at";
 
 function typeOf(value: Value | undefined): ValueType {
   const kind = value?.kind.case;

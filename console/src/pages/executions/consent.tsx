@@ -1,10 +1,9 @@
 // Whether a customer may be contacted: their own opt-out, and any of their addresses on the suppression list.
 import { useState } from "react";
 import { type Identifier, Link } from "../../address";
-import { Button, Check, Decision, Panel, Quiet, Shown, Tag, Time, useWho } from "../../components";
-import { call, change, type GetCustomerResponse, refreshAll, toApiError, useAnswer } from "../../api";
-import { addressesOf, consentOf } from "../../api/consent";
-import { describeReason, SuppressionReason, Suppressions } from "../../api/suppressions";
+import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
+import { change, type GetCustomerResponse, refreshAll } from "../../api";
+import { describeConsent, describeReason, Suppressions } from "../../api/suppressions";
 import style from "./executions.module.css";
 
 interface Owner {
@@ -48,32 +47,11 @@ function SetConsent({ workspace, customer, subscribed, close }: Owner & { subscr
   );
 }
 
-export function Consent({ record, ...owner }: Owner & { record: GetCustomerResponse }) {
-  const { workspace } = owner;
+export function Consent({ record: { consent }, ...owner }: Owner & { record: GetCustomerResponse }) {
   const [subscribing, setSubscribing] = useState<boolean>();
-  const addresses = addressesOf(record);
-  const read = useAnswer(["suppressions of", workspace, addresses], async (signal) => {
-    const entriesOf = (address: string) =>
-      call(Suppressions.method.list, { workspace, address }, signal).then(
-        ({ suppressions }) => suppressions,
-        (error: unknown) => {
-          // An invalid address can't be on the list.
-          if (toApiError(error).fields.length > 0) return [];
-          throw error;
-        },
-      );
-    return (await Promise.all(addresses.map(entriesOf))).flat();
-  });
-  const { unsubscribedAt, resubscribedAt } = consentOf(record);
-  // Explicit consent overrides an older opt-out that is still listed.
-  const entries = (read.data ?? []).filter(
-    ({ reason, at }) =>
-      reason !== SuppressionReason.UNSUBSCRIBED || resubscribedAt === undefined || resubscribedAt <= at,
-  );
-  const optOut = unsubscribedAt ?? entries.find(({ reason }) => reason === SuppressionReason.UNSUBSCRIBED)?.at;
-  const blocks = entries.filter(({ reason }) => reason !== SuppressionReason.UNSUBSCRIBED);
-  const unsubscribed = optOut !== undefined;
-  const since = optOut ?? resubscribedAt;
+  const { label, tone, icon } = describeConsent(consent);
+  const unsubscribed = consent?.unsubscribedAt !== undefined;
+  const since = consent?.unsubscribedAt ?? consent?.resubscribedAt;
   return (
     <Panel
       title="Consent"
@@ -83,35 +61,32 @@ export function Consent({ record, ...owner }: Owner & { record: GetCustomerRespo
         </Button>
       }
     >
-      <Shown read={read} lines={1}>
-        {() => (
-          <ul className={style.known}>
-            <li>
-              <Tag tone={unsubscribed ? "warn" : "good"} icon={unsubscribed ? "stop" : "check"}>
-                {unsubscribed ? "Unsubscribed" : resubscribedAt === undefined ? "Not unsubscribed" : "Resubscribed"}
-              </Tag>{" "}
-              {since !== undefined && (
-                <Quiet>
-                  <Time at={since} />
-                </Quiet>
-              )}
-            </li>
-            {blocks.map(({ address, reason, at }) => (
-              <li key={`${address} ${reason}`}>
-                <Tag tone="bad" icon="warning">
-                  {describeReason(reason).label}
-                </Tag>{" "}
-                <Quiet>
-                  <Time at={at} />
-                </Quiet>
-                <div>
-                  <Link to={{ page: "suppressions", search: address }}>{address} is on the suppression list</Link>
-                </div>
-              </li>
-            ))}
-          </ul>
-        )}
-      </Shown>
+      <ul className={style.known}>
+        <li>
+          <Tag tone={tone} icon={icon}>
+            {label}
+          </Tag>{" "}
+          {!consent && <Quiet>Consent can be shown once every node is upgraded. Opt-outs still apply.</Quiet>}
+          {since !== undefined && (
+            <Quiet>
+              <Time at={since} />
+            </Quiet>
+          )}
+        </li>
+        {consent?.blocks.map(({ address, reason, at }) => (
+          <li key={`${address} ${reason}`}>
+            <Tag tone="bad" icon="warning">
+              {describeReason(reason).label}
+            </Tag>{" "}
+            <Quiet>
+              <Time at={at} />
+            </Quiet>
+            <div>
+              <Link to={{ page: "suppressions", search: address }}>{address} is on the suppression list</Link>
+            </div>
+          </li>
+        ))}
+      </ul>
       {subscribing !== undefined && (
         <SetConsent {...owner} subscribed={subscribing} close={() => setSubscribing(undefined)} />
       )}

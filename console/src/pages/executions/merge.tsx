@@ -6,7 +6,6 @@ import { newId } from "../../words/ids";
 import { list, many } from "../../words/numbers";
 import { sentence, titleOf } from "../../words/states";
 import { change, identifierOf, refreshAll, useRead, useSettled, valueText } from "../../api";
-import { consentOf } from "../../api/consent";
 import { identifierText, Linking, type MergeResponse } from "../../api/linking";
 import style from "./executions.module.css";
 
@@ -21,7 +20,7 @@ function Preview({ result }: { result: MergeResponse }) {
         <li>
           The merged customer is <b>{key}</b>, also known as {list(others)}.
         </li>
-        {consentOf(customer).unsubscribedAt !== undefined && <li>They stay unsubscribed.</li>}
+        {customer.consent?.unsubscribedAt !== undefined && <li>They stay unsubscribed.</li>}
         {attributes.map(({ name, kept, discarded }) => (
           <li key={name}>
             {name}: <b>{valueText(kept)}</b> replaces {valueText(discarded)}

@@ -3,7 +3,7 @@
 use crate::executions::unreadable;
 use sha2::{Digest, Sha256};
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::catalog::suppressions::normalize;
+use sojourn_engine::catalog::suppressions::{is_in_force, normalize};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::history::id_hash;
@@ -286,12 +286,11 @@ impl Campaign {
         let Some(address) = addresses.first().and_then(|text| normalize(text).ok()) else {
             return is_email.then_some("no email address");
         };
-        let consented = consent::resubscribed_at(customer);
         let state = api.catalog.state();
         let mut entries = state.suppressions.of(&self.workspace, &address);
         let is_listed = entries.any(|entry| {
             entry.reason() != SuppressionReason::Unsubscribed
-                || (!required && consented.is_none_or(|at| at.0 <= entry.at))
+                || (!required && is_in_force(entry, customer))
         });
         is_listed.then_some("on the suppression list")
     }

@@ -13,6 +13,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{CustomerState, Slot};
 use sojourn_journey::customer::{Customer, Run};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -134,16 +135,20 @@ fn found(customer: &CustomerState) -> v1::FoundCustomer {
     }
 }
 
-fn shown(of: &CustomerState, seen: &ReadFreshness) -> v1::GetCustomerResponse {
+fn shown(api: &ApiContext, of: &CustomerState, seen: &ReadFreshness) -> v1::GetCustomerResponse {
     v1::GetCustomerResponse {
         position: Some(seen.position),
         age_ms: seen.age_ms,
-        ..customer_to(&of.workspace, &of.customer)
+        ..customer_to(api, &of.workspace, &of.customer)
     }
 }
 
 /// Converts a customer to the public form, without a position.
-pub(crate) fn customer_to(workspace: &str, customer: &Customer) -> v1::GetCustomerResponse {
+pub(crate) fn customer_to(
+    api: &ApiContext,
+    workspace: &str,
+    customer: &Customer,
+) -> v1::GetCustomerResponse {
     let conflicts = customer.links.conflicts.iter();
     let attributes = customer.attributes.iter().map(|(name, attribute)| {
         let info = v1::FactInfo {
@@ -168,6 +173,12 @@ pub(crate) fn customer_to(workspace: &str, customer: &Customer) -> v1::GetCustom
         runs: customer.runs.iter().map(run).collect(),
         links: customer.links.linked.iter().map(link_to).collect(),
         conflicts: conflicts.map(|c| conflict_to(customer, c)).collect(),
+        consent: Some(
+            api.catalog
+                .state()
+                .suppressions
+                .consent(workspace, customer),
+        ),
         ..Default::default()
     }
 }
@@ -211,8 +222,13 @@ impl CustomersService {
     ) -> Result<v1::GetCustomerResponse, Status> {
         let key = identifier("customer", request.customer.clone())?;
         let target = Target::of_customer(workspace(&request.workspace)?, key);
-        let read = |shard, seen: ReadFreshness, target: &Target| {
-            Ok(shown(&find_customer(shard, &seen, target)?.customer, &seen))
+        let api = self.api.clone();
+        let read = move |shard, seen: ReadFreshness, target: &Target| {
+            Ok(shown(
+                &api,
+                &find_customer(shard, &seen, target)?.customer,
+                &seen,
+            ))
         };
         let (options, method) = (request.options.as_ref(), rpc::customers::Get);
         read_target(&self.api, &call, &target, (method, &request), options, read).await

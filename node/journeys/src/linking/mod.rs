@@ -193,7 +193,7 @@ impl LinkingService {
         let conflicts = conflicts.map(|conflict| convert::conflict_to(&customer, conflict));
         Ok(v1::LinkResponse {
             conflicts: conflicts.collect(),
-            customer: Some(customer_to(space, &customer)),
+            customer: Some(customer_to(&self.api, space, &customer)),
         })
     }
 
@@ -212,8 +212,7 @@ impl LinkingService {
         let by = by.transpose()?;
         let ours = self.existing(&call, space, &into).await?;
         let theirs = self.existing(&call, space, &from).await?;
-        let view = self.api.catalog.newest();
-        let mut response = preview::merge(&view, space, &settings, &ours, &theirs)?;
+        let mut response = preview::merge(&self.api, space, &settings, &ours, &theirs)?;
         if let Some(by) = by.filter(|_| !response.unchanged) {
             let (api, id) = (&self.api, &request.id);
             let key = commands::merge(api, &call, space, &from, &into, by, id).await?;
@@ -223,7 +222,7 @@ impl LinkingService {
                     format!("nothing was merged, because the command ID {id} has been used before");
                 return Err(with_reason(Code::FailedPrecondition, "id_used", text));
             }
-            response.customer = Some(customer_to(space, &merged));
+            response.customer = Some(customer_to(&self.api, space, &merged));
         }
         Ok(response)
     }
@@ -241,7 +240,7 @@ impl LinkingService {
         commands::unlink(&self.api, &call, space, &sent, by, &request.id).await?;
         let customer = customer_or_empty(&self.api, &call, space, &sent).await?;
         Ok(v1::UnlinkResponse {
-            customer: Some(customer_to(space, &customer)),
+            customer: Some(customer_to(&self.api, space, &customer)),
         })
     }
 

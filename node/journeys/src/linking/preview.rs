@@ -1,19 +1,20 @@
 //! Computes the result of a merge with the rules that the merge itself uses.
 
 use crate::customers::customer_to;
-use sojourn_engine::catalog::{View, WorkspaceView};
+use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::value_to;
 use sojourn_journey::adoption::{Superseded, adopt};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{Link, LinkCause, Settings, exceeds_limits};
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 
 /// Describes the merge of `theirs` into `ours`, or the reverse if the key of `theirs` is stronger.
 pub(super) fn merge(
-    view: &View,
+    api: &ApiContext,
     workspace: &str,
     settings: &Settings,
     ours: &Customer,
@@ -21,7 +22,7 @@ pub(super) fn merge(
 ) -> Result<v1::MergeResponse, Status> {
     if ours.key == theirs.key {
         return Ok(v1::MergeResponse {
-            customer: Some(customer_to(workspace, ours)),
+            customer: Some(customer_to(api, workspace, ours)),
             unchanged: true,
             ..Default::default()
         });
@@ -44,12 +45,13 @@ pub(super) fn merge(
         cause: LinkCause::Backfill,
     };
     let (mut merged, empty) = (into.clone(), WorkspaceView::default());
+    let view = api.catalog.newest();
     let catalog = view.workspace(workspace).unwrap_or(&empty);
     let adoption = adopt(catalog, &mut merged, from, &[], link);
     let superseded = superseded(workspace, sides, &merged, &adoption.superseded);
     // The new link does not exist yet.
     merged.links.linked.retain(|l| l.identifier != from.key);
-    let mut customer = customer_to(workspace, &merged);
+    let mut customer = customer_to(api, workspace, &merged);
     let runs = &mut customer.runs;
     runs.retain(|run| superseded.iter().all(|s| s.ends != run.execution));
     Ok(v1::MergeResponse {
