@@ -3,9 +3,12 @@
 mod chain;
 
 use crate::log::{END, START};
+use crate::report::key;
+use crate::report::types::{AttributedValue, Attribution, Credits, Markov};
 use chain::Chain;
-use serde_json::{Map, Value, json};
-use std::collections::HashMap;
+use serde::Serializer;
+use serde_json::Value;
+use std::collections::{BTreeMap, HashMap};
 
 /// The most channels: the chain is solved in the third power of their number.
 pub const CHANNELS: usize = 1_000;
@@ -126,36 +129,40 @@ impl Touches {
         self.paths.is_empty()
     }
 
-    /// The conversions of each channel, and their value, by each model.
+    /// The result of [`Touches::attribute`] as JSON.
     pub fn report(&self) -> Value {
+        key::ATTRIBUTION.to_json(&self.attribute())
+    }
+
+    /// Attributes the conversions and their value to the channels, by each model.
+    pub fn attribute(&self) -> Attribution {
         let conversions: f64 = self.paths.iter().map(|path| path.conversions).sum();
         let nulls: f64 = self.paths.iter().map(|path| path.nulls).sum();
         let chain = Chain::new(&self.paths, self.channels.len());
         let mut channels = self.channels.clone();
         channels.sort_unstable();
-        let mut found = json!({
-            "paths": self.paths.len(),
-            "conversions": number(conversions),
-            "nulls": number(nulls),
-            "channels": channels,
-            "models": self.models(&chain, |path| path.conversions),
-            "markov": {
-                "p_conversion": decimal(chain.conversion),
-                "removal_effect": self.named(&chain.effects),
+        Attribution {
+            paths: self.paths.len() as u64,
+            conversions,
+            nulls,
+            channels,
+            models: self.models(&chain, |path| path.conversions),
+            markov: Markov {
+                p_conversion: decimal(chain.conversion),
+                removal_effect: self.named(&chain.effects),
             },
-        });
-        if self.with_value {
-            found["value"] = json!({
-                "total": decimal(self.paths.iter().map(|path| path.value).sum()),
-                "models": self.models(&chain, |path| path.value),
-            });
+            unattributed: None,
+            value: self.with_value.then(|| AttributedValue {
+                total: decimal(self.paths.iter().map(|path| path.value).sum()),
+                models: self.models(&chain, |path| path.value),
+                unattributed: None,
+            }),
         }
-        found
     }
 
     /// Divides an amount that each path has among the channels, by each model.
-    fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Map<String, Value> {
-        let mut models = Map::new();
+    fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Credits {
+        let mut models = Credits::new();
         for (name, weights) in MODELS {
             let mut shares = vec![0.0; self.channels.len()];
             for path in self.paths.iter().filter(|path| amount(path) != 0.0) {
@@ -179,10 +186,10 @@ impl Touches {
     }
 
     /// A value for each channel.
-    fn named(&self, values: &[f64]) -> Value {
+    fn named(&self, values: &[f64]) -> BTreeMap<String, f64> {
         let pairs = self.channels.iter().zip(values);
         let pairs = pairs.map(|(name, value)| (name.clone(), decimal(*value)));
-        Value::Object(pairs.collect())
+        pairs.collect()
     }
 }
 
@@ -226,18 +233,17 @@ fn only(length: usize, at: usize) -> Vec<f64> {
     weights
 }
 
-/// With at most six decimals.
-fn decimal(value: f64) -> Value {
-    let rounded = format!("{value:.6}").parse::<f64>();
+/// Rounds to six decimals.
+fn decimal(value: f64) -> f64 {
     // Adding zero turns -0 into 0.
-    rounded.map_or(Value::Null, |rounded| (rounded + 0.0).into())
+    format!("{value:.6}").parse().unwrap_or(value) + 0.0
 }
 
-/// A sum of counts: a whole number where it is one.
-fn number(value: f64) -> Value {
-    match value.fract() == 0.0 && value < 2_f64.powi(53) {
-        true => (value as u64).into(),
-        false => decimal(value),
+/// Writes a sum of counts as an integer if it is whole. A table of paths may have fractional counts.
+pub(crate) fn serialize_count<S: Serializer>(count: &f64, to: S) -> Result<S::Ok, S::Error> {
+    match count.fract() == 0.0 && *count < 2_f64.powi(53) {
+        true => to.serialize_u64(*count as u64),
+        false => to.serialize_f64(decimal(*count)),
     }
 }
 

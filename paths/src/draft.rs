@@ -1,9 +1,7 @@
 //! Generates a starter journey from the most frequent paths, and tests it on the customers who took them.
 
 use crate::log::{Activity, Case, Log};
-use crate::query::Query;
-use crate::report;
-use serde_json::Value;
+use crate::report::{self, types};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -127,7 +125,7 @@ impl Draft {
             followed.len(),
             (100 * customers + all / 2) / all.max(1),
         );
-        let dfg = report::make("dfg", log, &Query::default()).unwrap_or_default();
+        let dfg = report::dfg(log);
         let called = |goal| log.number(goal).map_or(goal, |number| log.name(number));
         let goals: Vec<&str> = goals.iter().map(|goal| called(goal)).collect();
         write(&mut text, &chosen, &names, &dfg, &goals);
@@ -180,7 +178,7 @@ fn write(
     text: &mut String,
     chosen: &Chosen<'_>,
     names: &BTreeMap<&str, String>,
-    dfg: &Value,
+    dfg: &[types::Edge],
     goals: &[&str],
 ) {
     line(
@@ -246,14 +244,12 @@ fn line(text: &mut String, line: &str) {
 }
 
 /// The time within which 95 % went on by the slowest of these ways, rounded up to its largest unit.
-fn longest(dfg: &Value, from: &str, ways: &[(&str, u64)]) -> Option<String> {
-    let edges = dfg.as_array().into_iter().flatten();
-    let waits = edges.filter(|edge| {
-        let to = edge["to"].as_str().unwrap_or_default();
-        edge["from"] == from && ways.iter().any(|way| way.0 == to)
-    });
+fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
+    let waits = dfg
+        .iter()
+        .filter(|edge| edge.from == from && ways.iter().any(|way| way.0 == edge.to));
     let seconds = waits
-        .filter_map(|edge| edge["p95"].as_f64())
+        .filter_map(|edge| edge.timings.p95)
         .fold(0.0, f64::max);
     let units = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "m"), (1.0, "s")];
     let (each, unit) = units.into_iter().find(|(each, _)| seconds >= *each)?;

@@ -404,6 +404,7 @@ impl Funnel {
 
 /// How events are matched with the steps of a funnel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum FunnelMode {
     /// In order, at any time.

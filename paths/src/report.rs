@@ -1,5 +1,7 @@
 //! Reports on a log, as described in docs/paths.md. Counts and sums stay integers until the end, when shares and means
 //! are computed.
+//!
+//! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in [`types`].
 
 mod align;
 pub(crate) mod axis;
@@ -16,6 +18,7 @@ pub(crate) mod funnel;
 mod goals;
 mod intervals;
 mod judged;
+pub mod key;
 mod pivot;
 pub(crate) mod scope;
 mod sessions;
@@ -23,6 +26,9 @@ mod stages;
 mod statistics;
 mod totals;
 pub(crate) mod touches;
+pub mod types;
+#[cfg(test)]
+mod typescript;
 mod variants;
 mod volume;
 mod warnings;
@@ -31,6 +37,7 @@ use crate::definition::fits;
 use crate::filter;
 use crate::log::{Activity, Log};
 use crate::query::Query;
+pub(crate) use edges::dfg;
 use scope::Goals;
 pub(crate) use scope::Scope;
 use serde_json::{Map, Value};
@@ -135,11 +142,7 @@ pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError>
         if !(named.contains(&name) || all && is_in_all(name, query)) {
             continue;
         }
-        let report = match name {
-            "warnings" => Some(warnings::report(log, scope, &named)?),
-            name => one(name, scope)?,
-        };
-        match report {
+        match one(name, log, scope, &named)? {
             Some(report) if named.len() == 1 && !all => return Ok(report),
             Some(report) => drop(reports.insert(name.to_owned(), report)),
             None if all => {}
@@ -186,71 +189,61 @@ pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
     variants.map(|v| (v.path.into_vec(), v.cases)).collect()
 }
 
-/// The report of this name; `None` where the query lacks what it needs.
-fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
+/// Computes one report, or returns `None` if the query lacks what it needs. `whole` is the log before any filter, and
+/// `named` lists all the reports that were requested.
+fn one(
+    name: &str,
+    whole: &Log,
+    scope: Scope<'_>,
+    named: &[&str],
+) -> Result<Option<Value>, ReportError> {
     let Scope { log, query, .. } = scope;
-    let goals = || scope.goals();
-    Ok(match name {
-        "summary" => Some(counts::summary(log)),
-        "totals" => Some(totals::report(scope)?),
-        "activities" => Some(counts::activities(log)),
-        "start_activities" => Some(counts::ends(log, <[Activity]>::first)),
-        "end_activities" => Some(counts::ends(log, <[Activity]>::last)),
-        "dfg" => Some(edges::dfg(log)),
-        "variants" => Some(variants::report(log, query.variants_top)),
-        "throughput" => Some(counts::throughput(log)),
-        "sankey" => Some(flows::sankey(log)),
-        "sankey_collapsed" => Some(flows::sankey_collapsed(log)),
-        "paths_from" => flows::paths_from(log, query.anchor_from.as_deref()),
-        "paths_to" => flows::paths_to(log, query.anchor_to.as_deref()),
-        "funnel" => query
-            .funnel
-            .as_ref()
-            .map(|asked| funnel::report(scope, asked))
+    // Going through the key checks that each report has the type that its readers expect.
+    macro_rules! by_key {
+        ($($key:ident => $report:expr,)*) => {
+            $(if name == key::$key.name() {
+                return Ok($report.map(|report| key::$key.to_json(&report)));
+            })*
+        };
+    }
+    by_key! {
+        SUMMARY => Some(counts::summary(log)),
+        TOTALS => Some(totals::report(scope)?),
+        ACTIVITIES => Some(counts::activities(log)),
+        START_ACTIVITIES => Some(counts::ends(log, <[Activity]>::first)),
+        END_ACTIVITIES => Some(counts::ends(log, <[Activity]>::last)),
+        DFG => Some(dfg(log)),
+        VARIANTS => Some(variants::report(log, query.variants_top)),
+        THROUGHPUT => Some(counts::throughput(log)),
+        SANKEY => Some(flows::sankey(log)),
+        SANKEY_COLLAPSED => Some(flows::sankey_collapsed(log)),
+        PATHS_FROM => flows::paths_from(log, query.anchor_from.as_deref()),
+        PATHS_TO => flows::paths_to(log, query.anchor_to.as_deref()),
+        FUNNEL => query.funnel.as_ref().map(|asked| funnel::report(scope, asked)).transpose()?,
+        DWELL_UNTIL_NEXT => Some(edges::dwell(log)),
+        DROPOFF => Some(goals::dropoff(log, scope.goals().as_ref())),
+        CONVERSION => scope.goals().map(|goals| goals::conversion(log, &goals, query)),
+        REWORK => Some(counts::rework(log)),
+        BOTTLENECKS => Some(edges::bottlenecks(log)),
+        EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
+        COHORTS => Some(cohorts::Table::new(scope)?.rows()),
+        INCOMPLETE => Some(warnings::incomplete(scope)?),
+        STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,
+        SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(log, gap)),
+        JOURNEYS => Some(sessions::journeys(log)),
+        INTERVAL => log.has_starts().then(|| intervals::report(log)),
+        CONFORMANCE => Some(conformance::report(log, query)),
+        COMPARE => query.compare.as_ref().map(|asked| compare::report(scope, asked)).transpose()?,
+        DRIFT => query.drift.as_ref().map(|asked| drift::report(scope, asked)),
+        PIVOT => query.pivot.as_ref().map(|asked| pivot::report(scope, asked)).transpose()?,
+        ATTRIBUTION => touches::Channels::new(scope, &query.attribution.clone().unwrap_or_default())
+            .map(|channels| touches::report(scope, &channels))
             .transpose()?,
-        "dwell_until_next" => Some(edges::dwell(log)),
-        "dropoff" => Some(goals::dropoff(log, goals().as_ref())),
-        "conversion" => goals().map(|goals| goals::conversion(log, &goals, query)),
-        "rework" => Some(counts::rework(log)),
-        "bottlenecks" => Some(edges::bottlenecks(log)),
-        "eventually_follows_cases" => counts::eventually_follows(log),
-        "cohorts" => Some(cohorts::Table::new(scope)?.to_json()),
-        "incomplete" => Some(warnings::incomplete(scope)?),
-        "stages" => match &query.stages {
-            Some(rules) => Some(stages::report(log, rules)?),
-            None => None,
-        },
-        "sessionize" => query.session_gap_s.map(|gap| sessions::report(log, gap)),
-        "journeys" => Some(sessions::journeys(log)),
-        "interval" => log.has_starts().then(|| intervals::report(log)),
-        "cases" => Some(cases::report(log, query.cases_top, query.cases_part)),
-        "conformance" => Some(conformance::report(log, query)),
-        "drift" => query
-            .drift
-            .as_ref()
-            .map(|asked| drift::report(scope, asked)),
-        "pivot" => query
-            .pivot
-            .as_ref()
-            .map(|asked| pivot::report(scope, asked))
-            .transpose()?,
-        "attribution" => {
-            let channels =
-                touches::Channels::new(scope, &query.attribution.clone().unwrap_or_default());
-            channels
-                .map(|channels| touches::report(scope, &channels))
-                .transpose()?
-        }
-        "volume" => Some(volume::report(
-            scope,
-            &query.volume.clone().unwrap_or_default(),
-        )?),
-        "compare" => match &query.compare {
-            Some(asked) => Some(compare::report(scope, asked)?),
-            None => None,
-        },
-        _ => None,
-    })
+        VOLUME => Some(volume::report(scope, &query.volume.clone().unwrap_or_default())?),
+        CASES => Some(cases::report(log, query.cases_top, query.cases_part)),
+        WARNINGS => Some(warnings::report(whole, scope, named)?),
+    }
+    Ok(None)
 }
 
 /// What the query must have for a report.

@@ -6,6 +6,8 @@ mod analytics;
 mod pitfalls;
 #[path = "reports/sample.rs"]
 mod sample;
+#[path = "reports/snapshots.rs"]
+mod snapshots;
 
 use proptest::collection::vec;
 use proptest::prelude::*;

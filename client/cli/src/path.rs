@@ -9,6 +9,7 @@ mod definitions;
 mod draft;
 mod drift;
 mod export;
+mod found;
 mod graph;
 mod overview;
 mod put;
@@ -124,15 +125,15 @@ pub(super) async fn run(
                 ..Wanted::of(overview::REPORTS)
             };
             let found = args.log.reports(wanted, global, output).await?;
-            output.data(overview::text(&found, args.top));
+            output.data(overview::text(&found, args.top)?);
         }
         PathCommand::Customers(args) => {
             let wanted = Wanted {
                 cases: Some(args.top),
-                ..Wanted::of("cases")
+                ..Wanted::of(report::key::CASES.name())
             };
             let found = args.log.reports(wanted, global, output).await?;
-            customers::show(&found, output);
+            customers::show(&found, output)?;
         }
         PathCommand::Signal(args) => return signal::run(&args, global, output).await,
         PathCommand::Graph(args) => {
@@ -140,7 +141,7 @@ pub(super) async fn run(
                 .log
                 .reports(Wanted::of(graph::REPORTS), global, output)
                 .await?;
-            let graph = graph::graph(&found, args.edges, args.to);
+            let graph = graph::graph(&found, args.edges, args.to)?;
             output.data(graph.text);
             if graph.left_out > 0 {
                 output.talk(format_args!(
@@ -154,7 +155,7 @@ pub(super) async fn run(
                 .log
                 .reports(Wanted::of(&args.report), global, output)
                 .await?;
-            output.value(&found);
+            output.value(&found.into_json(&args.report));
         }
         PathCommand::Compare(args) => compare::run(&args, global, output).await?,
         PathCommand::Drift(args) => return drift::run(&args, global, output).await,

@@ -4,7 +4,8 @@ import { Failed } from "../words/api-error";
 import { call } from "./client";
 import { toApiError } from "./errors";
 import { Paths } from "./generated/sojourn/v1/paths_pb";
-import { type Case, type Reports, reportRequest, type Whose } from "./paths";
+import type { Case, Reports } from "./path-reports";
+import { reportRequest, type Whose } from "./paths";
 
 /** Paths per request, which keeps a report well below the server's size limit. */
 const partSize = 10_000;
@@ -34,7 +35,7 @@ export async function allCases(whose: Whose, expected: number): Promise<Case[]> 
   }
   return parts
     .flat()
-    .map((row) => [Date.parse(row.last_event), row] as const)
+    .map((row) => [row.last_event === null ? 0 : Date.parse(row.last_event), row] as const)
     .toSorted(([a], [b]) => b - a)
     .map(([, row]) => row);
 }

@@ -1,6 +1,7 @@
 //! Against figures worked out by hand, and the chain against walks that leave a channel out.
 
 use super::*;
+use serde_json::json;
 
 fn touches(paths: &[(&str, u32, u32)]) -> Touches {
     let mut touches = Touches::default();

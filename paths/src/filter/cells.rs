@@ -9,14 +9,15 @@ use crate::report::funnel::Walker;
 use crate::report::touches::Channels;
 use crate::report::{ReportError, Scope, matching_or_all};
 use jiff::tz::TimeZone;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 
 /// The most axes in one condition. Reports have two.
 const MAX_AXES: usize = 4;
 
 /// A row or column of a report.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(
     untagged,
     expecting = "expected the `key` of a row or column as a string, or its `select`"

@@ -2,13 +2,13 @@
 //! the same code, so they cannot disagree.
 
 use super::statistics::instant;
+use super::types::AxisEntry;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
 use crate::filter::Selector;
 use crate::log::{Activity, Case, Log};
 use crate::query::By;
 use jiff::tz::TimeZone;
-use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
@@ -219,9 +219,9 @@ impl<'a> Tally<'a> {
                 false => texts[code].to_owned(),
             });
         }
-        let mut entries: Vec<Value> = keys.iter().map(|key| json!({ "key": key })).collect();
+        let mut entries: Vec<AxisEntry> = keys.iter().cloned().map(key_entry).collect();
         if others > 0 {
-            entries.push(json!({ "key": null, "others": others, "select": { "not": keys } }));
+            entries.push(remainder(others as u64, Selector::Not { not: keys }));
         }
         Layout {
             entries,
@@ -234,7 +234,7 @@ impl<'a> Tally<'a> {
 /// The rows or columns of a report, in order.
 #[derive(Default)]
 pub(super) struct Layout {
-    pub entries: Vec<Value>,
+    pub entries: Vec<AxisEntry>,
     /// The code of `places[0]`.
     first: i64,
     places: Vec<u32>,
@@ -259,11 +259,14 @@ impl Layout {
         }
         first = first.max(last + 1 - MAX_PERIODS as i64);
         let entries = (first..=last).map(|period| period_entry(calendar, period));
-        let mut entries: Vec<Value> = entries.collect();
+        let mut entries: Vec<AxisEntry> = entries.collect();
         let places = (0..entries.len() as u32).collect();
         if oldest < first {
-            let select = json!({ "before": calendar.key(first) });
-            entries.push(json!({ "key": null, "others": first - oldest, "select": select }));
+            let before = calendar.key(first);
+            entries.push(remainder(
+                first.abs_diff(oldest),
+                Selector::Before { before },
+            ));
         }
         Layout {
             entries,
@@ -279,11 +282,26 @@ impl Layout {
     }
 }
 
-pub(super) fn period_entry(calendar: &Calendar, period: i64) -> Value {
-    let mut entry = json!({ "key": calendar.key(period) });
-    if !calendar.recurs() {
-        entry["from"] = instant(calendar.start(period));
-        entry["to"] = instant(calendar.start(period + 1));
+fn key_entry(key: String) -> AxisEntry {
+    AxisEntry {
+        key: Some(key),
+        ..AxisEntry::default()
     }
-    entry
+}
+
+fn remainder(others: u64, select: Selector) -> AxisEntry {
+    AxisEntry {
+        others: Some(others),
+        select: Some(select),
+        ..AxisEntry::default()
+    }
+}
+
+fn period_entry(calendar: &Calendar, period: i64) -> AxisEntry {
+    let start = |period: i64| (!calendar.recurs()).then(|| instant(calendar.start(period)));
+    AxisEntry {
+        from: start(period),
+        to: start(period + 1),
+        ..key_entry(calendar.key(period))
+    }
 }

@@ -2,8 +2,8 @@
 
 use super::statistics::{instant, seconds};
 use super::totals::customers;
-use crate::log::{Activity, Case, Log};
-use serde_json::{Map, Value, json};
+use super::types::{self, Cases};
+use crate::log::{Case, Log};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -12,9 +12,9 @@ use std::num::NonZeroU32;
 const LISTED: usize = 100;
 
 /// The cases with the newest events; those of one time by name.
-pub(super) fn report(log: &Log, listed: Option<usize>, part: Option<(u32, NonZeroU32)>) -> Value {
+pub(super) fn report(log: &Log, listed: Option<usize>, part: Option<(u32, NonZeroU32)>) -> Cases {
     let listed = listed.unwrap_or(LISTED);
-    let mut newest: BTreeMap<(Reverse<i64>, usize), Value> = BTreeMap::new();
+    let mut newest: BTreeMap<(Reverse<i64>, usize), types::Case> = BTreeMap::new();
     let mut number = 0;
     log.each(|case| {
         if part.is_some_and(|(k, n)| fnv(case.whose.name) % n != k) {
@@ -36,8 +36,11 @@ pub(super) fn report(log: &Log, listed: Option<usize>, part: Option<(u32, NonZer
             newest.pop_last();
         }
     });
-    let rows: Vec<Value> = newest.into_values().collect();
-    json!({ "total": log.cases(), "customers": customers(log), "cases": rows })
+    Cases {
+        total: log.cases() as u64,
+        customers: customers(log),
+        cases: newest.into_values().collect(),
+    }
 }
 
 /// FNV-1a, which every node and release computes alike.
@@ -46,28 +49,22 @@ fn fnv(name: &str) -> u32 {
     name.bytes().fold(0x811c_9dc5, step)
 }
 
-fn row(log: &Log, case: &Case<'_>) -> Value {
-    let name = |activity: Option<&Activity>| activity.map(|a| log.name(*a));
-    let time = |time: Option<&i64>| time.map(|time| instant(*time));
-    let mut row = json!({
-        "case": case.whose.name,
-        "path": case.path,
-        "events": case.times.len(),
-        "first": name(case.activities.first()),
-        "first_event": time(case.times.first()),
-        "last": name(case.activities.last()),
-        "last_event": time(case.times.last()),
-        "duration_s": seconds(case.duration().into()),
-    });
-    if !case.whose.identifier.is_empty() {
-        row["identifier"] = case.whose.identifier.into();
+fn row(log: &Log, case: &Case<'_>) -> types::Case {
+    let last = case.times.len() - 1;
+    let identifier = case.whose.identifier;
+    let vars = log.known(case.whose);
+    types::Case {
+        case: case.whose.name.to_owned(),
+        identifier: (!identifier.is_empty()).then(|| identifier.to_owned()),
+        path: case.path,
+        events: case.times.len() as u64,
+        first: log.name(case.activities[0]).to_owned(),
+        first_event: instant(case.times[0]),
+        last: log.name(case.activities[last]).to_owned(),
+        last_event: instant(case.times[last]),
+        duration_s: seconds(case.duration().into()),
+        vars: vars
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect(),
     }
-    let known: Map<String, Value> = log
-        .known(case.whose)
-        .map(|(name, value)| (name.to_owned(), value.into()))
-        .collect();
-    if !known.is_empty() {
-        row["vars"] = known.into();
-    }
-    row
 }

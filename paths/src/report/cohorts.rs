@@ -1,9 +1,10 @@
 //! Cohorts: cases grouped by the period of their first event, and followed through later periods.
 
 use super::statistics::instant;
+use super::types;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
-use serde_json::{Map, Value, json};
+use crate::query::Unit;
 use std::collections::BTreeMap;
 
 /// The most periods to follow a cohort for, after its first.
@@ -98,37 +99,49 @@ impl<'a> Table<'a> {
     }
 
     /// The number of complete periods of each cohort that has incomplete ones.
-    pub fn incomplete(&self) -> Map<String, Value> {
+    pub fn incomplete(&self) -> BTreeMap<String, u64> {
         let cohorts = self
             .cohorts
             .keys()
             .map(|first| (*first, self.complete(*first)));
         let cohorts = cohorts.filter(|(_, complete)| *complete < self.width);
         cohorts
-            .map(|(first, complete)| (self.calendar.key(first), complete.into()))
+            .map(|(first, complete)| (self.calendar.key(first), complete as u64))
             .collect()
     }
 
-    pub fn to_json(&self) -> Value {
+    pub fn rows(&self) -> Vec<types::Cohort> {
+        let rows = self.cohorts.iter();
+        rows.map(|(first, cohort)| self.row(*first, cohort))
+            .collect()
+    }
+
+    fn row(&self, first: i64, cohort: &Cohort) -> types::Cohort {
         let query = self.scope.query;
-        let unit = query.cohorts.unwrap_or_default().period.name();
-        let rows = self.cohorts.iter().map(|(&first, cohort)| {
-            let mut row = json!({ "cohort": self.calendar.key(first), "size": cohort.size });
-            row[format!("active_in_{unit}")] = cohort.active_in.as_slice().into();
-            if !query.goals.is_empty() {
-                row["converted"] = cohort.converted.into();
-                row[format!("converted_in_{unit}")] = cohort.converted_in.as_slice().into();
-            }
-            if shows_progress(self.scope) {
-                let periods = first..=first + self.width as i64;
-                row["bounds"] = periods
-                    .map(|period| instant(self.calendar.start(period)))
-                    .collect();
-                row["complete"] = self.complete(first).into();
-                row["started"] = self.started(first).into();
-            }
-            row
-        });
-        rows.collect()
+        let has_goals = !query.goals.is_empty();
+        let mut row = types::Cohort {
+            cohort: self.calendar.key(first),
+            size: cohort.size,
+            converted: has_goals.then_some(cohort.converted),
+            ..types::Cohort::default()
+        };
+        let (active_in, converted_in) = match query.cohorts.unwrap_or_default().period {
+            Unit::Day => (&mut row.active_in_day, &mut row.converted_in_day),
+            Unit::Week => (&mut row.active_in_week, &mut row.converted_in_week),
+            Unit::Month => (&mut row.active_in_month, &mut row.converted_in_month),
+            Unit::Quarter => (&mut row.active_in_quarter, &mut row.converted_in_quarter),
+            Unit::Year => (&mut row.active_in_year, &mut row.converted_in_year),
+            Unit::Hour | Unit::Weekday => unreachable!("`Table::new` rejects recurring periods"),
+        };
+        *active_in = Some(cohort.active_in.clone());
+        *converted_in = has_goals.then(|| cohort.converted_in.clone());
+        if shows_progress(self.scope) {
+            let periods = first..=first + self.width as i64;
+            let bounds = periods.map(|period| instant(self.calendar.start(period)));
+            row.bounds = Some(bounds.collect());
+            row.complete = Some(self.complete(first));
+            row.started = Some(self.started(first));
+        }
+        row
     }
 }

@@ -3,11 +3,13 @@
 use super::counts::Distinct;
 use super::edges::Places;
 use super::judged::{LEAST, Tests, Two, medians, shares};
+use super::types::{
+    ComparedActivity, ComparedDuration, ComparedShare, ComparedStep, Comparison, StepDifference,
+};
 use super::{Goals, ReportError, Scope, chance};
 use crate::filter;
 use crate::log::Activity;
 use crate::query::Compare;
-use serde_json::{Value, json};
 
 /// An activity after another one, or the end after the last.
 struct Pair {
@@ -118,7 +120,7 @@ impl Groups {
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Value, ReportError> {
+pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, ReportError> {
     let (log, goals) = (scope.log, scope.goals());
     let goals = goals.as_ref();
     let mut groups = Groups::new(scope, asked, goals)?;
@@ -144,52 +146,48 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Value, ReportE
     let judged = tests.judged();
 
     let took = medians(&mut groups.durations);
-    let mut found = json!({
-        "cases": cases,
-        "events": groups.events,
-        "duration": {
-            "median": took,
-            "p": judged.probability(duration),
-            "differs": judged.time_differs(duration, &took),
-        },
-        "least_cases": LEAST,
-    });
-    if goals.is_some() {
-        found["goal"] = json!({
-            "cases": groups.converted,
-            "share": shares(groups.converted, cases),
-            "p": judged.probability(goal),
-            "differs": judged.share_differs(goal, groups.converted, cases),
-        });
-    }
+    let compared = |part: Two, test: Option<usize>| ComparedShare {
+        cases: part,
+        share: shares(part, cases),
+        p: judged.probability(test),
+        differs: judged.share_differs(test, part, cases),
+    };
     let activities = (0..).zip(groups.having.iter().zip(having));
     let activities = activities.filter(|(_, (part, _))| **part != [0, 0]);
-    let activities = activities.map(|(activity, (part, test))| {
-        json!({
-            "activity": log.name(activity),
-            "cases": part,
-            "share": shares(*part, cases),
-            "p": judged.probability(test),
-            "differs": judged.share_differs(test, *part, cases),
-        })
+    let activities = activities.map(|(activity, (part, test))| ComparedActivity {
+        activity: log.name(activity).to_owned(),
+        having: compared(*part, test),
     });
-    found["activities"] = activities.collect();
     let follows = groups.pairs.iter_mut().zip(waiting).map(|(pair, waiting)| {
         let from = pair.from as usize;
-        let medians = medians(&mut pair.waits);
-        json!({
-            "from": log.name(pair.from),
-            "to": log.name(pair.to),
-            "times": pair.times,
-            "cases": pair.cases,
-            "share": shares(pair.times, left[from]),
-            "share_p": judged.probability(following[from]),
-            "share_differs": judged.share_differs(following[from], pair.times, left[from]),
-            "median": medians,
-            "wait_p": judged.probability(waiting),
-            "wait_differs": judged.time_differs(waiting, &medians),
-        })
+        let median = medians(&mut pair.waits);
+        let step = StepDifference {
+            from: log.name(pair.from).to_owned(),
+            to: log.name(pair.to).to_owned(),
+            times: pair.times,
+            share: shares(pair.times, left[from]),
+            share_p: judged.probability(following[from]),
+            share_differs: judged.share_differs(following[from], pair.times, left[from]),
+            median,
+            wait_p: judged.probability(waiting),
+            wait_differs: judged.time_differs(waiting, &median),
+        };
+        ComparedStep {
+            cases: pair.cases,
+            step,
+        }
     });
-    found["follows"] = follows.collect();
-    Ok(found)
+    Ok(Comparison {
+        cases,
+        events: groups.events,
+        least_cases: LEAST,
+        duration: ComparedDuration {
+            median: took,
+            p: judged.probability(duration),
+            differs: judged.time_differs(duration, &took),
+        },
+        goal: goals.map(|_| compared(groups.converted, goal)),
+        activities: activities.collect(),
+        follows: follows.collect(),
+    })
 }

@@ -2,10 +2,10 @@
 
 use super::align::Aligner;
 use super::statistics::share;
+use super::types::{Alignment, Conformance, ConformanceModel, EdgeCheck, PairCount};
 use super::variants::{Variant, Variants};
 use crate::log::{Activity, Log};
 use crate::query;
-use serde_json::{Map, Value, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,50 +51,50 @@ impl Model {
         model
     }
 
-    fn shown(&self, log: &Log) -> Value {
-        let names = |all: &BTreeSet<Activity>| -> Vec<&str> {
-            all.iter().map(|activity| log.name(*activity)).collect()
-        };
-        let edges = self.edges.iter();
-        let edges = edges.map(|(from, to)| json!([log.name(*from), log.name(*to)]));
-        json!({
-            "edges": edges.collect::<Value>(),
-            "starts": names(&self.starts),
-            "ends": names(&self.ends),
-        })
+    fn describe(&self, log: &Log) -> ConformanceModel {
+        let name = |activity: &Activity| log.name(*activity).to_owned();
+        ConformanceModel {
+            edges: self
+                .edges
+                .iter()
+                .map(|(from, to)| (name(from), name(to)))
+                .collect(),
+            starts: self.starts.iter().map(name).collect(),
+            ends: self.ends.iter().map(name).collect(),
+            from_top_variants: None,
+            covers_cases: None,
+        }
     }
 }
 
-pub(super) fn report(log: &Log, query: &query::Query) -> Value {
+pub(super) fn report(log: &Log, query: &query::Query) -> Conformance {
     let variants = Variants::new(log);
     let (model, shown) = match &query.model {
         Some(given) => {
             let model = Model::given(log, given);
-            let shown = model.shown(log);
+            let shown = model.describe(log);
             (model, shown)
         }
         None => {
             let top = &variants.all[..variants.needed().min(MODEL)];
             let model = Model::of_variants(top);
-            let mut shown = model.shown(log);
-            shown["from_top_variants"] = top.len().into();
-            shown["covers_cases"] = top.iter().map(|v| v.cases).sum::<u64>().into();
+            let mut shown = model.describe(log);
+            shown.from_top_variants = Some(top.len() as u64);
+            shown.covers_cases = Some(top.iter().map(|v| v.cases).sum());
             (model, shown)
         }
     };
-    let mut report = json!({
-        "model": shown,
-        "edge_check": edge_check(log, &variants, &model, query.deviations_top.unwrap_or(BAD)),
-    });
     let lengths: u64 = variants.all.iter().map(|v| v.path.len() as u64).sum();
-    if lengths <= query.align_limit.unwrap_or(LIMIT) {
-        report["alignment"] = alignment(&variants, &model);
+    let can_align = lengths <= query.align_limit.unwrap_or(LIMIT);
+    Conformance {
+        model: shown,
+        edge_check: edge_check(log, &variants, &model, query.deviations_top.unwrap_or(BAD)),
+        alignment: can_align.then(|| alignment(&variants, &model)),
     }
-    report
 }
 
-/// Each begin, pair and end of each case is one check.
-fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> Value {
+/// A case's start, its end and each of its steps count as one check.
+fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> EdgeCheck {
     let (mut checks, mut violations, mut conforming) = (0, 0, 0);
     let mut bad_edges: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
     let mut bad_starts: BTreeMap<Activity, u64> = BTreeMap::new();
@@ -131,25 +131,25 @@ fn edge_check(log: &Log, variants: &Variants, model: &Model, listed: usize) -> V
     let bad_edges = bad_edges
         .into_iter()
         .take(listed)
-        .map(|((from, to), n)| json!([log.name(from), log.name(to), n]));
-    let named = |all: BTreeMap<Activity, u64>| -> Map<String, Value> {
+        .map(|((from, to), n)| PairCount(log.name(from).to_owned(), log.name(to).to_owned(), n));
+    let named = |all: BTreeMap<Activity, u64>| -> BTreeMap<String, u64> {
         let named = all.into_iter();
         named
-            .map(|(activity, n)| (log.name(activity).to_owned(), n.into()))
+            .map(|(activity, n)| (log.name(activity).to_owned(), n))
             .collect()
     };
-    json!({
-        "checks": checks,
-        "violations": violations,
-        "fitness": share(checks - violations, checks),
-        "conforming_cases": conforming,
-        "bad_edges": bad_edges.collect::<Value>(),
-        "bad_starts": named(bad_starts),
-        "bad_ends": named(bad_ends),
-    })
+    EdgeCheck {
+        checks,
+        violations,
+        fitness: share(checks - violations, checks),
+        conforming_cases: conforming,
+        bad_edges: bad_edges.collect(),
+        bad_starts: named(bad_starts),
+        bad_ends: named(bad_ends),
+    }
 }
 
-fn alignment(variants: &Variants, model: &Model) -> Value {
+fn alignment(variants: &Variants, model: &Model) -> Alignment {
     let mut aligner = Aligner::new(model);
     let empty = aligner.cost(&[]);
     let mut costs = Vec::with_capacity(variants.len());
@@ -167,16 +167,15 @@ fn alignment(variants: &Variants, model: &Model) -> Value {
         costs.push(cost);
     }
     costs.truncate(COSTS);
-    let histogram = histogram.into_iter();
-    let histogram: Map<String, Value> = histogram
-        .map(|(cost, cases)| (cost.to_string(), cases.into()))
-        .collect();
-    json!({
-        "empty_trace_cost": empty,
-        "mean_fitness": if cases == 0 { Value::Null } else { (fitness / cases as f64).into() },
-        "log_fitness": share(all_lengths - all_costs, all_lengths),
-        "cost_zero_cases": histogram.get("0").cloned().unwrap_or(0.into()),
-        "cost_histogram_cases": histogram,
-        "top_variant_costs": costs,
-    })
+    Alignment {
+        empty_trace_cost: empty,
+        mean_fitness: (cases > 0).then(|| fitness / cases as f64),
+        log_fitness: share(all_lengths - all_costs, all_lengths),
+        cost_zero_cases: histogram.get(&0).copied().unwrap_or_default(),
+        cost_histogram_cases: histogram
+            .into_iter()
+            .map(|(cost, cases)| (cost.to_string(), cases))
+            .collect(),
+        top_variant_costs: costs,
+    }
 }

@@ -2,15 +2,15 @@
 
 use super::edges;
 use super::statistics::{instant, share, statistics};
+use super::types::{ActivityCounts, PairCount, Rework, Summary, Timings};
 use super::variants::Variants;
 use crate::log::{Activity, Log};
-use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// More activities have too many pairs to be read, and to be counted.
 const MOST_ACTIVITIES: usize = 60;
 
-pub(super) fn summary(log: &Log) -> Value {
+pub(super) fn summary(log: &Log) -> Summary {
     let (mut first, mut last) = (None, None);
     let (mut ties, mut most) = (0_u64, 0);
     log.each(|case| {
@@ -19,30 +19,31 @@ pub(super) fn summary(log: &Log) -> Value {
         ties += case.times.windows(2).filter(|two| two[0] == two[1]).count() as u64;
         most = most.max(case.times.len());
     });
-    json!({
-        "cases": log.cases(),
-        "events": log.events(),
-        // but for the two ends
-        "activities": log.names().len() - 2,
-        "variants": Variants::new(log).len(),
-        "dfg_edges": edges::Edges::new(log).len(),
-        "first_event": first.map(instant),
-        "last_event": last.map(instant),
-        "ties_in_case": ties,
-        "events_per_case_max": most,
-        "events_per_case_mean": share(log.events(), log.cases() as u64),
-    })
+    Summary {
+        cases: log.cases() as u64,
+        events: log.events(),
+        // The names include the markers for the start and the end.
+        activities: log.names().len() as u64 - 2,
+        variants: Variants::new(log).len() as u64,
+        dfg_edges: edges::Edges::new(log).len() as u64,
+        first_event: first.and_then(instant),
+        last_event: last.and_then(instant),
+        ties_in_case: ties,
+        events_per_case_max: most as u64,
+        events_per_case_mean: share(log.events(), log.cases() as u64),
+    }
 }
 
-/// An object of what there is of each activity.
-pub(super) fn by_name<T>(
+/// Maps each activity's name to a value made from its item in `all`, omitting those that have none.
+pub(super) fn by_name<T, V>(
     log: &Log,
     all: impl IntoIterator<Item = T>,
-    value: impl Fn(T) -> Option<Value>,
-) -> Value {
+    value: impl Fn(T) -> Option<V>,
+) -> BTreeMap<String, V> {
     let named = log.names().iter().zip(all);
-    let named = named.filter_map(|(name, one)| Some((name.to_string(), value(one)?)));
-    Value::Object(named.collect::<Map<_, _>>())
+    named
+        .filter_map(|(name, one)| Some((name.to_string(), value(one)?)))
+        .collect()
 }
 
 /// In how many cases each activity is, whatever is done for each.
@@ -71,7 +72,7 @@ impl Distinct {
     }
 }
 
-pub(super) fn activities(log: &Log) -> Value {
+pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
     let mut found = vec![(0_u64, 0_u64); log.names().len()];
     let mut distinct = Distinct::new(log);
     log.each(|case| {
@@ -83,28 +84,31 @@ pub(super) fn activities(log: &Log) -> Value {
         }
     });
     by_name(log, found, |(events, cases)| {
-        (events > 0).then(|| json!({ "events": events, "cases": cases }))
+        (events > 0).then_some(ActivityCounts { events, cases })
     })
 }
 
 /// How many cases have each activity at this end.
-pub(super) fn ends(log: &Log, end: impl Fn(&[Activity]) -> Option<&Activity>) -> Value {
+pub(super) fn ends(
+    log: &Log,
+    end: impl Fn(&[Activity]) -> Option<&Activity>,
+) -> BTreeMap<String, u64> {
     let mut found = vec![0_u64; log.names().len()];
     log.each(|case| {
         if let Some(activity) = end(case.activities) {
             found[*activity as usize] += 1;
         }
     });
-    by_name(log, found, |cases| (cases > 0).then(|| cases.into()))
+    by_name(log, found, |cases| (cases > 0).then_some(cases))
 }
 
-pub(super) fn throughput(log: &Log) -> Value {
+pub(super) fn throughput(log: &Log) -> Timings {
     let mut durations = Vec::with_capacity(log.cases());
     log.each(|case| durations.push(case.duration()));
-    Value::Object(statistics(&mut durations))
+    statistics(&mut durations)
 }
 
-pub(super) fn rework(log: &Log) -> Value {
+pub(super) fn rework(log: &Log) -> BTreeMap<String, Rework> {
     #[derive(Clone, Default)]
     struct Again {
         /// The case that was counted last.
@@ -131,17 +135,15 @@ pub(super) fn rework(log: &Log) -> Value {
         }
     });
     by_name(log, found, |again| {
-        (again.events > 0).then(|| {
-            json!({
-                "cases_repeating": again.cases,
-                "extra_events": again.events,
-                "self_loops": again.loops,
-            })
+        (again.events > 0).then_some(Rework {
+            cases_repeating: again.cases,
+            extra_events: again.events,
+            self_loops: again.loops,
         })
     })
 }
 
-pub(super) fn eventually_follows(log: &Log) -> Option<Value> {
+pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
     let size = log.names().len();
     if size - 2 > MOST_ACTIVITIES {
         return None;
@@ -163,7 +165,7 @@ pub(super) fn eventually_follows(log: &Log) -> Option<Value> {
     });
     let rows = cases
         .iter()
-        .map(|((a, b), cases)| json!([log.name(*a), log.name(*b), cases]));
+        .map(|((a, b), cases)| PairCount(log.name(*a).to_owned(), log.name(*b).to_owned(), *cases));
     Some(rows.collect())
 }
 

@@ -6,11 +6,11 @@
 use super::edges::Places;
 use super::judged::{LEAST, Tests, Two, medians, shares};
 use super::statistics::{instant, seconds};
+use super::types::{self, StepDifference};
 use super::{Scope, chance};
 use crate::calendar::DAY;
 use crate::log::{Activity, Log};
 use crate::query::Drift;
-use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
@@ -45,7 +45,7 @@ struct Step {
     waits: [Vec<i64>; 2],
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> Value {
+pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> types::Drift {
     let log = scope.log;
     let days = |days: u32| i64::from(days.max(1)).saturating_mul(DAY);
     let (until, strays) = match scope.query.as_of {
@@ -70,7 +70,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> Value {
         let all = [0, 1].map(|side| times.iter().map(|times| times[side]).sum());
         let test = tests.add(all, || chance::of_counts(&times));
         if test.is_none() {
-            too_few.push(log.name(of_one[0].from));
+            too_few.push(log.name(of_one[0].from).to_owned());
         }
         following.extend(of_one.iter().map(|_| (test, all)));
     }
@@ -82,55 +82,49 @@ pub(super) fn report(scope: Scope<'_>, asked: &Drift) -> Value {
     let judged = tests.judged();
     let follows = steps.iter_mut().zip(following.into_iter().zip(waiting));
     let follows = follows.map(|(step, ((test, all), waiting))| {
-        let medians = medians(&mut step.waits);
-        json!({
-            "from": log.name(step.from),
-            "to": log.name(step.to),
-            "times": step.times,
-            "share": shares(step.times, all),
-            "share_p": judged.probability(test),
-            "share_differs": judged.share_differs(test, step.times, all),
-            "median": medians,
-            "wait_p": judged.probability(waiting),
-            "wait_differs": judged.time_differs(waiting, &medians),
-        })
+        let median = medians(&mut step.waits);
+        StepDifference {
+            from: log.name(step.from).to_owned(),
+            to: log.name(step.to).to_owned(),
+            times: step.times,
+            share: shares(step.times, all),
+            share_p: judged.probability(test),
+            share_differs: judged.share_differs(test, step.times, all),
+            median,
+            wait_p: judged.probability(waiting),
+            wait_differs: judged.time_differs(waiting, &median),
+        }
     });
-    let follows: Vec<Value> = follows.collect();
-    let stalls = stalls
+    let follows: Vec<StepDifference> = follows.collect();
+    let stalls = stalls.iter().zip(stalling);
+    let stalls = stalls.map(|((activity, stall), test)| types::Stall {
+        activity: log.name(*activity).to_owned(),
+        usual_s: seconds(stall.usual.into()),
+        due: stall.due,
+        stalled: stall.stalled,
+        share: shares(stall.stalled, stall.due),
+        p: judged.probability(test),
+        differs: judged.share_differs(test, stall.stalled, stall.due),
+    });
+    let stalls: Vec<types::Stall> = stalls.collect();
+    let changed_steps = follows
         .iter()
-        .zip(stalling)
-        .map(|((activity, stall), test)| {
-            json!({
-                "activity": log.name(*activity),
-                "usual_s": seconds(stall.usual.into()),
-                "due": stall.due,
-                "stalled": stall.stalled,
-                "share": shares(stall.stalled, stall.due),
-                "p": judged.probability(test),
-                "differs": judged.share_differs(test, stall.stalled, stall.due),
-            })
-        });
-    let stalls: Vec<Value> = stalls.collect();
-    let changed = |row: &&Value| {
-        ["share_differs", "wait_differs", "differs"]
-            .iter()
-            .any(|key| row[*key] == true)
-    };
-    let is_empty = log.cases() == 0;
-    let time = |time: i64| if is_empty { Value::Null } else { instant(time) };
-    json!({
-        "before": time(before),
-        "since": time(since),
-        "until": time(until),
-        "changed": follows.iter().chain(&stalls).filter(changed).count(),
-        "follows": follows,
-        "stalls": stalls,
-        "steps": totals,
-        "least_steps": LEAST,
-        "tests": judged.tests(),
-        "too_few_steps": too_few,
-        "ignored_events": strays,
-    })
+        .filter(|step| step.share_differs || step.wait_differs);
+    let changed = changed_steps.count() + stalls.iter().filter(|stall| stall.differs).count();
+    let time = |time: i64| instant(time).filter(|_| log.cases() > 0);
+    types::Drift {
+        before: time(before),
+        since: time(since),
+        until: time(until),
+        changed: changed as u64,
+        follows,
+        stalls,
+        steps: Some(totals),
+        least_steps: LEAST,
+        tests: Some(judged.tests() as u64),
+        too_few_steps: Some(too_few),
+        ignored_events: Some(strays as u64),
+    }
 }
 
 /// The time of the last event, and the number of stray events after it. A few events that follow a gap longer than `gap`

@@ -2,9 +2,10 @@
 
 use super::counts::by_name;
 use super::statistics::{median_twice, seconds, statistics, sum};
+use super::types::{Bottlenecks, Edge, Timings, Wait};
 use crate::log::{Activity, Log};
-use serde_json::{Value, json};
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 /// How many edges are a bottleneck.
 const MOST: usize = 20;
@@ -116,21 +117,20 @@ fn part<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] {
     part
 }
 
-pub(super) fn dfg(log: &Log) -> Value {
+pub(crate) fn dfg(log: &Log) -> Vec<Edge> {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut rest = &mut durations[..];
-    let rows = edges.pairs.iter().map(|pair| {
-        let mut row = statistics(part(&mut rest, pair.events));
-        row.insert("from".to_owned(), log.name(pair.from).into());
-        row.insert("to".to_owned(), log.name(pair.to).into());
-        row.insert("cases".to_owned(), pair.cases.into());
-        Value::Object(row)
+    let rows = edges.pairs.iter().map(|pair| Edge {
+        from: log.name(pair.from).to_owned(),
+        to: log.name(pair.to).to_owned(),
+        cases: pair.cases as u64,
+        timings: statistics(part(&mut rest, pair.events)),
     });
     rows.collect()
 }
 
-pub(super) fn dwell(log: &Log) -> Value {
+pub(super) fn dwell(log: &Log) -> BTreeMap<String, Timings> {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut events = vec![0; log.names().len()];
@@ -138,15 +138,15 @@ pub(super) fn dwell(log: &Log) -> Value {
         events[pair.from as usize] += pair.events;
     }
     let mut rest = &mut durations[..];
-    let found: Vec<Value> = events
+    let found: Vec<Timings> = events
         .into_iter()
-        .map(|events| statistics(part(&mut rest, events)).into())
+        .map(|events| statistics(part(&mut rest, events)))
         .collect();
-    by_name(log, found, |found| (found["n"] != 0).then_some(found))
+    by_name(log, found, |found| (found.n > 0).then_some(found))
 }
 
-pub(super) fn bottlenecks(log: &Log) -> Value {
-    struct Wait {
+pub(super) fn bottlenecks(log: &Log) -> Bottlenecks {
+    struct Ranked {
         pair: Pair,
         sum: i128,
         median_twice: i128,
@@ -154,39 +154,44 @@ pub(super) fn bottlenecks(log: &Log) -> Value {
     let mut edges = Edges::new(log);
     let mut durations = edges.durations(log);
     let mut rest = &mut durations[..];
-    let mut waits: Vec<Wait> = edges
+    let mut waits: Vec<Ranked> = edges
         .pairs
         .iter()
         .map(|pair| {
             let durations = part(&mut rest, pair.events);
             durations.sort_unstable();
-            Wait {
+            Ranked {
                 pair: *pair,
                 sum: sum(durations),
                 median_twice: median_twice(durations),
             }
         })
         .collect();
-    let row = |wait: &Wait, value: i128| {
+    let row = |wait: &Ranked, value: i128| {
         let Pair {
             from, to, events, ..
         } = wait.pair;
-        json!([log.name(from), log.name(to), events, seconds(value)])
+        Wait(
+            log.name(from).to_owned(),
+            log.name(to).to_owned(),
+            events as u64,
+            seconds(value),
+        )
     };
-    // they are in the order of their names, which stays for equal waits
+    // The sort is stable, so equal waits stay in the order of their names.
     waits.sort_by_key(|wait| Reverse(wait.sum));
-    let by_total: Vec<Value> = waits.iter().take(MOST).map(|w| row(w, w.sum)).collect();
+    let by_total_wait = waits.iter().take(MOST).map(|w| row(w, w.sum)).collect();
     let least = log.cases().div_ceil(100).max(10);
     waits.retain(|wait| wait.pair.events >= least);
     waits.sort_by_key(|wait| (Reverse(wait.median_twice), wait.pair.from, wait.pair.to));
-    let by_median: Vec<Value> = waits
+    let by_median_wait = waits
         .iter()
         .take(MOST)
         .map(|w| row(w, w.median_twice / 2))
         .collect();
-    json!({
-        "by_total_wait": by_total,
-        "by_median_wait": by_median,
-        "min_n_for_median_rank": least,
-    })
+    Bottlenecks {
+        by_total_wait,
+        by_median_wait,
+        min_n_for_median_rank: least as u64,
+    }
 }

@@ -1,8 +1,8 @@
 //! Step-by-step flows, counted from the start of each case or from a chosen activity.
 
+use super::types::{AnchoredFlows, Link};
 use crate::filter::{Condition, Flow, FlowReport};
 use crate::log::{Activity, Log};
-use serde_json::{Value, json};
 use std::collections::HashMap;
 
 /// The number of steps shown from the start.
@@ -37,23 +37,28 @@ impl Flows {
     }
 
     /// The links, in order: numbers of activities are in the order of their names.
-    fn rows(self, log: &Log) -> Value {
+    fn rows(self, log: &Log) -> Vec<Link> {
         let mut links: Vec<_> = self.links.into_iter().collect();
         links.sort_unstable();
-        let rows = links
-            .into_iter()
-            .map(|((step, from, to), n)| json!([step, log.name(from), log.name(to), n]));
+        let rows = links.into_iter().map(|((step, from, to), n)| {
+            Link(
+                step as u64,
+                log.name(from).to_owned(),
+                log.name(to).to_owned(),
+                n,
+            )
+        });
         rows.collect()
     }
 }
 
-pub(super) fn sankey(log: &Log) -> Value {
+pub(super) fn sankey(log: &Log) -> Vec<Link> {
     let mut flows = Flows::new(log.end(), STEPS);
     log.each(|case| flows.add(case.activities.iter().copied()));
     flows.rows(log)
 }
 
-pub(super) fn sankey_collapsed(log: &Log) -> Value {
+pub(super) fn sankey_collapsed(log: &Log) -> Vec<Link> {
     let mut flows = Flows::new(log.end(), STEPS);
     log.each(|case| {
         let mut last = None;
@@ -63,7 +68,7 @@ pub(super) fn sankey_collapsed(log: &Log) -> Value {
     flows.rows(log)
 }
 
-pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<Value> {
+pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
     let anchor = anchor?;
     let mut flows = Flows::new(log.end(), ANCHOR_STEPS);
     let mut cases = 0;
@@ -71,10 +76,14 @@ pub(super) fn paths_from(log: &Log, anchor: Option<&str>) -> Option<Value> {
         cases += 1;
         flows.add(activities[at..].iter().copied());
     });
-    Some(json!({ "anchor": anchor, "cases": cases, "links": flows.rows(log) }))
+    Some(AnchoredFlows {
+        anchor: anchor.to_owned(),
+        cases,
+        links: flows.rows(log),
+    })
 }
 
-pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<Value> {
+pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows> {
     let anchor = anchor?;
     let mut flows = Flows::new(log.start(), ANCHOR_STEPS);
     let mut cases = 0;
@@ -82,7 +91,11 @@ pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<Value> {
         cases += 1;
         flows.add(activities[..=at].iter().rev().copied());
     });
-    Some(json!({ "anchor": anchor, "cases": cases, "links": flows.rows(log) }))
+    Some(AnchoredFlows {
+        anchor: anchor.to_owned(),
+        cases,
+        links: flows.rows(log),
+    })
 }
 
 /// Each case that has this activity, and where it first does.

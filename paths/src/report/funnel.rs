@@ -5,9 +5,9 @@ mod walk;
 use super::axis::{Axis, Layout, Tally};
 use super::pivot::MAX_COLUMNS;
 use super::statistics::{seconds, share, timings};
+use super::types::{self, AxisEntry, FunnelGroup, FunnelStep};
 use super::{ReportError, Scope};
 use crate::query::{By, Funnel, FunnelMode};
-use serde_json::{Value, json};
 pub(crate) use walk::Walker;
 
 /// For each step, the cases that got no further, and those among them that still have time.
@@ -40,16 +40,17 @@ impl Counts {
         reached
     }
 
-    /// Adds the counts to the entry of a group or period.
-    fn describe(&self, entry: &Value) -> Value {
-        let (mut entry, reached) = (entry.clone(), self.reached());
+    /// Combines the counts with the entry of their group or period.
+    fn describe(&self, entry: &AxisEntry) -> FunnelGroup {
+        let reached = self.reached();
         let ends = reached.last().zip(reached.first());
-        entry["conversion"] = ends.map_or(Value::Null, |(last, first)| share(*last, *first));
-        entry["reached"] = reached.into();
-        if let Some(in_progress) = &self.in_progress {
-            entry["in_progress"] = in_progress.as_slice().into();
+        FunnelGroup {
+            entry: entry.clone(),
+            conversion: ends.and_then(|(last, first)| share(*last, *first)),
+            reached,
+            in_progress: self.in_progress.clone(),
+            periods: None,
         }
-        entry
     }
 }
 
@@ -61,7 +62,7 @@ struct Outcome {
     codes: [i64; 2],
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Value, ReportError> {
+pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funnel>, ReportError> {
     let modes = match asked.mode {
         Some(mode) => vec![mode],
         None if asked.has_window() => {
@@ -97,7 +98,11 @@ pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, 
     Ok(counts)
 }
 
-fn in_mode(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Value, ReportError> {
+fn in_mode(
+    scope: Scope<'_>,
+    asked: &Funnel,
+    mode: FunnelMode,
+) -> Result<types::Funnel, ReportError> {
     let mut walker = Walker::new(scope, asked, mode)?;
     let zone = scope.query.zone();
     let axes = [asked.by.clone(), asked.over.map(By::Time)];
@@ -130,12 +135,14 @@ fn in_mode(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Value, 
             outcomes.push(outcome);
         }
     });
-    let mut found = json!({
-        "mode": mode,
-        "window_s": walker.window().map(|window| seconds(window.into())),
-        "cases": scope.log.cases(),
-        "steps": rows(asked, &total, waits),
-    });
+    let mut found = types::Funnel {
+        mode,
+        window_s: walker.window().map(|window| seconds(window.into())),
+        cases: scope.log.cases() as u64,
+        steps: rows(asked, &total, waits),
+        groups: None,
+        periods: None,
+    };
     let layouts = [0, 1].map(|side| {
         let mut tally = Tally::new(axes[side].as_ref()?);
         for (outcome, number) in outcomes.iter().zip(1..) {
@@ -147,31 +154,31 @@ fn in_mode(scope: Scope<'_>, asked: &Funnel, mode: FunnelMode) -> Result<Value, 
     Ok(found)
 }
 
-fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<Value> {
+fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<FunnelStep> {
     let reached = counts.reached();
     let rows = waits.into_iter().enumerate().map(|(at, waits)| {
         let [from_prev, from_first] = waits.map(|mut waits| (at > 0).then(|| timings(&mut waits)));
         let has_next = at + 1 < reached.len();
-        let mut row = json!({
-            "step": asked.steps[at],
-            "reached": reached[at],
-            "rate_from_first": share(reached[at], reached[0]),
-            "rate_from_prev": at.checked_sub(1).map(|before| share(reached[at], reached[before])),
-            "dropped": has_next.then_some(counts.stopped[at]),
-            "from_prev": from_prev,
-            "from_first": from_first,
-        });
-        if let Some(in_progress) = &counts.in_progress {
-            row["in_progress"] = has_next.then_some(in_progress[at]).into();
+        let in_progress = counts.in_progress.as_ref();
+        FunnelStep {
+            step: asked.steps[at].clone(),
+            reached: reached[at],
+            rate_from_first: share(reached[at], reached[0]),
+            rate_from_prev: at
+                .checked_sub(1)
+                .and_then(|before| share(reached[at], reached[before])),
+            dropped: has_next.then_some(counts.stopped[at]),
+            in_progress: in_progress.map(|counts| has_next.then_some(counts[at])),
+            from_prev,
+            from_first,
         }
-        row
     });
     rows.collect()
 }
 
 /// Adds `groups` and `periods`. With both, each group has its own periods too.
 fn split(
-    found: &mut Value,
+    found: &mut types::Funnel,
     outcomes: &[Outcome],
     [groups, periods]: &[Option<Layout>; 2],
     empty: &Counts,
@@ -195,7 +202,7 @@ fn split(
             by_both[group][period].add(outcome);
         }
     }
-    let describe = |layout: &Layout, counts: &[Counts]| -> Vec<Value> {
+    let describe = |layout: &Layout, counts: &[Counts]| -> Vec<FunnelGroup> {
         let entries = layout.entries.iter().zip(counts);
         entries
             .map(|(entry, counts)| counts.describe(entry))
@@ -205,12 +212,12 @@ fn split(
         let mut rows = describe(groups, &by_group);
         if let Some(periods) = periods {
             for (row, counts) in rows.iter_mut().zip(&by_both) {
-                row["periods"] = describe(periods, counts).into();
+                row.periods = Some(describe(periods, counts));
             }
         }
-        found["groups"] = rows.into();
+        found.groups = Some(rows);
     }
     if let Some(periods) = periods {
-        found["periods"] = describe(periods, &by_period).into();
+        found.periods = Some(describe(periods, &by_period));
     }
 }

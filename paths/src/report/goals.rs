@@ -3,11 +3,12 @@
 use super::Goals;
 use super::counts::{Distinct, by_name};
 use super::statistics::{share, timings};
+use super::types::{Conversion, Dropoff};
 use crate::log::Log;
 use crate::query::Query;
-use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
-pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> Value {
+pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> BTreeMap<String, Dropoff> {
     #[derive(Clone, Default)]
     struct Found {
         cases: u64,
@@ -28,19 +29,17 @@ pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> Value {
         }
     });
     by_name(log, found, |found| {
-        let mut row = json!({
-            "cases": found.cases,
-            "ends": found.ends,
-            "rate": share(found.ends, found.cases),
-        });
-        if goals.is_some() {
-            row["lost"] = found.lost.into();
-        }
-        (found.cases > 0).then_some(row)
+        Some(Dropoff {
+            cases: found.cases,
+            ends: found.ends,
+            // An activity that no case has is omitted.
+            rate: share(found.ends, found.cases)?,
+            lost: goals.map(|_| found.lost),
+        })
     })
 }
 
-pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Value {
+pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Conversion {
     let mut first = vec![0_u64; log.names().len()];
     let mut times = Vec::new();
     log.each(|case| {
@@ -49,12 +48,12 @@ pub(super) fn conversion(log: &Log, goals: &Goals, query: &Query) -> Value {
             times.push(case.times[at] - case.times[0]);
         }
     });
-    json!({
-        "goals": query.goals,
-        "cases": log.cases(),
-        "converted": times.len(),
-        "rate": share(times.len() as u64, log.cases() as u64),
-        "first_goal": by_name(log, first, |n| (n > 0).then(|| n.into())),
-        "time_to_convert": timings(&mut times),
-    })
+    Conversion {
+        goals: query.goals.clone(),
+        cases: log.cases() as u64,
+        converted: times.len() as u64,
+        rate: share(times.len() as u64, log.cases() as u64),
+        first_goal: by_name(log, first, |n| (n > 0).then_some(n)),
+        time_to_convert: timings(&mut times),
+    }
 }

@@ -2,11 +2,11 @@
 
 use super::counts::by_name;
 use super::statistics::statistics;
+use super::types::Intervals;
 use crate::log::{Activity, Log};
-use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-pub(super) fn report(log: &Log) -> Value {
+pub(super) fn report(log: &Log) -> Intervals {
     let mut service: Vec<Vec<i64>> = vec![Vec::new(); log.names().len()];
     // a wait is below zero where an activity begins before the one before it ends
     let mut waits: BTreeMap<(Activity, Activity), Vec<i64>> = BTreeMap::new();
@@ -25,26 +25,27 @@ pub(super) fn report(log: &Log) -> Value {
             waits.entry(pair).or_default().push(wait);
         }
     });
-    let (mut dfg_wait, mut overlapping, mut unclipped) = (Map::new(), Map::new(), Map::new());
+    let (mut dfg_wait, mut overlapping, mut unclipped) =
+        (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     for ((from, to), mut waits) in waits {
         let name = format!("{}\u{1f}{}", log.name(from), log.name(to));
-        let mean = statistics(&mut waits).remove("mean");
-        unclipped.insert(name.clone(), mean.unwrap_or_default());
+        let mean = statistics(&mut waits).mean;
+        unclipped.extend(mean.map(|mean| (name.clone(), mean)));
         let below = waits.iter().filter(|wait| **wait < 0).count();
         if below > 0 {
-            overlapping.insert(name.clone(), below.into());
+            overlapping.insert(name.clone(), below as u64);
         }
         for wait in &mut waits {
             *wait = (*wait).max(0);
         }
-        dfg_wait.insert(name, statistics(&mut waits).into());
+        dfg_wait.insert(name, statistics(&mut waits));
     }
-    json!({
-        "service": by_name(log, service, |mut all| {
-            (!all.is_empty()).then(|| statistics(&mut all).into())
+    Intervals {
+        service: by_name(log, service, |mut all| {
+            (!all.is_empty()).then(|| statistics(&mut all))
         }),
-        "dfg_wait": dfg_wait,
-        "overlapping": overlapping,
-        "unclipped_mean": unclipped,
-    })
+        dfg_wait,
+        overlapping,
+        unclipped_mean: unclipped,
+    }
 }

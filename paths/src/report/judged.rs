@@ -2,7 +2,6 @@
 
 use super::chance;
 use super::statistics::{share, statistics};
-use serde_json::Value;
 
 /// Of all tests together: how likely it is that one of them calls chance a difference.
 const LEVEL: f64 = 0.01;
@@ -67,9 +66,9 @@ impl Judged {
     }
 
     /// To six decimals, as all shares.
-    pub fn probability(&self, test: Option<usize>) -> Value {
+    pub fn probability(&self, test: Option<usize>) -> Option<f64> {
         let rounded = |test: usize| (self.tests[test] * 1e6).round() / 1e6;
-        test.map(rounded).into()
+        test.map(rounded)
     }
 
     pub fn share_differs(&self, test: Option<usize>, part: Two, whole: Two) -> bool {
@@ -77,19 +76,16 @@ impl Judged {
         self.counts(test) && (shares[0] - shares[1]).abs() >= POINTS
     }
 
-    pub fn time_differs(&self, test: Option<usize>, medians: &[Value; 2]) -> bool {
-        let [a, b] = [0, 1].map(|side| medians[side].as_f64().unwrap_or_default());
+    pub fn time_differs(&self, test: Option<usize>, medians: &[Option<f64>; 2]) -> bool {
+        let [a, b] = [0, 1].map(|side| medians[side].unwrap_or_default());
         self.counts(test) && a != b && a.max(b) >= LONGER * a.min(b)
     }
 }
 
-pub(super) fn shares(part: Two, whole: Two) -> [Value; 2] {
+pub(super) fn shares(part: Two, whole: Two) -> [Option<f64>; 2] {
     [0, 1].map(|side| share(part[side], whole[side]))
 }
 
-pub(super) fn medians(times: &mut [Vec<i64>; 2]) -> [Value; 2] {
-    [0, 1].map(|side| {
-        let found = statistics(&mut times[side]);
-        found.get("median").cloned().unwrap_or_default()
-    })
+pub(super) fn medians(times: &mut [Vec<i64>; 2]) -> [Option<f64>; 2] {
+    [0, 1].map(|side| statistics(&mut times[side]).median)
 }

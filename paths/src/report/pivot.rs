@@ -3,10 +3,10 @@
 use super::axis::{Axis, Layout, Tally};
 use super::scope::Sum;
 use super::statistics::{share, spread};
+use super::types::{self, PivotCell, PivotRow};
 use super::{ReportError, Scope, matching_or_all};
 use crate::log::Case;
 use crate::query::Pivot;
-use serde_json::{Value, json};
 
 /// The most named rows and columns, unless they are periods.
 const MAX_ROWS: usize = 200;
@@ -96,20 +96,23 @@ impl Grid {
         }
     }
 
-    fn cell(&mut self, row: usize, column: usize) -> Value {
+    fn cell(&mut self, row: usize, column: usize) -> Option<PivotCell> {
         let index = self.index(row, column);
         let cell = &self.cells[index];
         if cell.times == 0 {
-            return Value::Null;
+            return None;
         }
-        let mut found = json!({ "times": cell.times, "cases": cell.cases, "ended": cell.ended });
-        if self.has_goals {
-            found["converted"] = cell.converted.into();
-            found["conversion"] = share(cell.converted.into(), cell.cases.into());
-        }
-        if self.has_measure {
-            found["value"] = cell.value.to_json();
-        }
+        let (cases, converted) = (u64::from(cell.cases), u64::from(cell.converted));
+        let mut found = PivotCell {
+            times: cell.times,
+            cases,
+            ended: cell.ended.into(),
+            converted: self.has_goals.then_some(converted),
+            conversion: self.has_goals.then(|| share(converted, cases)).flatten(),
+            value: self.has_measure.then(|| cell.value.amounts()),
+            wait: None,
+            duration: None,
+        };
         if self.timings {
             let covered = |at: usize, total: usize| if at == total { 0..=total } else { at..=at };
             let mut waits = Vec::with_capacity(cell.times as usize);
@@ -118,23 +121,25 @@ impl Grid {
                     waits.extend_from_slice(&self.cells[self.index(row, column)].waits);
                 }
             }
-            found["wait"] = spread(&mut waits);
-            found["duration"] = spread(&mut std::mem::take(&mut self.cells[index].durations));
+            found.wait = Some(spread(&mut waits));
+            found.duration = Some(spread(&mut std::mem::take(
+                &mut self.cells[index].durations,
+            )));
         }
-        found
+        Some(found)
     }
 
-    fn row(&mut self, row: usize) -> Value {
-        let cells: Vec<Value> = (0..self.columns)
-            .map(|column| self.cell(row, column))
-            .collect();
-        let mut found = json!({ "all": self.cell(row, self.columns) });
-        found["cells"] = cells.into();
-        found
+    fn row(&mut self, row: usize) -> PivotRow {
+        PivotRow {
+            cells: (0..self.columns)
+                .map(|column| self.cell(row, column))
+                .collect(),
+            all: self.cell(row, self.columns),
+        }
     }
 }
 
-pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<Value, ReportError> {
+pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<types::Pivot, ReportError> {
     let log = scope.log;
     let zone = asked
         .time_zone
@@ -188,10 +193,12 @@ pub(super) fn report(scope: Scope<'_>, asked: &Pivot) -> Result<Value, ReportErr
             grid.add(place(0), case, (0, case.times.len()), &facts);
         }
     });
-    let mut found = json!({ "rows": rows.entries, "columns": columns.entries });
-    found["table"] = (0..height).map(|row| grid.row(row)).collect();
-    found["all"] = grid.row(height);
-    Ok(found)
+    Ok(types::Pivot {
+        rows: rows.entries,
+        columns: columns.entries,
+        table: (0..height).map(|row| grid.row(row)).collect(),
+        all: grid.row(height),
+    })
 }
 
 /// The positions of the events that count.

@@ -1,10 +1,10 @@
 //! What reports and filters both derive from a query: the goals, the measure, the present time and where paths end.
 
 use super::statistics::{decimal, mean};
+use super::types::Amounts;
 use super::{ReportError, chosen, matching};
 use crate::log::{Activity, Case, Log};
 use crate::query::Query;
-use serde_json::{Value, json};
 
 /// Larger numbers are not summed, so that sums cannot overflow.
 const LARGEST: f64 = 1e20;
@@ -165,7 +165,11 @@ impl Sum {
         self.sum += amount;
     }
 
-    pub fn to_json(self) -> Value {
-        json!({ "n": self.n, "sum": decimal(self.sum), "mean": mean(self.sum, self.amounts) })
+    pub fn amounts(self) -> Amounts {
+        Amounts {
+            n: self.n,
+            sum: decimal(self.sum),
+            mean: mean(self.sum, self.amounts),
+        }
     }
 }

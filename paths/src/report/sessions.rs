@@ -1,10 +1,11 @@
 //! Splits cases into sessions, and lists sample cases in full.
 
 use super::statistics::{instant, share, statistics};
+use super::types::{Sessions, TimedActivity};
 use crate::log::Log;
-use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 
-pub(super) fn report(log: &Log, gap_s: f64) -> Value {
+pub(super) fn report(log: &Log, gap_s: f64) -> Sessions {
     let gap = (gap_s * 1e6) as i64;
     let mut durations = Vec::new();
     let (mut most_events, mut most_sessions) = (0, 0);
@@ -16,32 +17,33 @@ pub(super) fn report(log: &Log, gap_s: f64) -> Value {
         }
         most_sessions = most_sessions.max(durations.len() - before);
     });
-    json!({
-        "gap_s": gap_s,
-        "sessions": durations.len(),
-        "events_max": most_events,
-        "events_mean": share(log.events(), durations.len() as u64),
-        "sessions_per_case_max": most_sessions,
-        "duration": statistics(&mut durations),
-    })
+    Sessions {
+        gap_s,
+        sessions: durations.len() as u64,
+        events_max: most_events as u64,
+        events_mean: share(log.events(), durations.len() as u64),
+        sessions_per_case_max: most_sessions as u64,
+        duration: statistics(&mut durations),
+    }
 }
 
 /// The first, the middle and the longest case.
-pub(super) fn journeys(log: &Log) -> Value {
+pub(super) fn journeys(log: &Log) -> BTreeMap<String, Vec<TimedActivity>> {
     let mut lengths = Vec::with_capacity(log.cases());
     log.each(|case| lengths.push(case.activities.len()));
     let longest = lengths.iter().max();
     let longest = lengths.iter().position(|length| Some(length) == longest);
     let shown = [Some(0), Some(lengths.len() / 2), longest];
-    let mut journeys = Map::new();
+    let mut journeys = BTreeMap::new();
     let mut at = 0;
     log.each(|case| {
         if shown.contains(&Some(at)) {
             let events = case.activities.iter().zip(case.times);
-            let events = events.map(|(a, time)| json!([instant(*time), log.name(*a)]));
+            let events =
+                events.map(|(a, time)| TimedActivity(instant(*time), log.name(*a).to_owned()));
             journeys.insert(case.title().into_owned(), events.collect());
         }
         at += 1;
     });
-    Value::Object(journeys)
+    journeys
 }

@@ -2,9 +2,9 @@
 
 use super::ReportError;
 use super::statistics::statistics;
+use super::types::{PairCount, Stages, Timings};
 use crate::log::{END, Log};
 use regex::RegexBuilder;
-use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// The stage of activities that no rule names.
@@ -12,7 +12,7 @@ const OTHER: &str = "other";
 /// The most memory of one expression.
 const LARGEST: usize = 1 << 20;
 
-pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Value, ReportError> {
+pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
     let (names, stage_of) = stages(log, rules)?;
     // for each stage the durations of its visits, and those of a case together
     let mut visits: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
@@ -37,19 +37,21 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Value, Rep
             all.extend(total.take());
         }
     });
-    let named = |all: Vec<Vec<i64>>| -> Map<String, Value> {
+    let named = |all: Vec<Vec<i64>>| -> BTreeMap<String, Timings> {
         let pairs = names.iter().zip(all).filter(|(_, all)| !all.is_empty());
         pairs
-            .map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all).into()))
+            .map(|(name, mut all)| ((*name).to_owned(), statistics(&mut all)))
             .collect()
     };
-    let transitions = transitions.into_iter().map(|((a, b), n)| json!([a, b, n]));
-    Ok(json!({
-        "rules": rules,
-        "visits": named(visits),
-        "per_case_total": named(totals),
-        "transitions": transitions.collect::<Value>(),
-    }))
+    let transitions = transitions
+        .into_iter()
+        .map(|((a, b), n)| PairCount(a.to_owned(), b.to_owned(), n));
+    Ok(Stages {
+        rules: rules.to_vec(),
+        visits: named(visits),
+        per_case_total: named(totals),
+        transitions: transitions.collect(),
+    })
 }
 
 /// The names of the stages, each once, and for each activity the place of its own.

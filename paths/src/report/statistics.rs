@@ -1,34 +1,32 @@
 //! Converts integer totals to seconds and shares, with at most six decimal places.
 
-use serde_json::{Map, Value, json};
+use super::types::{Spread, Timings};
 
 /// A duration in microseconds as seconds, exact to the last digit that a double has.
-pub(super) fn seconds(micros: i128) -> Value {
+pub(super) fn seconds(micros: i128) -> f64 {
     decimal(micros)
 }
 
 /// A number of millionths as a decimal.
-pub(super) fn decimal(micros: i128) -> Value {
+pub(super) fn decimal(micros: i128) -> f64 {
     let sign = if micros < 0 { "-" } else { "" };
     let (whole, rest) = (
         micros.unsigned_abs() / 1_000_000,
         micros.unsigned_abs() % 1_000_000,
     );
     let text = format!("{sign}{whole}.{rest:06}");
-    text.parse::<f64>().map_or(Value::Null, Value::from)
+    text.parse()
+        .expect("digits around a point are a valid number")
 }
 
 /// A part of a whole; a share of nothing does not exist.
-pub(super) fn share(part: u64, whole: u64) -> Value {
+pub(super) fn share(part: u64, whole: u64) -> Option<f64> {
     mean(i128::from(part) * 1_000_000, whole)
 }
 
 /// The mean of `count` numbers that add up to this many millionths.
-pub(super) fn mean(sum: i128, count: u64) -> Value {
-    match count {
-        0 => Value::Null,
-        count => decimal(rounded(sum, count.into())),
-    }
+pub(super) fn mean(sum: i128, count: u64) -> Option<f64> {
+    (count > 0).then(|| decimal(rounded(sum, count.into())))
 }
 
 /// The nearest whole number; `by` is above 0.
@@ -36,14 +34,14 @@ fn rounded(value: i128, by: i128) -> i128 {
     (2 * value + by).div_euclid(2 * by)
 }
 
-/// `n sum mean min max median p95 p50_nr p95_nr`. Puts the durations in order.
-pub(super) fn statistics(durations: &mut [i64]) -> Map<String, Value> {
+/// Sorts the durations and returns their statistics.
+pub(super) fn statistics(durations: &mut [i64]) -> Timings {
     durations.sort_unstable();
     describe(durations)
 }
 
 /// The same as [`statistics`] in linear time: it sorts only the ranks that are read into place.
-pub(super) fn timings(durations: &mut [i64]) -> Map<String, Value> {
+pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
         // The nearest rank is always one of the two that are interpolated.
         let (median, p95) = (last / 2, last * 95 / 100);
@@ -59,17 +57,17 @@ pub(super) fn timings(durations: &mut [i64]) -> Map<String, Value> {
 }
 
 /// The `median`, `mean` and `p95` of durations, which are null if there are none.
-pub(super) fn spread(durations: &mut [i64]) -> Value {
-    let found = timings(durations);
-    json!({ "median": found.get("median"), "mean": found.get("mean"), "p95": found.get("p95") })
+pub(super) fn spread(durations: &mut [i64]) -> Spread {
+    let Timings {
+        median, mean, p95, ..
+    } = timings(durations);
+    Spread { median, mean, p95 }
 }
 
-fn describe(durations: &[i64]) -> Map<String, Value> {
+fn describe(durations: &[i64]) -> Timings {
     let n = durations.len();
-    let mut fields = Map::new();
-    fields.insert("n".to_owned(), n.into());
     let (Some(min), Some(max)) = (durations.first(), durations.last()) else {
-        return fields;
+        return Timings::default();
     };
     let sum: i128 = durations.iter().map(|d| i128::from(*d)).sum();
     // between two neighbours, at rank (n - 1) * percent / 100 counted from 0
@@ -80,19 +78,17 @@ fn describe(durations: &[i64]) -> Map<String, Value> {
         rounded(low * 100 + (high - low) * (rank % 100) as i128, 100)
     };
     let nearest = |percent: usize| i128::from(durations[(n * percent).div_ceil(100) - 1]);
-    for (name, value) in [
-        ("sum", sum),
-        ("mean", rounded(sum, n as i128)),
-        ("min", i128::from(*min)),
-        ("max", i128::from(*max)),
-        ("median", between(50)),
-        ("p95", between(95)),
-        ("p50_nr", nearest(50)),
-        ("p95_nr", nearest(95)),
-    ] {
-        fields.insert(name.to_owned(), seconds(value));
+    Timings {
+        n: n as u64,
+        sum: Some(seconds(sum)),
+        mean: Some(seconds(rounded(sum, n as i128))),
+        min: Some(seconds((*min).into())),
+        max: Some(seconds((*max).into())),
+        median: Some(seconds(between(50))),
+        p95: Some(seconds(between(95))),
+        p50_nr: Some(seconds(nearest(50))),
+        p95_nr: Some(seconds(nearest(95))),
     }
-    fields
 }
 
 /// The sum of durations, and the value in their middle, which may lie between two.
@@ -109,27 +105,26 @@ pub(super) fn median_twice(sorted: &[i64]) -> i128 {
     i128::from(sorted[(n - 1) / 2]) + i128::from(sorted[n / 2])
 }
 
-/// An instant, `2010-12-30T13:32:00.000000Z`.
-pub(super) fn instant(micros: i64) -> Value {
-    match jiff::Timestamp::from_microsecond(micros) {
-        Ok(time) => json!(format!("{time:.6}")),
-        Err(_) => Value::Null,
-    }
+/// Formats a time like `2010-12-30T13:32:00.000000Z`, or returns `None` if it is out of range.
+pub(super) fn instant(micros: i64) -> Option<String> {
+    let time = jiff::Timestamp::from_microsecond(micros).ok()?;
+    Some(format!("{time:.6}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn quantiles_are_those_of_both_definitions() {
         // check ticket -> decide of the textbook example
         let mut waits = [1_800, 7_440, 79_920, 178_680, 245_280, 578_640].map(|s| s * 1_000_000);
-        let found = Value::Object(statistics(&mut waits));
+        let found = json!(statistics(&mut waits));
         assert_eq!(found["median"], 129_300.0);
         assert_eq!(found["p50_nr"], 79_920.0);
         assert_eq!(found["p95_nr"], 578_640.0);
-        assert_eq!(Value::Object(statistics(&mut [])), json!({ "n": 0 }));
+        assert_eq!(json!(statistics(&mut [])), json!({ "n": 0 }));
     }
 
     #[test]
@@ -142,11 +137,14 @@ mod tests {
 
     #[test]
     fn sums_beyond_what_a_double_counts_keep_their_digits() {
-        assert_eq!(seconds(9_749_001_412_691_000).to_string(), "9749001412.691");
-        assert_eq!(seconds(-1).to_string(), "-1e-6");
-        assert_eq!(share(1, 3).to_string(), "0.333333");
-        assert_eq!(share(2, 3).to_string(), "0.666667");
-        assert_eq!(share(0, 0), Value::Null);
-        assert_eq!(instant(0), "1970-01-01T00:00:00.000000Z");
+        assert_eq!(
+            json!(seconds(9_749_001_412_691_000)).to_string(),
+            "9749001412.691"
+        );
+        assert_eq!(json!(seconds(-1)).to_string(), "-1e-6");
+        assert_eq!(json!(share(1, 3)).to_string(), "0.333333");
+        assert_eq!(json!(share(2, 3)).to_string(), "0.666667");
+        assert_eq!(share(0, 0), None);
+        assert_eq!(instant(0).as_deref(), Some("1970-01-01T00:00:00.000000Z"));
     }
 }

@@ -2,11 +2,11 @@
 
 use super::scope::Sum;
 use super::statistics::{decimal, share, spread};
+use super::types::{TotalAmounts, Totals};
 use super::{ReportError, Scope};
 use crate::log::Log;
-use serde_json::{Value, json};
 
-pub(super) fn report(scope: Scope<'_>) -> Result<Value, ReportError> {
+pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     let (log, goals, measure) = (scope.log, scope.goals(), scope.measure()?);
     let mut durations = Vec::with_capacity(log.cases());
     let (mut converted, mut not_numeric) = (0_u64, 0_u64);
@@ -26,24 +26,20 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Value, ReportError> {
             }
         }
     });
-    let mut found = json!({
-        "cases": log.cases(),
-        "customers": customers(log),
-        "events": log.events(),
-        "duration": spread(&mut durations),
-    });
-    if goals.is_some() {
-        found["converted"] = converted.into();
-        found["conversion"] = share(converted, log.cases() as u64);
-    }
-    if measure.is_some() {
-        let mut value = sum.to_json();
-        value["min"] = range.map(|(min, _)| decimal(min)).into();
-        value["max"] = range.map(|(_, max)| decimal(max)).into();
-        value["not_numeric"] = not_numeric.into();
-        found["value"] = value;
-    }
-    Ok(found)
+    Ok(Totals {
+        cases: log.cases() as u64,
+        customers: customers(log),
+        events: log.events(),
+        duration: spread(&mut durations),
+        converted: goals.is_some().then_some(converted),
+        conversion: goals.map(|_| share(converted, log.cases() as u64)),
+        value: measure.map(|_| TotalAmounts {
+            amounts: sum.amounts(),
+            min: range.map(|(min, _)| decimal(min)),
+            max: range.map(|(_, max)| decimal(max)),
+            not_numeric,
+        }),
+    })
 }
 
 /// Counts distinct customers. A customer's paths are adjacent in a log.

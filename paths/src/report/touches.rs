@@ -2,11 +2,11 @@
 
 use super::scope::Goals;
 use super::statistics::decimal;
+use super::types;
 use super::{ReportError, Scope, matching_or_all};
 use crate::attribution::Touches;
 use crate::log::{Activity, Case};
 use crate::query::Attribution;
-use serde_json::Value;
 use std::collections::HashMap;
 
 /// Finds the touches of a case.
@@ -49,7 +49,10 @@ struct Outcomes {
     value: i128,
 }
 
-pub(super) fn report(scope: Scope<'_>, channels: &Channels) -> Result<Value, ReportError> {
+pub(super) fn report(
+    scope: Scope<'_>,
+    channels: &Channels,
+) -> Result<types::Attribution, ReportError> {
     let measure = scope.measure()?;
     let mut sequences: HashMap<Vec<Activity>, Outcomes> = HashMap::new();
     let mut sequence = Vec::new();
@@ -91,11 +94,11 @@ pub(super) fn report(scope: Scope<'_>, channels: &Channels) -> Result<Value, Rep
             ReportError::Invalid(format!("attribution: {why}, or list some in `channels`"))
         })?;
     }
-    let mut found = touches.report();
-    found["paths"] = paths.into();
-    found["unattributed"] = untouched.conversions.into();
-    if measure.is_some() {
-        found["value"]["unattributed"] = decimal(untouched.value);
+    let mut found = touches.attribute();
+    found.paths = paths;
+    found.unattributed = Some(untouched.conversions);
+    if let Some(value) = &mut found.value {
+        value.unattributed = Some(decimal(untouched.value));
     }
     Ok(found)
 }

@@ -1,8 +1,8 @@
 //! Variants: the distinct activity sequences, and the number of cases with each.
 
 use super::statistics::{share, statistics};
+use super::types;
 use crate::log::{Activity, Log};
-use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 
@@ -94,7 +94,7 @@ impl Variants {
     }
 }
 
-pub(super) fn report(log: &Log, listed: Option<usize>) -> Value {
+pub(super) fn report(log: &Log, listed: Option<usize>) -> types::Variants {
     let variants = Variants::new(log);
     let listed = listed.unwrap_or(LISTED).min(variants.len());
     let mut durations = vec![Vec::new(); listed];
@@ -110,24 +110,24 @@ pub(super) fn report(log: &Log, listed: Option<usize>) -> Value {
     let top = top.map(|(variant, mut durations)| {
         covered += variant.cases;
         let times = statistics(&mut durations);
-        json!({
-            "path": names(log, &variant.path),
-            "count": variant.cases,
-            "cum_share": share(covered, log.cases() as u64),
-            "mean": times.get("mean"),
-            "median": times.get("median"),
-        })
+        // Every variant has a case, so none of these is missing.
+        types::Variant {
+            path: variant
+                .path
+                .iter()
+                .map(|activity| log.name(*activity).to_owned())
+                .collect(),
+            count: variant.cases,
+            cum_share: share(covered, log.cases() as u64).unwrap_or_default(),
+            mean: times.mean.unwrap_or_default(),
+            median: times.median.unwrap_or_default(),
+        }
     });
-    let top: Vec<Value> = top.collect();
-    json!({
-        "total": variants.len(),
-        "singletons": variants.all.iter().filter(|v| v.cases == 1).count(),
-        "needed_for_80pct_cases": variants.needed(),
-        "sha256": variants.hash(log),
-        "top": top,
-    })
-}
-
-pub(super) fn names<'a>(log: &'a Log, path: &[Activity]) -> Vec<&'a str> {
-    path.iter().map(|activity| log.name(*activity)).collect()
+    types::Variants {
+        total: variants.len() as u64,
+        singletons: variants.all.iter().filter(|v| v.cases == 1).count() as u64,
+        needed_for_80pct_cases: variants.needed() as u64,
+        sha256: variants.hash(log),
+        top: top.collect(),
+    }
 }

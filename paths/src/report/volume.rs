@@ -1,14 +1,14 @@
 //! How many paths started, ended and converted in each period.
 
-use super::axis::{MAX_PERIODS, period_entry};
+use super::axis::MAX_PERIODS;
 use super::statistics::instant;
+use super::types::{self, VolumePeriod};
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
 use crate::query::Volume;
-use serde_json::{Value, json};
 use std::ops::Range;
 
-pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<Value, ReportError> {
+pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, ReportError> {
     let periods = periods(scope, asked)?;
     // Ranges may overlap, so count between neighbouring bounds and add up afterwards.
     let bounds = periods
@@ -34,20 +34,28 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<Value, ReportEr
             counts[slot(case.times[at])][2] += 1;
         }
     });
-    let rows = periods.into_iter().map(|(mut row, range)| {
+    let rows = periods.into_iter().map(|(key, range)| {
         let slots = slot(range.start)..slot(range.end);
         let sum = |kind: usize| slots.clone().map(|slot| counts[slot][kind]).sum::<u64>();
-        row["entered"] = sum(0).into();
-        row["exited"] = sum(1).into();
-        if goals.is_some() {
-            row["converted"] = sum(2).into();
+        VolumePeriod {
+            key,
+            from: instant(range.start),
+            to: instant(range.end),
+            entered: sum(0),
+            exited: sum(1),
+            converted: goals.is_some().then(|| sum(2)),
         }
-        row
     });
-    Ok(json!({ "open": open, "periods": rows.collect::<Value>() }))
+    Ok(types::Volume {
+        open,
+        periods: rows.collect(),
+    })
 }
 
-fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<(Value, Range<i64>)>, ReportError> {
+/// A time range, with its key if it is a calendar period.
+type Period = (Option<String>, Range<i64>);
+
+fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<Period>, ReportError> {
     if asked.period.recurs() || asked.periods.max(asked.ranges.len()) > MAX_PERIODS {
         return Err(ReportError::Invalid(format!(
             "volume: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods` or \
@@ -57,15 +65,13 @@ fn periods(scope: Scope<'_>, asked: &Volume) -> Result<Vec<(Value, Range<i64>)>,
     let zone = scope.query.zone();
     if !asked.ranges.is_empty() {
         let ranges = asked.ranges.iter().map(|span| span.resolve(&zone));
-        let entry =
-            |range: &Range<i64>| json!({ "from": instant(range.start), "to": instant(range.end) });
-        return Ok(ranges.map(|range| (entry(&range), range)).collect());
+        return Ok(ranges.map(|range| (None, range)).collect());
     }
     let calendar = Calendar::new(asked.period, &zone);
     let end = calendar.period(scope.as_of.min(scope.query.during.resolve(&zone).end - 1)) + 1;
     let periods = (end - asked.periods as i64..end).map(|period| {
         let range = calendar.start(period)..calendar.start(period + 1);
-        (period_entry(&calendar, period), range)
+        (Some(calendar.key(period)), range)
     });
     Ok(periods.collect())
 }

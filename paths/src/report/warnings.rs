@@ -1,12 +1,12 @@
 //! Points out where a report may not mean what its reader expects, such as a misspelt activity or an unfinished period.
 
 use super::statistics::instant;
+use super::types::{Incomplete, WarningRow};
 use super::{ReportError, Scope, cohorts, funnel, matching};
 use crate::filter::{self, Filter};
 use crate::log::Log;
 use crate::query::{By, Query};
 use serde::Serialize;
-use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The most unknown activities to warn about.
@@ -45,8 +45,29 @@ impl Warning {
     }
 }
 
+impl From<Warning> for WarningRow {
+    fn from(warning: Warning) -> WarningRow {
+        let Warning {
+            kind,
+            name,
+            message,
+            affects_filter,
+        } = warning;
+        WarningRow {
+            kind: kind.to_owned(),
+            name,
+            message,
+            affects_filter,
+        }
+    }
+}
+
 /// `whole` is the log before any filter, and `names` are the reports that were requested.
-pub(super) fn report(whole: &Log, scope: Scope<'_>, names: &[&str]) -> Result<Value, ReportError> {
+pub(super) fn report(
+    whole: &Log,
+    scope: Scope<'_>,
+    names: &[&str],
+) -> Result<Vec<WarningRow>, ReportError> {
     let query = scope.query;
     let mut found = warnings(whole, query);
     let sums_events = query
@@ -91,24 +112,23 @@ pub(super) fn report(whole: &Log, scope: Scope<'_>, names: &[&str]) -> Result<Va
             found.push(Warning::new("incomplete_periods", message));
         }
     }
-    Ok(json!(found))
+    Ok(found.into_iter().map(WarningRow::from).collect())
 }
 
 /// The `incomplete` report: what is too early to judge in the funnel and the cohorts.
-pub(super) fn incomplete(scope: Scope<'_>) -> Result<Value, ReportError> {
-    let mut found = json!({
-        "as_of": (scope.log.cases() > 0).then(|| instant(scope.as_of)),
-        "cohorts": cohorts::Table::new(scope)?.incomplete(),
-    });
-    if let Some(asked) = scope
+pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
+    let timed = scope
         .query
         .funnel
         .as_ref()
-        .filter(|asked| asked.has_window())
-    {
-        found["funnel"] = funnel::in_progress(scope, asked)?.into();
-    }
-    Ok(found)
+        .filter(|asked| asked.has_window());
+    Ok(Incomplete {
+        as_of: instant(scope.as_of).filter(|_| scope.log.cases() > 0),
+        cohorts: cohorts::Table::new(scope)?.incomplete(),
+        funnel: timed
+            .map(|asked| funnel::in_progress(scope, asked))
+            .transpose()?,
+    })
 }
 
 /// Warns about the activities and variables in a query that match nothing in a log.

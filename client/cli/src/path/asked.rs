@@ -1,10 +1,11 @@
 //! Selects the events that a path command analyses, and fetches reports on them from a file or a server.
 
+use super::found::{Found, is_one_report};
 use super::read::{self, Called, LeftOut};
 use crate::exit::{CliError, Exit};
 use crate::mapping::MappingArgs;
+use crate::period::TimeArg;
 use crate::{GlobalOpts, Output};
-use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::conformance;
@@ -14,7 +15,7 @@ use sojourn_sdk::Paths;
 use std::path::{Path, PathBuf};
 
 const HEADING: &str = "Path options";
-const WARNINGS: &str = "warnings";
+const WARNINGS: &str = report::key::WARNINGS.name();
 
 /// Flags that select the events to analyse.
 #[derive(Debug, clap::Args)]
@@ -53,7 +54,7 @@ pub(super) struct LogArgs {
     /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/paths.md
     #[arg(long, value_name = "CONDITION", help_heading = HEADING)]
     filter: Vec<String>,
-    /// Only paths that start at or after this date or time, in --time-zone (default UTC) unless it has an offset
+    /// Only paths that start at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in --time-zone (default UTC) unless it has an offset
     #[arg(long, value_name = "TIME", help_heading = HEADING)]
     since: Option<String>,
     /// Only paths that start before this date or time
@@ -76,6 +77,15 @@ pub(super) struct LogArgs {
     measure: Option<String>,
     #[command(flatten)]
     mapping: MappingArgs,
+}
+
+/// How a configuration shows times that are relative to now.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ages {
+    /// As points in time, which reports need.
+    Resolved,
+    /// As typed, so that repeating a command gives the same configuration.
+    AsTyped,
 }
 
 /// Which reports a command needs.
@@ -110,8 +120,8 @@ pub(super) struct Opened {
 }
 
 impl LogArgs {
-    /// What is asked, with what the flags say behind what the file does.
-    pub fn config(&self) -> Result<Value, CliError> {
+    /// The configuration file with the flags applied. `ages` says what becomes of times such as `7d` and `now`.
+    pub fn config(&self, ages: Ages) -> Result<Value, CliError> {
         let mut config = match &self.config {
             Some(path) => config(path)?,
             None => Value::Object(Map::new()),
@@ -141,20 +151,22 @@ impl LogArgs {
         if let Some(name) = &self.measure {
             config["measure"] = json!(name);
         }
-        self.add_times(&mut config)?;
+        self.add_times(&mut config, ages)?;
         if self.filter.is_empty() && self.since.is_none() && self.until.is_none() {
             return Ok(config);
         }
         let mut filters: Vec<Value> = many(config["filter"].take()).collect();
         filters.extend(conditions("--filter", &self.filter)?);
         if self.since.is_some() || self.until.is_some() {
-            filters.push(json!({ "begun": { "from": self.since, "to": self.until } }));
+            let from = self.time("--since", self.since.as_deref(), ages)?;
+            let to = self.time("--until", self.until.as_deref(), ages)?;
+            filters.push(json!({ "begun": { "from": from, "to": to } }));
         }
         config["filter"] = filters.into();
         Ok(config)
     }
 
-    fn add_times(&self, config: &mut Value) -> Result<(), CliError> {
+    fn add_times(&self, config: &mut Value, ages: Ages) -> Result<(), CliError> {
         // The configuration can choose another zone for the report than the one that a file's times are in.
         let zone = self.mapping.mapping()?.zone;
         let zone = zone.as_ref().and_then(|zone| zone.iana_name());
@@ -162,19 +174,34 @@ impl LogArgs {
         {
             config["time_zone"] = zone.into();
         }
-        for (key, time) in [("from", &self.events_since), ("to", &self.events_until)] {
-            if let Some(time) = time
+        for (key, flag, text) in [
+            ("from", "--events-since", &self.events_since),
+            ("to", "--events-until", &self.events_until),
+        ] {
+            if let Some(time) = self.time(flag, text.as_deref(), ages)?
                 && let Value::Null | Value::Object(_) = config["during"]
             {
                 config["during"][key] = json!(time);
             }
         }
-        match self.as_of.as_deref() {
-            Some("now") => config["as_of"] = Timestamp::now().to_string().into(),
-            Some(time) => config["as_of"] = time.into(),
-            None => {}
+        if let Some(time) = self.time("--as-of", self.as_of.as_deref(), ages)? {
+            config["as_of"] = time.into();
         }
         Ok(())
+    }
+
+    /// A time flag as the configuration takes it. Local times stay as they are, because the report chooses the zone.
+    fn time(&self, flag: &str, text: Option<&str>, ages: Ages) -> Result<Option<String>, CliError> {
+        let Some(text) = text else {
+            return Ok(None);
+        };
+        match text.parse() {
+            Ok(TimeArg::Relative(time)) if ages == Ages::Resolved => Ok(Some(time.to_string())),
+            Ok(_) => Ok(Some(text.to_owned())),
+            // These are the exit codes of any other invalid configuration, for a file and for a server.
+            Err(why) if self.log.is_some() => Err(CliError::usage(format!("{flag}: {why}"))),
+            Err(why) => Err(CliError::no(format!("{flag}: {why}"))),
+        }
     }
 
     /// What to call the cases, since a definition or a journey can give a customer several.
@@ -187,7 +214,7 @@ impl LogArgs {
 
     /// The same with the model.
     pub async fn asked(&self, global: &GlobalOpts) -> Result<Value, CliError> {
-        let mut config = self.config()?;
+        let mut config = self.config(Ages::Resolved)?;
         if let Some(name) = &self.model {
             config["model"] = json!(model(name, global).await?);
         }
@@ -246,56 +273,30 @@ impl LogArgs {
         })
     }
 
-    /// One report, or an object of several, on the file or on what the server has.
+    /// Gets reports on the file or from the server, and prints their warnings.
     pub async fn reports(
         &self,
         wanted: Wanted<'_>,
         global: &GlobalOpts,
         output: &mut Output,
-    ) -> Result<Value, CliError> {
+    ) -> Result<Found, CliError> {
         let config = self.asked(global).await?;
         self.reports_on(config, wanted, global, output).await
     }
 
-    /// The same, where a command asks for more than the flags say.
+    /// Like [`LogArgs::reports`], for a command that adds to the configuration.
     pub async fn reports_on(
         &self,
         config: Value,
         wanted: Wanted<'_>,
         global: &GlobalOpts,
         output: &mut Output,
-    ) -> Result<Value, CliError> {
-        let (found, _) = self
-            .reports_and_warnings(config, wanted, global, output)
-            .await?;
+    ) -> Result<Found, CliError> {
+        let found = Found(self.fetch(config, wanted, global, output).await?);
+        for warning in found.warnings()? {
+            output.talk(format_args!("warning: {}", warning.message));
+        }
         Ok(found)
-    }
-
-    /// The same, together with the warnings that were printed.
-    pub async fn reports_and_warnings(
-        &self,
-        config: Value,
-        wanted: Wanted<'_>,
-        global: &GlobalOpts,
-        output: &mut Output,
-    ) -> Result<(Value, Vec<Value>), CliError> {
-        let names = wanted.names;
-        let mut found = self.fetch(config, wanted, global, output).await?;
-        let warnings: Vec<Value> = many(found[WARNINGS].clone()).collect();
-        for message in warnings
-            .iter()
-            .filter_map(|warning| warning["message"].as_str())
-        {
-            output.talk(format_args!("warning: {message}"));
-        }
-        if is_one_report(names) {
-            found = found[names].take();
-        } else if let Some(reports) = found.as_object_mut()
-            && !names.split(',').any(|name| name == WARNINGS)
-        {
-            reports.remove(WARNINGS);
-        }
-        Ok((found, warnings))
     }
 
     /// An object of the wanted reports and `warnings`.
@@ -433,11 +434,6 @@ async fn of_server(
         true => json!({ asked: found }),
         false => found,
     })
-}
-
-/// One report comes as it is, and several come as an object.
-fn is_one_report(names: &str) -> bool {
-    names != "all" && !names.contains(',')
 }
 
 /// The configuration in a file, or under `config` in a file that has more.

@@ -5,10 +5,10 @@ use crate::exit::CliError;
 use crate::show::{count, decimal, span};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output};
-use serde_json::{Value, json};
-
-/// The end of a path, as reports call it.
-const END: &str = "__END__";
+use serde_json::json;
+use sojourn_paths::END;
+use sojourn_paths::report::key;
+use sojourn_paths::report::types::{Comparison, Drift, Stall, StepDifference};
 
 /// `sojourn path compare`.
 #[derive(Debug, clap::Args)]
@@ -34,13 +34,14 @@ pub(super) async fn run(
         "with": conditions("--with", &args.with)?,
     });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of("compare"), global, output);
+    let found = log.reports_on(config, Wanted::of(key::COMPARE.name()), global, output);
     let found = found.await?;
     if output.json() {
-        output.value(&found);
+        output.value(found.json(&key::COMPARE));
         return Ok(());
     }
-    let cases = [0, 1].map(|side| found["cases"][side].as_u64().unwrap_or_default());
+    let found = found.read(&key::COMPARE)?;
+    let cases = found.cases;
     let others = if args.with.is_empty() {
         "others"
     } else {
@@ -52,8 +53,8 @@ pub(super) async fn run(
         log.noun(),
         count(cases[1])
     ));
-    let table = differences(&found);
-    let least = found["least_cases"].as_u64().unwrap_or_default();
+    let table = group_differences(&found);
+    let least = found.least_cases;
     if !table.is_empty() {
         output.data(format_args!("\n{table}"));
     } else if cases.iter().any(|cases| *cases < least) {
@@ -66,71 +67,83 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// What differs by more than chance, the largest difference of each kind first.
-pub(super) fn differences(found: &Value) -> Table {
-    let mut table = Table::new(&[
-        ("first", Align::Right),
-        ("second", Align::Right),
-        ("", Align::Left),
-    ]);
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let percent = |value: &Value| match value.as_f64() {
-        Some(share) => format!("{} %", decimal(share * 100.0, 0)),
-        None => String::new(),
-    };
-    let time = |value: &Value| value.as_f64().map_or_else(String::new, span);
-    let mut row = |two: &Value, shown: &dyn Fn(&Value) -> String, what: String| {
-        table.row([shown(&two[0]), shown(&two[1]), what]);
-    };
-    if found["goal"]["differs"] == true {
-        row(&found["goal"]["share"], &percent, "reach a goal".to_owned());
-    }
-    if found["duration"]["differs"] == true {
-        let what = "median path duration".to_owned();
-        row(&found["duration"]["median"], &time, what);
-    }
-    for one in sorted(&found["activities"], "differs", "share") {
-        row(
-            &one["share"],
-            &percent,
-            format!("have {}", text(&one["activity"])),
+/// A metric in two groups or periods, and its description.
+type Row = ([Option<f64>; 2], String);
+
+/// The significant differences between two groups.
+fn group_differences(found: &Comparison) -> Table {
+    let mut table = empty_table();
+    if let Some(goal) = found.goal.as_ref().filter(|goal| goal.differs) {
+        add(
+            &mut table,
+            percent,
+            [(goal.share, "reach a goal".to_owned())],
         );
     }
-    for one in sorted(&found["follows"], "share_differs", "share") {
-        let from = text(&one["from"]);
-        let what = match text(&one["to"]).as_str() {
-            END => format!("of {from} are the last"),
-            to => format!("of {from} are followed by {to}"),
-        };
-        row(&one["share"], &percent, what);
-    }
-    for one in sorted(&found["stalls"], "differs", "share") {
-        let what = format!(
-            "of {} have no next step within the usual {}",
-            text(&one["activity"]),
-            time(&one["usual_s"])
+    if found.duration.differs {
+        add(
+            &mut table,
+            span,
+            [(found.duration.median, "median path duration".to_owned())],
         );
-        row(&one["share"], &percent, what);
     }
-    for one in sorted(&found["follows"], "wait_differs", "median") {
-        let what = format!(
-            "median time from {} to {}",
-            text(&one["from"]),
-            text(&one["to"])
-        );
-        row(&one["median"], &time, what);
-    }
+    let activities = found.activities.iter().filter(|one| one.having.differs);
+    let activities = activities.map(|one| (one.having.share, format!("have {}", one.activity)));
+    add(&mut table, percent, activities);
+    let steps: Vec<_> = found.follows.iter().map(|one| &one.step).collect();
+    add_steps(&mut table, &steps, &[]);
     table
 }
 
-/// The rows that differ, by how far the figures of the two groups are apart.
-fn sorted<'a>(rows: &'a Value, differs: &str, figure: &str) -> Vec<&'a Value> {
-    let rows = rows.as_array().into_iter().flatten();
-    let mut rows: Vec<&Value> = rows.filter(|row| row[differs] == true).collect();
-    let apart = |row: &Value| {
-        let [a, b] = [0, 1].map(|side| row[figure][side].as_f64().unwrap_or_default());
-        (a - b).abs()
-    };
+/// The significant differences between two periods.
+pub(super) fn period_differences(found: &Drift) -> Table {
+    let mut table = empty_table();
+    let steps: Vec<_> = found.follows.iter().collect();
+    add_steps(&mut table, &steps, &found.stalls);
+    table
+}
+
+fn empty_table() -> Table {
+    Table::new(&[
+        ("first", Align::Right),
+        ("second", Align::Right),
+        ("", Align::Left),
+    ])
+}
+
+fn add_steps(table: &mut Table, steps: &[&StepDifference], stalls: &[Stall]) {
+    let shares = steps.iter().filter(|step| step.share_differs).map(|step| {
+        let what = match step.to.as_str() {
+            END => format!("of {} are the last", step.from),
+            to => format!("of {} are followed by {to}", step.from),
+        };
+        (step.share, what)
+    });
+    add(table, percent, shares);
+    let stalls = stalls.iter().filter(|stall| stall.differs).map(|stall| {
+        let (activity, usual) = (&stall.activity, span(stall.usual_s));
+        let what = format!("of {activity} have no next step within the usual {usual}");
+        (stall.share, what)
+    });
+    add(table, percent, stalls);
+    let waits = steps.iter().filter(|step| step.wait_differs).map(|step| {
+        let what = format!("median time from {} to {}", step.from, step.to);
+        (step.median, what)
+    });
+    add(table, span, waits);
+}
+
+/// Adds rows of one kind, with the largest difference first.
+fn add(table: &mut Table, format: fn(f64) -> String, rows: impl IntoIterator<Item = Row>) {
+    let apart = |([a, b], _): &Row| (a.unwrap_or_default() - b.unwrap_or_default()).abs();
+    let mut rows: Vec<Row> = rows.into_iter().collect();
     rows.sort_by(|a, b| apart(b).total_cmp(&apart(a)));
-    rows
+    for (values, what) in rows {
+        let [first, second] = values.map(|value| value.map_or_else(String::new, format));
+        table.row([first, second, what]);
+    }
+}
+
+fn percent(share: f64) -> String {
+    format!("{} %", decimal(share * 100.0, 0))
 }

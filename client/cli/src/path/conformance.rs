@@ -5,7 +5,8 @@ use crate::exit::CliError;
 use crate::show::{count, decimal};
 use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output};
-use serde_json::Value;
+use sojourn_paths::report::key;
+use sojourn_paths::report::types::PairCount;
 
 /// `sojourn path conformance`.
 #[derive(Debug, clap::Args)]
@@ -25,15 +26,11 @@ pub(super) async fn run(
     let wanted = Wanted::of("summary,conformance");
     let found = args.log.reports(wanted, global, output).await?;
     if output.json() {
-        output.value(&found["conformance"]);
+        output.value(found.json(&key::CONFORMANCE));
         return Ok(());
     }
-    let check = &found["conformance"]["edge_check"];
-    let number = |value: &Value| value.as_u64().unwrap_or_default();
-    let (all, same) = (
-        number(&found["summary"]["cases"]),
-        number(&check["conforming_cases"]),
-    );
+    let check = found.read(&key::CONFORMANCE)?.edge_check;
+    let (all, same) = (found.read(&key::SUMMARY)?.cases, check.conforming_cases);
     if all == 0 {
         output.talk("no customers");
         return Ok(());
@@ -45,15 +42,16 @@ pub(super) async fn run(
         args.log.noun(),
         decimal(100.0 * same as f64 / all as f64, 0)
     ));
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let mut steps: Vec<(u64, String)> = Vec::new();
-    for step in check["bad_edges"].as_array().into_iter().flatten() {
-        let what = format!("{} → {}", text(&step[0]), text(&step[1]));
-        steps.push((number(&step[2]), what));
+    for PairCount(from, to, times) in check.bad_edges {
+        steps.push((times, format!("{from} → {to}")));
     }
-    for (ends, words) in [("bad_starts", "start with"), ("bad_ends", "end with")] {
-        for (activity, times) in check[ends].as_object().into_iter().flatten() {
-            steps.push((number(times), format!("{words} {activity}")));
+    for (ends, words) in [
+        (check.bad_starts, "start with"),
+        (check.bad_ends, "end with"),
+    ] {
+        for (activity, times) in ends {
+            steps.push((times, format!("{words} {activity}")));
         }
     }
     steps.sort_by(|a, b| b.0.cmp(&a.0).then_with(|| a.1.cmp(&b.1)));

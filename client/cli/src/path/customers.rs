@@ -1,26 +1,27 @@
 //! `path customers`: lists the customers that match a filter.
 
+use super::found::Found;
+use crate::exit::CliError;
 use crate::output::Output;
 use crate::show::{count, span};
 use crate::table::{Align, Table};
-use serde_json::Value;
+use sojourn_paths::report::key;
 use std::collections::BTreeSet;
 
-pub(super) fn show(found: &Value, output: &mut Output) {
-    let rows = found["cases"].as_array().map_or(&[][..], Vec::as_slice);
-    let total = found["total"].as_u64().unwrap_or_default();
+pub(super) fn show(found: &Found, output: &mut Output) -> Result<(), CliError> {
     if output.json() {
-        return output.value(found);
+        output.value(found.json(&key::CASES));
+        return Ok(());
     }
+    let found = found.read(&key::CASES)?;
+    let (rows, total, customers) = (found.cases, found.total, found.customers);
     if total == 0 {
-        return output.talk("no customers");
+        output.talk("no customers");
+        return Ok(());
     }
-    // variables are columns of their own
-    let vars = rows.iter().filter_map(|row| row["vars"].as_object());
-    let vars: BTreeSet<&str> = vars
-        .flat_map(|vars| vars.keys())
-        .map(String::as_str)
-        .collect();
+    // Each variable has its own column.
+    let vars = rows.iter().flat_map(|row| row.vars.keys());
+    let vars: BTreeSet<&str> = vars.map(String::as_str).collect();
     let mut columns = vec![
         ("customer", Align::Left),
         ("events", Align::Right),
@@ -31,31 +32,27 @@ pub(super) fn show(found: &Value, output: &mut Output) {
     ];
     columns.extend(vars.iter().map(|name| (*name, Align::Left)));
     let mut table = Table::new(&columns);
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    for row in rows {
-        let path = match row["path"].as_u64() {
-            Some(path) if path > 1 => format!(" ({path})"),
-            _ => String::new(),
-        };
+    for row in &rows {
+        let last_event = row.last_event.as_deref().unwrap_or_default();
         let own = [
-            text(&row["case"]) + &path,
-            row["events"].as_u64().map_or_else(String::new, count),
-            text(&row["first"]),
-            text(&row["last"]),
-            // to the second
-            text(&row["last_event"]).chars().take(19).collect(),
-            row["duration_s"].as_f64().map_or_else(String::new, span),
+            match row.path {
+                ..=1 => row.case.clone(),
+                path => format!("{} ({path})", row.case),
+            },
+            count(row.events),
+            row.first.clone(),
+            row.last.clone(),
+            // Drop the fraction of a second.
+            last_event.chars().take(19).collect(),
+            span(row.duration_s),
         ];
-        table.row(
-            own.into_iter()
-                .chain(vars.iter().map(|name| text(&row["vars"][name]))),
-        );
+        let values = vars
+            .iter()
+            .map(|name| row.vars.get(*name).cloned().unwrap_or_default());
+        table.row(own.into_iter().chain(values));
     }
     output.data(table);
-    if let Some(customers) = found["customers"]
-        .as_u64()
-        .filter(|customers| *customers != total)
-    {
+    if customers > 0 && customers != total {
         let noun = if customers == 1 {
             "customer"
         } else {
@@ -74,4 +71,5 @@ pub(super) fn show(found: &Value, output: &mut Output) {
             count(more)
         ));
     }
+    Ok(())
 }

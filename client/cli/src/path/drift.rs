@@ -1,11 +1,13 @@
 //! `path drift`: detects recent changes in customer behaviour.
 
 use super::asked::{LogArgs, Wanted};
-use super::compare::differences;
+use super::compare::period_differences;
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output};
-use serde_json::{Value, json};
+use serde_json::json;
+use sojourn_paths::report::key;
+use sojourn_paths::report::types::Drift;
 
 /// The most activities to name in a note.
 const MAX_NAMED: usize = 5;
@@ -23,7 +25,7 @@ pub struct DriftArgs {
     before: u32,
 }
 
-/// Ends with 1 where something has changed, for a script that tells somebody.
+/// Exits with code 1 if something has changed, so that a script can raise an alert.
 pub(super) async fn run(
     args: &DriftArgs,
     global: &GlobalOpts,
@@ -32,27 +34,28 @@ pub(super) async fn run(
     let mut config = args.log.asked(global).await?;
     config["drift"] = json!({ "days": args.days, "before": args.before });
     let log = &args.log;
-    let found = log.reports_on(config, Wanted::of("drift"), global, output);
+    let found = log.reports_on(config, Wanted::of(key::DRIFT.name()), global, output);
     let found = found.await?;
-    let changed = found["changed"].as_u64().unwrap_or_default() > 0;
+    let drift = found.read(&key::DRIFT)?;
+    let changed = drift.changed > 0;
     if output.json() {
-        output.value(&found);
+        output.value(found.json(&key::DRIFT));
     } else {
-        show(&found, changed, output);
+        show(&drift, changed, output);
     }
     Ok(if changed { Exit::No } else { Exit::Done })
 }
 
-fn show(found: &Value, changed: bool, output: &mut Output) {
-    let [before, since, until] = ["before", "since", "until"].map(|key| {
-        let minute = found[key].as_str().and_then(|time| time.get(..16));
+fn show(found: &Drift, changed: bool, output: &mut Output) {
+    let [before, since, until] = [&found.before, &found.since, &found.until].map(|time| {
+        let minute = time.as_ref().and_then(|time| time.get(..16));
         minute.map(|time| time.replace('T', " "))
     });
     let (Some(before), Some(since), Some(until)) = (before, since, until) else {
         return output.talk("there are no events to compare");
     };
     let steps = [0, 1].map(|side| {
-        let steps = found["steps"][side].as_u64();
+        let steps = found.steps.map(|steps| steps[side]);
         steps.map_or_else(String::new, |steps| format!(" ({} steps)", count(steps)))
     });
     let periods = format!(
@@ -60,26 +63,22 @@ fn show(found: &Value, changed: bool, output: &mut Output) {
         steps[0], steps[1]
     );
     match changed {
-        true => output.data(format_args!("{periods}\n\n{}", differences(found))),
+        true => output.data(format_args!("{periods}\n\n{}", period_differences(found))),
         false => output.talk(periods),
     }
-    if let Some(strays) = found["ignored_events"]
-        .as_u64()
-        .filter(|strays| *strays > 0)
-    {
+    if let Some(strays) = found.ignored_events.filter(|strays| *strays > 0) {
         output.talk(format_args!(
             "ignored {strays} of the newest events, dated long after all the others; use --as-of to choose when the \
              second period ends"
         ));
     }
-    let least = &found["least_steps"];
-    if found["tests"] == 0 {
+    let least = found.least_steps;
+    if found.tests == Some(0) {
         return output.talk(format_args!(
             "too few steps to judge: an activity needs {least} in each period; try a higher --days or --before"
         ));
     }
-    let skipped = found["too_few_steps"].as_array().into_iter().flatten();
-    let skipped: Vec<&str> = skipped.filter_map(Value::as_str).collect();
+    let skipped = found.too_few_steps.as_deref().unwrap_or_default();
     if !skipped.is_empty() {
         let more = match skipped.len().saturating_sub(MAX_NAMED) {
             0 => String::new(),

@@ -1,11 +1,13 @@
 //! `path graph`: prints the directly-follows graph for Mermaid or Graphviz.
 
+use super::found::Found;
+use crate::exit::CliError;
 use crate::show::{count, span};
-use serde_json::Value;
 use sojourn_journey::graph::{dot_text, mermaid_text};
+use sojourn_paths::report::key;
 use std::collections::BTreeMap;
 
-/// What it is made of.
+/// The reports that the graph is made from.
 pub(super) const REPORTS: &str = "dfg,activities,start_activities,end_activities";
 
 /// A diagram format.
@@ -24,41 +26,35 @@ pub(super) struct Graph {
 }
 
 /// The most frequent edges and the activities at their ends.
-pub(super) fn graph(reports: &Value, edges: usize, format: GraphFormat) -> Graph {
-    let dfg = &reports["dfg"];
-    let mut rows: Vec<&Value> = dfg.as_array().into_iter().flatten().collect();
-    // those of equal numbers stay in the order of their names
-    rows.sort_by_key(|row| std::cmp::Reverse(row["n"].as_u64()));
+pub(super) fn graph(found: &Found, edges: usize, format: GraphFormat) -> Result<Graph, CliError> {
+    let mut rows = found.read(&key::DFG)?;
+    let activities = found.read(&key::ACTIVITIES)?;
+    let starts = found.read(&key::START_ACTIVITIES)?;
+    let ends = found.read(&key::END_ACTIVITIES)?;
+    let has_edges = !rows.is_empty();
+    // The sort is stable, so equally frequent edges stay in the order of their names.
+    rows.sort_by_key(|row| std::cmp::Reverse(row.timings.n));
     let left_out = rows.len().saturating_sub(edges);
     rows.truncate(edges);
+    let names: Vec<&String> = match has_edges {
+        true => rows.iter().flat_map(|row| [&row.from, &row.to]).collect(),
+        // In a log of single events, the activities are connected only to the start and the end.
+        false => starts.keys().chain(ends.keys()).collect(),
+    };
     let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
-    for row in &rows {
-        for end in ["from", "to"] {
-            let next = numbers.len();
-            numbers.entry(text(&row[end])).or_insert(next);
-        }
-    }
-    let (starts, ends) = (&reports["start_activities"], &reports["end_activities"]);
-    for (name, _) in [starts, ends]
-        .into_iter()
-        .filter_map(Value::as_object)
-        .flatten()
-    {
+    for name in names {
         let next = numbers.len();
-        // a log of single events has no edges
-        if dfg.as_array().is_none_or(Vec::is_empty) {
-            numbers.entry(name).or_insert(next);
-        }
+        numbers.entry(name).or_insert(next);
     }
-    let activities = &reports["activities"];
     let mut writer = Writer::new(format);
     for (name, number) in &numbers {
-        let events = activities[name]["events"].as_u64().unwrap_or_default();
+        let events = activities.get(*name).map_or(0, |counts| counts.events);
         writer.node(&format!("a{number}"), &[name, &count(events)]);
     }
-    for (edge, counts) in [("begin", starts), ("end", ends)] {
-        let counts = counts.as_object().into_iter().flatten();
-        let drawn = counts.filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
+    for (edge, counts) in [("begin", &starts), ("end", &ends)] {
+        let drawn = counts
+            .iter()
+            .filter_map(|(name, cases)| Some((numbers.get(name.as_str())?, cases)));
         for (at, (number, cases)) in drawn.enumerate() {
             if at == 0 {
                 writer.end(edge);
@@ -68,23 +64,19 @@ pub(super) fn graph(reports: &Value, edges: usize, format: GraphFormat) -> Graph
                 "begin" => (edge, activity.as_str()),
                 _ => (activity.as_str(), edge),
             };
-            writer.edge(from, to, &count(cases.as_u64().unwrap_or_default()));
+            writer.edge(from, to, &count(*cases));
         }
     }
-    for row in rows {
-        let name = |end: &str| format!("a{}", numbers[text(&row[end])]);
-        let times = count(row["n"].as_u64().unwrap_or_default());
-        let median = span(row["median"].as_f64().unwrap_or_default());
-        writer.edge(&name("from"), &name("to"), &format!("{times}, {median}"));
+    for row in &rows {
+        let id = |activity: &str| format!("a{}", numbers[activity]);
+        let times = count(row.timings.n);
+        let median = span(row.timings.median.unwrap_or_default());
+        writer.edge(&id(&row.from), &id(&row.to), &format!("{times}, {median}"));
     }
-    Graph {
+    Ok(Graph {
         text: writer.finish(),
         left_out,
-    }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
+    })
 }
 
 struct Writer {

@@ -1,12 +1,14 @@
 //! `path signal`: sends a signal to the customers that match a filter. Each signal's ID is derived from the request and
 //! the customer, so repeating the command within `limits.dedup_seconds` reaches no one twice.
 
-use super::asked::{LogArgs, Wanted};
+use super::asked::{Ages, LogArgs, Wanted};
 use crate::exit::{CliError, Exit};
 use crate::show::count;
 use crate::{GlobalOpts, Output, args};
-use serde_json::{Value, json};
+use serde_json::json;
 use sojourn_journey::identifier::slot_hash;
+use sojourn_paths::report::key;
+use sojourn_paths::report::types::Cases;
 use sojourn_sdk::{Outcome, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,34 +52,34 @@ pub(super) async fn run(
         }
         None => json!({}),
     };
-    let mut config = args.log.config()?;
+    // The signals' IDs derive from this, so that repeating the command sends nothing twice.
+    let mut config = args.log.config(Ages::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";
         return Err(CliError::usage(text));
     }
     let wanted = Wanted {
         cases: Some(MOST),
-        ..Wanted::of("cases")
+        ..Wanted::of(key::CASES.name())
     };
     let asked = args.log.asked(global).await?;
-    let (found, warnings) = args
-        .log
-        .reports_and_warnings(asked, wanted, global, output)
-        .await?;
-    let is_doubtful = warnings
+    let found = args.log.reports_on(asked, wanted, global, output).await?;
+    let is_doubtful = found
+        .warnings()?
         .iter()
-        .any(|warning| warning["affects_filter"] == true);
+        .any(|warning| warning.affects_filter);
     if is_doubtful && args.yes && !args.allow_unknown {
         return Err(CliError::usage(
             "nothing was sent, because the filter names something that no path has and may select the wrong customers; \
              correct the name, or add --allow-unknown",
         ));
     }
-    let customers = customers(&found);
-    if found["total"].as_u64() > Some(MOST as u64) {
+    let found = found.read(&key::CASES)?;
+    if found.total > MOST as u64 {
         let text = format!("more than {} paths: narrow the filter", count(MOST as u64));
         return Err(CliError::usage(text));
     }
+    let customers = customers(found);
     let total = count(customers.len() as u64);
     if !args.yes && output.json() {
         output.value(&json!({ "customers": customers.len(), "sent": false }));
@@ -95,7 +97,7 @@ pub(super) async fn run(
         ));
         return Ok(Exit::Done);
     }
-    // `--as-of now` differs from run to run, and must not change the signals' IDs.
+    // `--as-of` must not change the signals' IDs.
     if let Some(config) = config.as_object_mut() {
         config.remove("as_of");
     }
@@ -152,9 +154,8 @@ pub(super) async fn run(
 }
 
 /// Each customer once, whatever number of paths they have.
-fn customers(found: &Value) -> Vec<(String, String)> {
-    let rows = found["cases"].as_array().into_iter().flatten();
-    let text = |value: &Value| value.as_str().map(ToOwned::to_owned);
-    let named = rows.filter_map(|row| Some((text(&row["identifier"])?, text(&row["case"])?)));
+fn customers(found: Cases) -> Vec<(String, String)> {
+    let rows = found.cases.into_iter();
+    let named = rows.filter_map(|row| Some((row.identifier?, row.case)));
     named.collect::<BTreeSet<_>>().into_iter().collect()
 }

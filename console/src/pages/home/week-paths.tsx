@@ -5,16 +5,12 @@ import { micros, moment, toDate } from "../../words/times";
 import { call, useAnswer } from "../../api";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
+import type { Volume } from "../../api/path-reports";
 import { usePathDefinitions } from "../../api/paths";
 import { comparison, type Count, CountLink, type Pair, WeekCell } from "./week";
 
 /** The most reports in one request. */
 const most = 50;
-
-interface Volume {
-  open: number;
-  periods: { entered: number; exited: number }[];
-}
 
 interface Row {
   name: string;

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Column, Table } from "../../components";
 import { number } from "../../words/numbers";
-import type { Follows } from "../../api/paths";
+import type { Edge } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { short, type Names } from "./names";
 import style from "./paths.module.css";
@@ -10,9 +10,9 @@ import { Pair } from "./steps";
 import type { ViewProps } from "./view";
 
 interface ArrowTableProps {
-  arrows: readonly Follows[];
+  arrows: readonly Edge[];
   /** Also the arrows that the sliders hide, for the saved file. */
-  all: () => readonly Follows[];
+  all: () => readonly Edge[];
   names: Names;
   chosen: { at: string; next?: string } | undefined;
   select: (chosen: { at: string; next?: string }) => void;
@@ -23,10 +23,10 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
   const figure = (
     key: string,
     title: string,
-    value: (arrow: Follows) => number,
-    render: (arrow: Follows) => ReactNode,
+    value: (arrow: Edge) => number,
+    render: (arrow: Edge) => ReactNode,
     saved = title,
-  ): Column<Follows> => ({
+  ): Column<Edge> => ({
     key,
     title,
     number: true,
@@ -41,7 +41,7 @@ export function ArrowTable({ arrows, all, names, chosen, select, place }: ArrowT
       (arrow) => short(arrow[key] ?? 0),
       `${title}, in seconds`,
     );
-  const columns: Column<Follows>[] = [
+  const columns: Column<Edge>[] = [
     {
       key: "arrow",
       title: "From and to",

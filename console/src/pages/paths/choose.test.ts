@@ -4,12 +4,23 @@ import { choose, type Log, rank } from "./choose";
 /** What the server would report of some paths, each taken so many times. */
 function logOf(taken: Record<string, number>): Log {
   const log: Log = {
-    summary: { cases: 0, events: 0, variants: 0, first_event: null, last_event: null },
+    summary: {
+      cases: 0,
+      events: 0,
+      variants: 0,
+      activities: 0,
+      dfg_edges: 0,
+      ties_in_case: 0,
+      events_per_case_max: 0,
+      events_per_case_mean: null,
+      first_event: null,
+      last_event: null,
+    },
     activities: {},
     start_activities: {},
     end_activities: {},
     dfg: [],
-    variants: { top: [], total: 0, needed_for_80pct_cases: 0, singletons: 0 },
+    variants: { top: [], total: 0, needed_for_80pct_cases: 0, singletons: 0, sha256: "" },
   };
   const add = (counts: Record<string, number>, name: string, count: number) => {
     counts[name] = (counts[name] ?? 0) + count;
@@ -17,7 +28,7 @@ function logOf(taken: Record<string, number>): Log {
   for (const [text, count] of Object.entries(taken)) {
     const path = text.split(" ");
     log.summary.cases += count;
-    log.variants.top.push({ path, count, median: 1, cum_share: 0 });
+    log.variants.top.push({ path, count, mean: 1, median: 1, cum_share: 0 });
     add(log.start_activities, path[0] ?? "", count);
     add(log.end_activities, path.at(-1) ?? "", count);
     for (const [at, name] of path.entries()) {

@@ -1,5 +1,5 @@
 // Which activities and arrows the map shows: the most frequent, and those without which one could not get there.
-import type { Follows, Reports, Variant } from "../../api/paths";
+import type { Edge, Reports, Variant } from "../../api/path-reports";
 
 export type Log = Pick<Reports, "summary" | "activities" | "start_activities" | "end_activities" | "dfg" | "variants">;
 
@@ -14,8 +14,8 @@ const READABLE = 14;
  * From where one gets to each activity if each step is to be as frequent as possible: the way whose rarest step is the
  * most frequent. Those where one begins have no entry; those that are never reached neither.
  */
-function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pick<Follows, "from" | "to" | "n">[]) {
-  const ways = new Map<string, Pick<Follows, "from" | "to" | "n">[]>();
+function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pick<Edge, "from" | "to" | "n">[]) {
+  const ways = new Map<string, Pick<Edge, "from" | "to" | "n">[]>();
   for (const arrow of arrows) {
     const own = ways.get(arrow.from);
     if (own) own.push(arrow);
@@ -95,7 +95,7 @@ export interface Wanted {
 export interface Chosen {
   /** In the order of the drawing. */
   activities: string[];
-  arrows: Follows[];
+  arrows: Edge[];
   /** Where the sliders are and where they end. */
   points: number;
   least: number;
@@ -125,7 +125,7 @@ function enoughPoints(ranked: Ranked): number {
 }
 
 /** The arrows between some activities: first those without which one could not be reached or left, then by frequency. */
-function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; arrows: Follows[] } {
+function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; arrows: Edge[] } {
   const arrows = log.dfg.filter(({ from, to }) => shown.has(from) && shown.has(to));
   const among = (counts: Record<string, number>) => Object.entries(counts).filter(([name]) => shown.has(name));
   const before = widest(among(log.start_activities), arrows);
@@ -133,7 +133,7 @@ function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; 
     among(log.end_activities),
     arrows.map(({ from, to, n }) => ({ from: to, to: from, n })),
   );
-  const needed = ({ from, to }: Follows) => before.get(to) === from || after.get(from) === to;
+  const needed = ({ from, to }: Edge) => before.get(to) === from || after.get(from) === to;
   const sorted = arrows.toSorted((a, b) => Number(needed(b)) - Number(needed(a)) || b.n - a.n);
   return { least: sorted.filter(needed).length, arrows: sorted };
 }

@@ -5,7 +5,8 @@ import { Button, Chip, type Column, Panel, Shown, Table } from "../../components
 import { number, rate } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../api";
-import { type Compared, type Two, usePathReports } from "../../api/paths";
+import type { Comparison } from "../../api/path-reports";
+import { usePathReports } from "../../api/paths";
 import { Behind } from "./behind";
 import { AddCondition, Worded } from "./conditions";
 import { END } from "./names";
@@ -13,6 +14,9 @@ import style from "./paths.module.css";
 import { Pair, Step } from "./steps";
 import { useGoals } from "./use-goals";
 import type { ViewProps } from "./view";
+
+/** One value for each group. */
+type Two<T = number> = readonly [first: T, second: T];
 
 interface Difference {
   key: string;
@@ -29,7 +33,7 @@ interface Difference {
 }
 
 /** All that was compared: what differs most comes first, and then what may be chance. */
-function differences({ duration, goal, activities, follows }: Compared, names: ViewProps["names"]): Difference[] {
+function differences({ duration, goal, activities, follows }: Comparison, names: ViewProps["names"]): Difference[] {
   const all: Difference[] = [
     {
       key: "duration",
@@ -145,7 +149,7 @@ function Group({
 const shown = (figure: number | null | undefined, times: boolean | undefined) =>
   typeof figure !== "number" ? "–" : times ? span(figure) : `${number(Math.round(figure * 100))} %`;
 
-function Differences({ compared, ...props }: ViewProps & { compared: Compared }) {
+function Differences({ compared, ...props }: ViewProps & { compared: Comparison }) {
   const { place, names, change } = props;
   const group = groupOf(place.group).filter((one) => typeof one === "object");
   const second = groupOf(place.with);

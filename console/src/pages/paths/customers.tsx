@@ -5,7 +5,8 @@ import { many, number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { micros, moment, span } from "../../words/times";
 import { allCases } from "../../api/path-records";
-import { type Case, type Reports, usePathReports } from "../../api/paths";
+import type { Case, Reports } from "../../api/path-reports";
+import { usePathReports } from "../../api/paths";
 import { pathsOf } from "./names";
 import style from "./paths.module.css";
 import { Step } from "./steps";
@@ -35,7 +36,8 @@ function command(
   return `sojourn path customers${source.filter(Boolean).join("")}${filters.join("")} --top ${top}`;
 }
 
-const time = (text: string) => moment(micros(Date.parse(text)));
+const time = (text: string | null) => text && moment(micros(Date.parse(text)));
+const savedTime = (text: string | null) => (text === null ? undefined : new Date(text));
 
 /** Counts paths as customers only if each customer has one. */
 function count({ total, customers }: Reports["cases"], isJourney: boolean): string {
@@ -65,7 +67,7 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
       key: "started",
       title: "Started",
       render: ({ first_event: at }) => time(at),
-      saved: [["Started (UTC)", ({ first_event: at }) => new Date(at)]],
+      saved: [["Started (UTC)", ({ first_event: at }) => savedTime(at)]],
     },
     {
       key: "events",
@@ -91,7 +93,7 @@ function columnsOf(rows: readonly Case[], names: ViewProps["names"]): Column<Cas
       title: "Last event",
       number: true,
       render: ({ last_event: at }) => time(at),
-      saved: [["Last event (UTC)", ({ last_event: at }) => new Date(at)]],
+      saved: [["Last event (UTC)", ({ last_event: at }) => savedTime(at)]],
     },
     {
       key: "took",

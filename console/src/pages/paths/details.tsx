@@ -3,7 +3,7 @@ import type { Condition, PathMeasure } from "../../address";
 import { Button, Panel } from "../../components";
 import { number } from "../../words/numbers";
 import { span } from "../../words/times";
-import type { Follows } from "../../api/paths";
+import type { Edge } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { figureOf, valueOf } from "./measures";
 import { pathOf, portion, short, shortName } from "./names";
@@ -33,7 +33,7 @@ const List = ({ figures, place }: { figures: Figures; place: ViewProps["place"] 
   </dl>
 );
 
-const times = ({ median = 0, p95 = 0, sum = 0 }: Pick<Follows, "median" | "p95" | "sum">): Figures => [
+const times = ({ median = 0, p95 = 0, sum = 0 }: Pick<Edge, "median" | "p95" | "sum">): Figures => [
   ["Median wait", span(median)],
   ["95th percentile", span(p95)],
   ["Total wait", short(sum)],
@@ -47,10 +47,10 @@ function Neighbours({
   select,
 }: {
   title: string;
-  rows: readonly (readonly [name: string, arrow: Follows])[];
+  rows: readonly (readonly [name: string, arrow: Edge])[];
   names: ViewProps["names"];
   measure: PathMeasure;
-  select: (arrow: Follows) => void;
+  select: (arrow: Edge) => void;
 }) {
   if (rows.length === 0) return null;
   return (
@@ -82,7 +82,7 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
     ["Start here", share(log.start_activities[name]), { begins: name }],
     ["End here", share(log.end_activities[name]), { ends: name }],
   ];
-  const select = ({ from, to }: Follows) => change({ at: from, next: to });
+  const select = ({ from, to }: Edge) => change({ at: from, next: to });
   const near = (key: "from" | "to", other: "from" | "to") =>
     log.dfg
       .filter((arrow) => arrow[key] === name)

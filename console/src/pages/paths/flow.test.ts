@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Link } from "../../api/paths";
+import type { Link } from "../../api/path-reports";
 import { flowOf, OTHER, OVER, placed } from "./flow";
 import { END } from "./names";
 

@@ -1,6 +1,6 @@
 // The columns of the flow. Every column has all customers: small activities are together in one, and those whose path has
 // ended stay until the last column.
-import type { Link } from "../../api/paths";
+import type { Link } from "../../api/path-reports";
 import { END, START } from "./names";
 
 /** What is no activity: those gathered, and those whose path has ended (or, backwards, had not begun). */

@@ -13,16 +13,28 @@ test("a funnel begins with the steps of a frequent path at which customers are l
   const path = ["seen", "looked", "ordered", "packed", "paid"];
   const cases = [100, 99, 60, 59, 30];
   const log: Log = {
-    summary: { cases: 100, events: 348, variants: 3, first_event: null, last_event: null },
+    summary: {
+      cases: 100,
+      events: 348,
+      variants: 3,
+      activities: 5,
+      dfg_edges: 0,
+      ties_in_case: 0,
+      events_per_case_max: 5,
+      events_per_case_mean: 3.48,
+      first_event: null,
+      last_event: null,
+    },
     activities: Object.fromEntries(path.map((name, at) => [name, { cases: cases[at] ?? 0, events: cases[at] ?? 0 }])),
     start_activities: { seen: 100 },
     end_activities: {},
     dfg: [],
     variants: {
-      top: [2, 5].map((length) => ({ path: path.slice(0, length), count: 40, median: 1, cum_share: 0 })),
+      top: [2, 5].map((length) => ({ path: path.slice(0, length), count: 40, mean: 1, median: 1, cum_share: 0 })),
       total: 2,
       needed_for_80pct_cases: 2,
       singletons: 0,
+      sha256: "",
     },
   };
   expect(suggested(rank(log))).toEqual(["seen", "ordered", "paid"]);

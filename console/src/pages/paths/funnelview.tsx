@@ -4,7 +4,8 @@ import { type Depth, type FunnelMode, Link, type WorkspaceRoute } from "../../ad
 import { Choice, IconButton, Panel, Quiet, Shown } from "../../components";
 import { number } from "../../words/numbers";
 import { span } from "../../words/times";
-import { type FunnelStep, usePathReports } from "../../api/paths";
+import type { FunnelStep } from "../../api/path-reports";
+import { usePathReports } from "../../api/paths";
 import { customersBehind } from "./behind";
 import { moved, secondsOf, suggested, usual, windows, windowWords } from "./funnel";
 import { type Names, portion } from "./names";

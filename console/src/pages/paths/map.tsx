@@ -3,7 +3,7 @@ import { useMemo, useState } from "react";
 import { Choice, Panel } from "../../components";
 import { Network } from "../../components/drawing/network";
 import { number } from "../../words/numbers";
-import type { Follows } from "../../api/paths";
+import type { Edge } from "../../api/path-reports";
 import { choose } from "./choose";
 import { Details } from "./details";
 import { ArrowTable } from "./arrowtable";
@@ -18,7 +18,7 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
   const [fit, setFit] = useState<number>();
   const { log } = ranked;
-  const sorted = (all: readonly Follows[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
+  const sorted = (all: readonly Edge[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
   const variant = pathOf(log.variants.top, place.path);
   // new signals do not change how much is shown
   const [opened] = useState(() => choose(ranked, {}));
@@ -34,7 +34,7 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
   const drawn = useMemo(() => {
     const weights = weightsOf(shown.arrows, measure);
     const place = new Map(shown.activities.map((name, index) => [name, index]));
-    const order = (a: Follows, b: Follows) => (place.get(a.from) ?? 0) - (place.get(b.from) ?? 0) || b.n - a.n;
+    const order = (a: Edge, b: Edge) => (place.get(a.from) ?? 0) - (place.get(b.from) ?? 0) || b.n - a.n;
     return shown.arrows
       .map((arrow, index) => ({ arrow, weight: weights[index] ?? 0 }))
       .toSorted((a, b) => order(a.arrow, b.arrow))

@@ -1,7 +1,7 @@
 // What the figures at the arrows are about.
 import type { PathMeasure } from "../../address";
 import { number } from "../../words/numbers";
-import type { Follows } from "../../api/paths";
+import type { Edge } from "../../api/path-reports";
 import { short } from "./names";
 
 export const measures: readonly (readonly [PathMeasure, string])[] = [
@@ -12,17 +12,17 @@ export const measures: readonly (readonly [PathMeasure, string])[] = [
   ["sum", "Total wait"],
 ];
 
-export function valueOf(arrow: Follows, measure: PathMeasure): number {
+export function valueOf(arrow: Edge, measure: PathMeasure): number {
   if (measure === "times") return arrow.n;
   if (measure === "customers") return arrow.cases;
   return arrow[measure] ?? 0;
 }
 
-export const figureOf = (arrow: Follows, measure: PathMeasure): string =>
+export const figureOf = (arrow: Edge, measure: PathMeasure): string =>
   (measure === "times" || measure === "customers" ? number : short)(valueOf(arrow, measure));
 
 /** 0 to 1. Roots, so that small ones still differ. */
-export function weightsOf(arrows: readonly Follows[], measure: PathMeasure): number[] {
+export function weightsOf(arrows: readonly Edge[], measure: PathMeasure): number[] {
   const most = Math.max(...arrows.map((arrow) => valueOf(arrow, measure)), Number.MIN_VALUE);
   return arrows.map((arrow) => Math.sqrt(valueOf(arrow, measure) / most));
 }

@@ -5,7 +5,7 @@ import { Button, type Column, Panel, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { span } from "../../words/times";
 import { completeReport, unlimited } from "../../api/path-records";
-import type { Variant } from "../../api/paths";
+import type { Variant } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { MakeJourney } from "./makejourney";
 import { portion, shortName } from "./names";

@@ -2,7 +2,8 @@
 import { Link } from "../../address";
 import { type Column, Panel, Shown, Table } from "../../components";
 import { number } from "../../words/numbers";
-import { type Reports, usePathReports, type Wait } from "../../api/paths";
+import type { Reports, Wait } from "../../api/path-reports";
+import { usePathReports } from "../../api/paths";
 import { Behind } from "./behind";
 import { portion, short } from "./names";
 import style from "./paths.module.css";

@@ -9,7 +9,9 @@ mod pivot;
 use super::calendar::Period;
 use super::definition::{Kind, PeriodOf};
 use super::plan::Plan;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
+use sojourn_paths::report::key::{self, Key};
 use sojourn_proto::v1::{
     CardCell, CardHeading, CardHeadingKind, CardRecords, CardResult, CardUnit,
 };
@@ -23,18 +25,23 @@ const CUT_OFF: &str = "events outside the period are ignored, so this card and i
 /// Builds a card's table from the JSON that its request returned.
 pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
     let reports: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
-    let report = &reports[plan.report()];
     let mut card = match plan.card.kind {
-        Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => pivot::table(plan, report)?,
-        Kind::Funnel => funnel::table(plan, &report[0]),
-        Kind::Cohort => cohort::table(plan, report)?,
-        Kind::Attribution => attribution::table(plan, report),
+        Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => {
+            pivot::table(plan, &read(&key::PIVOT, &reports)?)?
+        }
+        Kind::Funnel => {
+            let modes = read(&key::FUNNEL, &reports)?;
+            funnel::table(plan, modes.first().ok_or("the funnel report is empty")?)
+        }
+        Kind::Cohort => cohort::table(plan, &read(&key::COHORTS, &reports)?)?,
+        Kind::Attribution => attribution::table(plan, &read(&key::ATTRIBUTION, &reports)?),
     };
     // A journey's own goal is not a typo, even if nobody has reached it yet.
-    let warnings = items(&reports["warnings"]).iter();
-    let warnings = warnings.filter(|w| !plan.default_goals.contains(text(&w["name"])));
+    let is_goal = |name: &String| plan.default_goals.contains(name);
+    let warnings = read(&key::WARNINGS, &reports)?.into_iter();
+    let warnings = warnings.filter(|warning| !warning.name.as_ref().is_some_and(is_goal));
     card.warnings
-        .extend(warnings.map(|warning| text(&warning["message"]).to_owned()));
+        .extend(warnings.map(|warning| warning.message));
     let is_cut =
         plan.card.period_of == Some(PeriodOf::Events) && plan.setting.period != Period::default();
     if is_cut && plan.card.needs_whole_paths() {
@@ -60,16 +67,8 @@ fn scope(plan: &Plan) -> String {
     }
 }
 
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn whole(value: &Value) -> u64 {
-    value.as_u64().unwrap_or_default()
+fn read<T: DeserializeOwned>(key: &Key<T>, reports: &Value) -> Result<T, String> {
+    key.read(reports).map_err(|error| error.to_string())
 }
 
 /// What one path is called in a card's data source, in the plural.

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_paths::report::key;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
@@ -110,13 +111,13 @@ impl Plan {
         self.titles.get(activity).map_or(activity, String::as_str)
     }
 
-    /// The name of the card's report, which is also the key of its result.
-    pub fn report(&self) -> &'static str {
+    /// The name of the card's report, which is also the key of its configuration.
+    fn report(&self) -> &'static str {
         match self.card.kind {
-            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => "pivot",
-            Kind::Funnel => "funnel",
-            Kind::Cohort => "cohorts",
-            Kind::Attribution => "attribution",
+            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => key::PIVOT.name(),
+            Kind::Funnel => key::FUNNEL.name(),
+            Kind::Cohort => key::COHORTS.name(),
+            Kind::Attribution => key::ATTRIBUTION.name(),
         }
     }
 
@@ -143,7 +144,7 @@ impl Plan {
         };
         v1::PathReportRequest {
             workspace: self.setting.workspace.clone(),
-            report: format!("{},warnings", self.report()),
+            report: format!("{},{}", self.report(), key::WARNINGS.name()),
             config: config.to_string(),
             definition: card.paths.clone().unwrap_or_default(),
             journey: card.stages_of.clone().unwrap_or_default(),

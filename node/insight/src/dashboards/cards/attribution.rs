@@ -1,12 +1,13 @@
 //! Attribution cards: the conversions, and optionally their value, that one model credits to each channel.
 
-use super::{cell, count, heading, named, records, total, whole};
+use super::{cell, count, heading, named, records, total};
 use crate::dashboards::definition::MODELS;
 use crate::dashboards::plan::Plan;
 use serde_json::{Value, json};
+use sojourn_paths::report::types::Attribution;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
+pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
     let model = plan.card.model.as_deref().unwrap_or("linear");
     let credited = |channel: Option<&str>| {
         let mut credited = plan.attribution();
@@ -28,13 +29,13 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
             CardRow { heading, cells }
         };
 
-    let credits = report["models"][model].as_object().into_iter().flatten();
-    let credits = credits.map(|(channel, credit)| (channel, credit.as_f64().unwrap_or_default()));
+    let credits = report.models.get(model).into_iter().flatten();
+    let credits = credits.map(|(channel, credit)| (channel, *credit));
     let mut credits: Vec<(&String, f64)> = credits.filter(|(_, credit)| *credit > 0.0).collect();
     credits.sort_by(|a, b| b.1.total_cmp(&a.1).then(a.0.cmp(b.0)));
     // Other models divide a conversion, so their credit is not a number of paths.
     let is_whole = matches!(model, "first_touch" | "last_touch");
-    let values = &report["value"];
+    let values = report.value.as_ref();
     let mut rows = Vec::new();
     for (channel, credit) in credits {
         let condition = credited(Some(channel.as_str()));
@@ -43,27 +44,24 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
             named(plan.title(channel)),
             cell(Some(credit), CardUnit::Number, paths),
             &condition,
-            values["models"][model][channel].as_f64(),
+            values.and_then(|values| values.models.get(model)?.get(channel).copied()),
         ));
     }
-    let unattributed = whole(&report["unattributed"]);
+    let unattributed = report.unattributed.unwrap_or_default();
     if unattributed > 0 {
         let condition = credited(None);
         rows.push(row(
             heading("No channel", CardHeadingKind::Remainder),
             count(unattributed, &condition),
             &condition,
-            values["unattributed"].as_f64(),
+            values.and_then(|values| values.unattributed),
         ));
     }
     let converted = json!({ "converted": true });
     // The report's totals cover only the conversions that have a channel.
-    let attributed = report["conversions"].as_f64().unwrap_or_default() as u64;
+    let attributed = report.conversions as u64;
     let conversions = count(attributed + unattributed, &converted);
-    let parts = ["total", "unattributed"].into_iter();
-    let value = parts
-        .filter_map(|part| values[part].as_f64())
-        .reduce(|a, b| a + b);
+    let value = values.map(|values| values.total + values.unattributed.unwrap_or_default());
     rows.push(row(total(), conversions, &converted, value));
 
     let variable = plan.card.variable.iter();

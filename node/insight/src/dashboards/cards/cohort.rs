@@ -1,46 +1,77 @@
 //! Cohort cards: for paths that started in the same week or month, the share that is active or converts in each later one.
 
 use super::headings;
-use super::{NO_GOAL, count, items, named, noun, share, text, whole};
+use super::{NO_GOAL, count, named, noun, share};
 use crate::dashboards::calendar::Grain;
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::Plan;
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
+use sojourn_paths::report::types::Cohort;
 use sojourn_proto::v1::{CardCell, CardResult, CardRow};
 
-pub(super) fn table(plan: &Plan, report: &Value) -> Result<CardResult, String> {
-    let unit = plan.cohort_unit();
-    let (verb, key, selects) = match plan.card.metric() {
-        Metric::Conversion => ("converting", format!("converted_in_{unit}"), "converted_at"),
-        _ => ("active", format!("active_in_{unit}"), "touching"),
-    };
-    let cohorts = items(report);
-    if cohorts.iter().any(|cohort| cohort[&key].is_null()) {
-        return Err(NO_GOAL.to_owned());
-    }
-    let started = |cohort: &Value| {
-        items(&cohort[&key])
-            .len()
-            .min(whole(&cohort["started"]) as usize)
-    };
-    let periods = cohorts.iter().map(started).max().unwrap_or_default();
-    let row = |cohort: &Value| {
-        let bounds = &cohort["bounds"];
-        let range = |at: usize| json!({ "from": bounds[at], "to": bounds[at + 1] });
-        let (size, members) = (whole(&cohort["size"]), json!({ "begun": range(0) }));
-        let cell = |at: usize| {
-            if at >= started(cohort) {
-                return CardCell::default();
+/// A cohort's counts and bounds for the periods that have started.
+struct Progress<'a> {
+    size: u64,
+    counts: &'a [u64],
+    bounds: &'a [Option<String>],
+    complete: usize,
+}
+
+impl<'a> Progress<'a> {
+    fn new(cohort: &'a Cohort, metric: Metric) -> Result<Progress<'a>, &'static str> {
+        let counts = match metric {
+            Metric::Conversion => Some(cohort.converted_in().ok_or(NO_GOAL)?),
+            _ => cohort.active_in(),
+        };
+        match (counts, &cohort.bounds, cohort.started, cohort.complete) {
+            (Some(counts), Some(bounds), Some(started), Some(complete))
+                if !counts.is_empty() && bounds.len() > counts.len() =>
+            {
+                Ok(Progress {
+                    size: cohort.size,
+                    counts: &counts[..started.min(counts.len())],
+                    bounds,
+                    complete,
+                })
             }
+            _ => Err("the cohorts report does not describe its periods"),
+        }
+    }
+}
+
+pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<CardResult, String> {
+    let (unit, metric) = (plan.cohort_unit(), plan.card.metric());
+    let (verb, selects) = match metric {
+        Metric::Conversion => ("converting", "converted_at"),
+        _ => ("active", "touching"),
+    };
+    let cohorts = report.iter().map(|cohort| Progress::new(cohort, metric));
+    let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
+    let periods = cohorts
+        .iter()
+        .map(|cohort| cohort.counts.len())
+        .max()
+        .unwrap_or_default();
+    let row = |cohort: &Progress<'_>| {
+        let bounds = cohort.bounds;
+        let range = |at: usize| json!({ "from": bounds[at], "to": bounds[at + 1] });
+        let (size, members) = (cohort.size, json!({ "begun": range(0) }));
+        let cell = |at: usize| {
+            let Some(paths) = cohort.counts.get(at) else {
+                return CardCell::default();
+            };
             let mut condition = members.clone();
             condition[selects] = range(at);
             CardCell {
-                incomplete: at as u64 >= whole(&cohort["complete"]),
-                ..share((whole(&cohort[&key][at]), &condition), (size, &members))
+                incomplete: at >= cohort.complete,
+                ..share((*paths, &condition), (size, &members))
             }
         };
-        let start = text(&bounds[0]).parse::<Timestamp>().unwrap_or_default();
+        let start = bounds[0]
+            .as_ref()
+            .and_then(|time| time.parse::<Timestamp>().ok())
+            .unwrap_or_default();
         let day = plan.setting.zone.to_datetime(start).date();
         let grain = Grain::named(unit).unwrap_or(Grain::Week);
         let cells = std::iter::once(count(size, &members)).chain((0..periods).map(cell));

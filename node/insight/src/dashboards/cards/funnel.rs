@@ -1,9 +1,10 @@
 //! Funnel cards. A plain funnel has a row for each step, and a grouped one has a row for each group.
 
 use super::headings;
-use super::{cell, count, items, named, noun, records, share, total, whole};
+use super::{cell, count, named, noun, records, share, total};
 use crate::dashboards::plan::{Plan, set};
 use serde_json::{Value, json};
+use sojourn_paths::report::types::{AxisEntry, Funnel};
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardRow, CardUnit};
 
 /// The counts of the whole funnel, or of one group.
@@ -14,7 +15,24 @@ struct Counts<'a> {
     group: Option<&'a Value>,
 }
 
-impl Counts<'_> {
+impl<'a> Counts<'a> {
+    /// Counts that the report omits are zero, such as those of an empty period, or `in_progress` without a window.
+    fn new(
+        plan: &'a Plan,
+        mut reached: Vec<u64>,
+        mut in_progress: Vec<u64>,
+        group: Option<&'a Value>,
+    ) -> Counts<'a> {
+        reached.resize(plan.card.steps.len(), 0);
+        in_progress.resize(plan.card.steps.len(), 0);
+        Counts {
+            plan,
+            reached,
+            in_progress,
+            group,
+        }
+    }
+
     /// The condition for paths in a `state` at a step, counted from 0.
     fn condition(&self, state: &str, step: usize) -> Value {
         let mut funnel = self.plan.funnel();
@@ -56,7 +74,7 @@ impl Counts<'_> {
     }
 }
 
-pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
+pub(super) fn table(plan: &Plan, report: &Funnel) -> CardResult {
     let card = &plan.card;
     let steps = card.steps.iter().map(|step| {
         let titles: Vec<&str> = step.all().iter().map(|name| plan.title(name)).collect();
@@ -64,14 +82,12 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
     });
     let steps: Vec<CardHeading> = steps.collect();
     let last = steps.len() - 1;
-    let rows = &report["steps"];
-    let of_steps = |key: &str| (0..=last).map(|at| whole(&rows[at][key])).collect();
-    let overall = Counts {
-        plan,
-        reached: of_steps("reached"),
-        in_progress: of_steps("in_progress"),
-        group: None,
-    };
+    let reached = report.steps.iter().map(|step| step.reached);
+    let in_progress = report
+        .steps
+        .iter()
+        .map(|step| step.in_progress.flatten().unwrap_or_default());
+    let overall = Counts::new(plan, reached.collect(), in_progress.collect(), None);
     // Without a window, nobody is ever out of time.
     let stopped = match card.has_window() {
         true => vec![named("Still in time"), named("Dropped off")],
@@ -86,7 +102,10 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
                 true => cells.extend(overall.stopped(step..step + 1)),
                 false => cells.extend(stopped.iter().map(|_| CardCell::default())),
             }
-            let median = rows[step]["from_prev"]["median"].as_f64();
+            let median = report
+                .steps
+                .get(step)
+                .and_then(|step| step.from_prev.as_ref()?.median);
             let condition = overall.condition("reached", step);
             let timed = median.and_then(|_| records(Some(overall.reached[step]), &condition));
             cells.push(cell(median, CardUnit::Seconds, timed));
@@ -112,21 +131,20 @@ pub(super) fn table(plan: &Plan, report: &Value) -> CardResult {
         let heading = Some(heading);
         CardRow { heading, cells }
     };
-    let found = &report[if card.by.is_some() {
-        "periods"
-    } else {
-        "groups"
-    }];
+    let found = match card.by {
+        Some(_) => &report.periods,
+        None => &report.groups,
+    };
+    let found = found.as_deref().unwrap_or_default();
+    let entries: Vec<AxisEntry> = found.iter().map(|group| group.entry.clone()).collect();
     let mut rows = Vec::new();
-    for group in headings::groups(plan, axis, found) {
-        let found = group.index.map_or(&Value::Null, |at| &items(found)[at]);
-        let of_steps = |key: &str| (0..=last).map(|at| whole(&found[key][at])).collect();
-        let counts = Counts {
-            plan,
-            reached: of_steps("reached"),
-            in_progress: of_steps("in_progress"),
-            group: Some(&group.at),
-        };
+    for group in headings::groups(plan, axis, &entries) {
+        let found = group.index.map(|at| &found[at]);
+        let reached = found.map(|found| found.reached.clone()).unwrap_or_default();
+        let in_progress = found
+            .and_then(|found| found.in_progress.clone())
+            .unwrap_or_default();
+        let counts = Counts::new(plan, reached, in_progress, Some(&group.at));
         rows.push(row(group.heading.clone(), &counts));
     }
     rows.push(row(total(), &overall));

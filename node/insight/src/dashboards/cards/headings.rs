@@ -1,12 +1,13 @@
 //! The headings of grouped rows and columns.
 
-use super::{heading, items, named, text, whole};
+use super::{heading, named};
 use crate::dashboards::calendar::{Grain, midnight};
 use crate::dashboards::plan::Plan;
 use crate::limits;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use serde_json::{Value, json};
+use sojourn_paths::report::types::AxisEntry;
 use sojourn_proto::v1::{CardHeading, CardHeadingKind};
 
 const WEEKDAYS: [&str; 7] = [
@@ -48,13 +49,12 @@ pub(super) fn title(axis: &str) -> String {
 }
 
 /// The groups for a report's keys. A time axis covers the whole period, and its remainder, which is older, comes first.
-pub(super) fn groups(plan: &Plan, axis: &str, keys: &Value) -> Vec<Group> {
+pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> {
     let grain = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis));
-    let day_of = |key: &Value| {
-        let from = text(&key["from"]).parse::<Timestamp>().ok()?;
+    let day_of = |key: &AxisEntry| {
+        let from = key.from.as_ref()?.as_ref()?.parse::<Timestamp>().ok()?;
         Some(plan.setting.zone.to_datetime(from).date())
     };
-    let keys = items(keys);
     let mut groups = Vec::new();
     for (index, key) in keys.iter().enumerate() {
         let group = Group {
@@ -63,10 +63,13 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &Value) -> Vec<Group> {
                 None => category(plan, axis, key),
             },
             index: Some(index),
-            at: json!([axis, key.get("select").unwrap_or(&key["key"])]),
+            at: match &key.select {
+                Some(select) => json!([axis, select]),
+                None => json!([axis, key.key]),
+            },
         };
         match grain {
-            Some(_) if key["key"].is_null() => groups.insert(0, group),
+            Some(_) if key.key.is_none() => groups.insert(0, group),
             _ => groups.push(group),
         }
     }
@@ -121,12 +124,12 @@ pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
     }
 }
 
-fn category(plan: &Plan, axis: &str, key: &Value) -> CardHeading {
-    let Some(name) = key["key"].as_str() else {
+fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
+    let Some(name) = key.key.as_deref() else {
         let is_time = Grain::named(axis.strip_prefix("begun_").unwrap_or(axis)).is_some();
         let label = match is_time {
             true => "Earlier".to_owned(),
-            false => format!("Others ({})", whole(&key["others"])),
+            false => format!("Others ({})", key.others.unwrap_or_default()),
         };
         return heading(label, CardHeadingKind::Remainder);
     };

@@ -1,34 +1,37 @@
 //! Number, bar, line and pivot cards, which show one metric of a pivot table.
 
 use super::headings::{self, Group};
-use super::{NO_GOAL, cell, count, named, noun, records, share, total, whole};
+use super::{NO_GOAL, cell, count, named, noun, records, share, total};
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::{Plan, set};
 use serde_json::{Value, json};
+use sojourn_paths::report::types::{AxisEntry, Pivot, PivotCell};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Value) -> Result<CardResult, String> {
+pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<CardResult, String> {
     let card = &plan.card;
-    let overall = &report["all"]["all"];
-    if card.metric() == Metric::Conversion && overall.is_object() && overall["converted"].is_null()
-    {
+    let overall = report.all.all.as_ref();
+    if card.metric() == Metric::Conversion && overall.is_some_and(|cell| cell.converted.is_none()) {
         return Err(NO_GOAL.to_owned());
     }
-    let groups = |axis: &Option<String>, keys: &str| match axis {
-        Some(axis) => headings::groups(plan, axis, &report[keys]),
+    let groups = |axis: &Option<String>, keys: &[AxisEntry]| match axis {
+        Some(axis) => headings::groups(plan, axis, keys),
         None => Vec::new(),
     };
-    let (rows, columns) = (groups(&card.by, "rows"), groups(&card.split, "columns"));
+    let (rows, columns) = (
+        groups(&card.by, &report.rows),
+        groups(&card.split, &report.columns),
+    );
     let row = |group: Option<&Group>| {
         let found = match group {
-            Some(group) => group.index.map_or(&Value::Null, |at| &report["table"][at]),
-            None => &report["all"],
+            Some(group) => group.index.and_then(|at| report.table.get(at)),
+            None => Some(&report.all),
         };
         let split = columns.iter().map(|column| {
-            let found = column.index.map_or(&Value::Null, |at| &found["cells"][at]);
+            let found = column.index.and_then(|at| found?.cells.get(at)?.as_ref());
             measure(plan, found, [group, Some(column)])
         });
-        let all = measure(plan, &found["all"], [group, None]);
+        let all = measure(plan, found.and_then(|row| row.all.as_ref()), [group, None]);
         CardRow {
             heading: Some(group.map_or_else(total, |group| group.heading.clone())),
             cells: split.chain([all]).collect(),
@@ -70,10 +73,10 @@ fn label(plan: &Plan) -> String {
     }
 }
 
-/// The card's metric in one cell of the report, which is null if nothing was counted there.
-fn measure(plan: &Plan, found: &Value, groups: [Option<&Group>; 2]) -> CardCell {
+/// The card's metric in one cell of the report, which is `None` if nothing was counted there.
+fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) -> CardCell {
     let condition = |metric: &str| {
-        if found.is_null() {
+        if found.is_none() {
             return Value::Null;
         }
         let at: Vec<&Value> = groups.iter().flatten().map(|group| &group.at).collect();
@@ -81,46 +84,62 @@ fn measure(plan: &Plan, found: &Value, groups: [Option<&Group>; 2]) -> CardCell 
         set(&mut cell, "activities", json!(plan.card.activities));
         json!({ "cell": cell })
     };
-    let paths = whole(&found["cases"]);
-    let valued = || records(Some(whole(&found["value"]["n"])), &condition("value"));
+    let paths = found.map_or(0, |found| found.cases);
+    let amounts = found.and_then(|found| found.value.as_ref());
+    let valued = || {
+        records(
+            Some(amounts.map_or(0, |amounts| amounts.n)),
+            &condition("value"),
+        )
+    };
     match plan.card.metric() {
         Metric::Paths => count(paths, &condition("cases")),
         Metric::Events => {
             let records = records(Some(paths), &condition("times"));
-            let events = whole(&found["times"]) as f64;
+            let events = found.map_or(0, |found| found.times) as f64;
             cell(Some(events), CardUnit::Count, records)
         }
-        Metric::DropOffs => count(whole(&found["ended"]), &condition("ended")),
+        Metric::DropOffs => count(found.map_or(0, |found| found.ended), &condition("ended")),
         Metric::Conversion => share(
-            (whole(&found["converted"]), &condition("converted")),
+            (
+                found.and_then(|found| found.converted).unwrap_or_default(),
+                &condition("converted"),
+            ),
             (paths, &condition("cases")),
         ),
         Metric::Wait => {
-            let median = found["wait"]["median"].as_f64();
+            let median = found.and_then(|found| found.wait.as_ref()?.median);
             let records = median.and_then(|_| records(None, &condition("wait")));
             cell(median, CardUnit::Seconds, records)
         }
         Metric::Duration => {
             let records = records(Some(paths), &condition("duration"));
-            let median = found["duration"]["median"].as_f64();
+            let median = found.and_then(|found| found.duration.as_ref()?.median);
             cell(median, CardUnit::Seconds, records)
         }
         Metric::Sum => {
-            let sum = found["value"]["sum"].as_f64().unwrap_or_default();
+            let sum = amounts.map_or(0.0, |amounts| amounts.sum);
             cell(Some(sum), CardUnit::Number, valued())
         }
-        Metric::Mean => cell(found["value"]["mean"].as_f64(), CardUnit::Number, valued()),
+        Metric::Mean => cell(
+            amounts.and_then(|amounts| amounts.mean),
+            CardUnit::Number,
+            valued(),
+        ),
     }
 }
 
 /// Warns about the paths that a sum or mean leaves out.
-fn warnings(plan: &Plan, overall: &Value) -> Vec<String> {
+fn warnings(plan: &Plan, overall: Option<&PivotCell>) -> Vec<String> {
     let card = &plan.card;
-    let Some(variable) = &card.variable else {
+    let (Some(variable), Some(overall)) = (&card.variable, overall) else {
         return Vec::new();
     };
     let mut warnings = Vec::new();
-    let (paths, valued) = (whole(&overall["cases"]), whole(&overall["value"]["n"]));
+    let (paths, valued) = (
+        overall.cases,
+        overall.value.as_ref().map_or(0, |amounts| amounts.n),
+    );
     let noun = noun(plan).to_lowercase();
     if valued < paths {
         warnings.push(format!(

@@ -1,0 +1,17 @@
+//! The types of the reports, as described in docs/paths.md. Durations are in seconds, times are in RFC 3339 format, and a
+//! share of nothing is null.
+//!
+//! The JSON is public, so renaming a field is a breaking change. An `Option<Option<T>>` is a key that can be either omitted
+//! or null; both are read back as `None`. The console's types are generated from these, with their comments.
+#![expect(
+    missing_docs,
+    reason = "only fields whose names don't explain them have comments"
+)]
+
+mod analytics;
+mod basic;
+mod differences;
+
+pub use analytics::*;
+pub use basic::*;
+pub use differences::*;
