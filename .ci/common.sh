@@ -1,13 +1,10 @@
 # shellcheck shell=bash
 # Shared by .ci/run and .ci/long: installs the tools, runs steps and prints the summary. Source it from the repository root.
 
-# Without debug information and incremental state, a clean build is faster and much smaller. Panics still report their line.
-export CARGO_INCREMENTAL=0
-export CARGO_PROFILE_DEV_DEBUG=0 CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG=0 CARGO_PROFILE_TEST_DEBUG=0
+# Nothing here may change how Cargo compiles, so that these scripts reuse a developer's build.
+
 # The summary parses the test output.
 export CARGO_TERM_COLOR=never NO_COLOR=1
-# Fail the build if the console cannot be built, instead of leaving it out.
-export SOJOURN_CONSOLE=require
 # Many tests mostly wait for timers and elections, so run two per core.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) * 2))}
 
@@ -91,41 +88,62 @@ console() {
     (cd console && npm "$@")
 }
 
-# Installs everything that the tests need. Any failure ends the script, so that no test is skipped for lack of a tool.
-install_tools() {
+# The install_ functions end the script if they fail, so that no test is skipped for lack of a tool. Each runs only once.
+declare -A installed
+
+first_time() {
+    [ -z "${installed[$1]:-}" ] && installed[$1]=1
+}
+
+install_rust() {
+    first_time rust || return 0
     has cargo || missing "cargo (install Rust 1.95 or later from rustup.rs)"
     has npm || missing "npm (install Node 20.19 or later)"
-    has python3 || missing "python3 (install Python 3.11 or later, with venv)"
-    has curl || apt_install curl
-    has ip || apt_install iproute2
-    has fakeroot || apt_install fakeroot
-    [ -d /usr/share/zoneinfo ] || apt_install tzdata
     has cc || apt_install gcc libc6-dev
     cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt
     cargo clippy --version >/dev/null 2>&1 || rustup component add clippy
-    [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell
+}
 
-    # rclone provides the S3-compatible store for the backup tests. Older versions lack `serve s3`.
-    rclone serve --help 2>/dev/null | grep -w s3 >/dev/null || conda_install rclone 1.73.3
-    SOJOURN_RCLONE=$(command -v rclone)
-
+install_python() {
+    first_time python || return 0
+    has python3 || missing "python3 (install Python 3.11 or later, with venv)"
     python3 -m venv "$scratch/python"
-    SOJOURN_PYTHON=$scratch/python/bin/python
+    export SOJOURN_PYTHON=$scratch/python/bin/python
     "$SOJOURN_PYTHON" -m pip install -q --disable-pip-version-check --no-compile -r .ci/requirements.txt
-    export SOJOURN_RCLONE SOJOURN_PYTHON
+}
 
+install_console() {
+    first_time console || return 0
+    has npm || missing "npm (install Node 20.19 or later)"
     console ci --ignore-scripts --no-audit --no-fund
     console run generate
     # Cargo installs the same packages again when it builds the console.
     export npm_config_prefer_offline=true
 }
 
-# Runs the console's browser tests against the server that `cargo test --workspace` built.
+install_test_tools() {
+    first_time tests || return 0
+    install_rust
+    install_python
+    has curl || apt_install curl
+    has ip || apt_install iproute2
+    has fakeroot || apt_install fakeroot
+    [ -d /usr/share/zoneinfo ] || apt_install tzdata
+    # rclone provides the S3-compatible store for the backup tests. Older versions lack `serve s3`.
+    rclone serve --help 2>/dev/null | grep -w s3 >/dev/null || conda_install rclone 1.73.3
+    SOJOURN_RCLONE=$(command -v rclone)
+    export SOJOURN_RCLONE
+}
+
+install_browser_tools() {
+    install_test_tools
+    install_console
+    [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell
+}
+
+# Runs the console's browser tests against the server. They fail if the server was built without the console.
 stories() {
-    local binary=$target/debug/sojourn
-    # Without this check, the tests would fall back to any other build that they find.
-    [ -x "$binary" ] || { echo "$binary was not built" >&2; return 1; }
-    SOJOURN_BIN=$binary console run stories
+    cargo build --bin sojourn && SOJOURN_BIN=$target/debug/sojourn console run stories
 }
 
 # The full-disk tests skip themselves for a user who may not mount, but here they must run.
