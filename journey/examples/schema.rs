@@ -1,4 +1,4 @@
-//! Prints the JSON Schema of a journey: `cargo run -p sojourn-journey --example schema`.
+//! Prints the JSON Schema of a journey: `cargo run --example schema`.
 
 #![allow(clippy::print_stdout)] // printing is what it is for
 

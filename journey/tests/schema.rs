@@ -13,7 +13,7 @@ fn the_committed_schema_is_up_to_date() {
     assert_eq!(
         committed,
         sojourn_journey::schema::text(),
-        "the schema is old: cargo run -p sojourn-journey --example schema > journey/schema/journey.schema.json"
+        "the schema is old: cargo run --example schema > journey/schema/journey.schema.json"
     );
 }
 

@@ -1,4 +1,4 @@
-//! Prints the compiled schemas: `cargo run -p sojourn-proto --example descriptors`.
+//! Prints the compiled schemas: `cargo run --example descriptors`.
 
 use std::io::Write as _;
 

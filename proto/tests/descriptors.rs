@@ -6,6 +6,6 @@ fn the_committed_descriptors_are_up_to_date() {
     let committed = std::fs::read(path).expect("proto/descriptors.bin is there");
     assert!(
         committed == sojourn_proto::DESCRIPTORS,
-        "the copy is old: cargo run -p sojourn-proto --example descriptors > proto/descriptors.bin"
+        "the copy is old: cargo run --example descriptors > proto/descriptors.bin"
     );
 }

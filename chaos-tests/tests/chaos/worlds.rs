@@ -6,7 +6,7 @@ use sojourn_chaos_tests::world::seed::Plan;
 use sojourn_chaos_tests::world::{self, Verdict};
 
 /// Seeds that once broke something, and do not any more. A new one is added at the end of the short list, and its first one moves
-/// to the long list, whose worlds take a minute more: `cargo test -p chaos-tests --test chaos -- --ignored worlds`.
+/// to the long list, whose worlds take a minute more: `cargo test --test chaos -- --ignored worlds`.
 const KEPT: [u64; 3] = [24809, 50197, 50518];
 const KEPT_LONG: [u64; 18] = [
     1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247,
@@ -75,7 +75,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
         })?;
         ensure!(
             ended.verdict == Verdict::Clean,
-            "seed {seed}: {:?}; again: cargo run -p chaos-tests -- --seed {seed} --of shards --set merges=30 --set batches=0 --verbose",
+            "seed {seed}: {:?}; again: cargo run --bin worlds -- --seed {seed} --of shards --set merges=30 --set batches=0 --verbose",
             ended.verdict
         );
         let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
@@ -100,7 +100,7 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
         ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed 3 --of shards --set merges=30 --set batches=400 --verbose"
+        "{ended:?}; again: cargo run --bin worlds -- --seed 3 --of shards --set merges=30 --set batches=400 --verbose"
     );
     Ok(())
 }
@@ -126,7 +126,7 @@ fn ends_clean(plan: &Plan) -> Result<()> {
     let ended = world::run(plan)?;
     ensure!(
         ended.verdict == Verdict::Clean,
-        "{ended:?}; again: cargo run -p chaos-tests -- --seed {} --of {} --verbose",
+        "{ended:?}; again: cargo run --bin worlds -- --seed {} --of {} --verbose",
         plan.seed,
         format!("{:?}", plan.of).to_lowercase()
     );
@@ -139,7 +139,7 @@ fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
         let ended = world::run(&as_found(Plan::of(seed)))?;
         ensure!(
             ended.verdict == Verdict::Clean,
-            "seed {seed}: {:?}; again: cargo run -p chaos-tests -- --seed {seed} --of lists --set losses=0 --verbose",
+            "seed {seed}: {:?}; again: cargo run --bin worlds -- --seed {seed} --of lists --set losses=0 --verbose",
             ended.verdict
         );
         acknowledged += ended.seen.acknowledged;
@@ -179,7 +179,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
         let ended = world::run(&as_found(plan.clone()))?;
         ensure!(
             ended.verdict == Verdict::Clean,
-            "seed {}: {:?}; again: cargo run -p chaos-tests -- --seed {} --of shards{set} --set losses=0 --set backups=0 --set merges=0 --verbose",
+            "seed {}: {:?}; again: cargo run --bin worlds -- --seed {} --of shards{set} --set losses=0 --set backups=0 --set merges=0 --verbose",
             plan.seed,
             ended.verdict,
             plan.seed
