@@ -186,7 +186,8 @@ fn find(found: &v1::FindCustomersResponse, output: &mut Output) {
 
 fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
     let Some(consent) = consent else {
-        return "consent is unknown, because a node runs an earlier release".to_owned();
+        return "consent is unknown, because a node is out of date or runs an earlier release"
+            .to_owned();
     };
     let status = match (consent.unsubscribed_at, consent.resubscribed_at) {
         (at @ Some(_), _) => format!("unsubscribed since {}", show::time(at)),

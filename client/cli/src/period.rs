@@ -31,6 +31,8 @@ impl FromStr for TimeArg {
         let is_date = text.bytes().all(|b| b.is_ascii_digit() || b == b'-');
         let parsed = match is_date {
             true => text.parse().map(TimeArg::Day),
+            // The parser for local times would discard a zone such as `[Europe/Paris]`.
+            false if text.contains('[') => text.parse().map(TimeArg::Exact),
             false => {
                 (text.parse().map(TimeArg::Exact)).or_else(|_| text.parse().map(TimeArg::Local))
             }
@@ -131,6 +133,13 @@ mod tests {
 
     fn micros(time: &str) -> i64 {
         time.parse::<Timestamp>().unwrap().as_microsecond()
+    }
+
+    #[test]
+    fn a_named_zone_is_never_ignored() {
+        assert!("2026-12-01T10:00[Europe/Paris]".parse::<TimeArg>().is_err());
+        let exact: TimeArg = "2026-12-01T10:00+01:00[Europe/Paris]".parse().unwrap();
+        assert_eq!(exact.micros(&TimeZone::UTC), micros("2026-12-01T09:00:00Z"));
     }
 
     #[test]

@@ -19,7 +19,7 @@ export const reasons = [
 
 export const describeReason = (reason: SuppressionReason) => reasons.find((one) => one.reason === reason) ?? reasons[3];
 
-/** Labels the consent that the server reports. A node of an earlier release reports none, which is not permission. */
+/** Labels the consent that the server reports. A node that cannot tell reports none, which is not permission. */
 export function describeConsent(consent: CustomerConsent | undefined) {
   if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
   if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;

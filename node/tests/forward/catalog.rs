@@ -90,3 +90,28 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     assert_eq!(info.metadata["owner"], members[0].node.id.to_string());
     stop(members).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
+    use crate::support::{JOURNEY, Member, key, publish, send, signal, until};
+
+    let member = Member::start(None, false).await;
+    publish(&member, JOURNEY).await;
+    send(&member, signal("ann", "1", "t.start")).await;
+    let consent = async || {
+        let request = v1::GetCustomerRequest {
+            customer: Some(key("ann")),
+            ..Default::default()
+        };
+        let customer = member.customers().get(request).await;
+        customer.unwrap().into_inner().consent
+    };
+    assert_eq!(consent().await, Some(v1::CustomerConsent::default()));
+
+    member.node.api.catalog.group().close().await;
+    until("consent is unknown", async || {
+        consent().await.is_none().then_some(())
+    })
+    .await;
+    member.node.stop().await;
+}

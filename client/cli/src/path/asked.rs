@@ -198,6 +198,8 @@ impl LogArgs {
         match text.parse() {
             Ok(TimeArg::Relative(time)) if ages == Ages::Resolved => Ok(Some(time.to_string())),
             Ok(_) => Ok(Some(text.to_owned())),
+            // Reports also accept a local time that is followed by the name of a zone.
+            Err(_) if text.parse::<jiff::civil::DateTime>().is_ok() => Ok(Some(text.to_owned())),
             // These are the exit codes of any other invalid configuration, for a file and for a server.
             Err(why) if self.log.is_some() => Err(CliError::usage(format!("{flag}: {why}"))),
             Err(why) => Err(CliError::no(format!("{flag}: {why}"))),

@@ -66,7 +66,7 @@ export function Consent({ record: { consent }, ...owner }: Owner & { record: Get
           <Tag tone={tone} icon={icon}>
             {label}
           </Tag>{" "}
-          {!consent && <Quiet>Consent can be shown once every node is upgraded. Opt-outs still apply.</Quiet>}
+          {!consent && <Quiet>The server cannot confirm this right now. Opt-outs still apply.</Quiet>}
           {since !== undefined && (
             <Quiet>
               <Time at={since} />

@@ -173,12 +173,13 @@ pub(crate) fn customer_to(
         runs: customer.runs.iter().map(run).collect(),
         links: customer.links.linked.iter().map(link_to).collect(),
         conflicts: conflicts.map(|c| conflict_to(customer, c)).collect(),
-        consent: Some(
+        // A replica that is out of touch could miss any number of opt-outs.
+        consent: (api.catalog.group().is_current()).then(|| {
             api.catalog
                 .state()
                 .suppressions
-                .consent(workspace, customer),
-        ),
+                .consent(workspace, customer)
+        }),
         ..Default::default()
     }
 }
