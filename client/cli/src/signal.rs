@@ -1,6 +1,6 @@
 //! `signal`: sends, imports and lists signals.
 
-mod catalogue;
+mod types;
 
 use super::exit::{CliError, Exit};
 use super::{GlobalOpts, Output, args, import, title, unmatched};
@@ -16,9 +16,9 @@ pub enum SignalCommand {
     /// Import signals from files
     Import(Box<import::ImportArgs>),
     /// List the signal types and fields that have been received
-    Types(catalogue::TypesArgs),
+    Types(types::TypesArgs),
     /// Print signals and their results as they arrive
-    Tail(catalogue::TailArgs),
+    Tail(types::TailArgs),
     /// List signals from the last 30 days that had no effect
     ///
     /// Without a filter, this lists signals whose type a journey uses, newest first in each shard, and a sample of the signals
@@ -63,8 +63,8 @@ pub(super) async fn run(
     match command {
         SignalCommand::Send(args) => send(*args, global, output).await,
         SignalCommand::Import(args) => import::run(&args, global, output).await,
-        SignalCommand::Types(args) => catalogue::types(args, global, output).await,
-        SignalCommand::Tail(args) => catalogue::tail(args, global, output).await,
+        SignalCommand::Types(args) => types::types(args, global, output).await,
+        SignalCommand::Tail(args) => types::tail(args, global, output).await,
         SignalCommand::Unmatched(args) => unmatched::run(args, global, output).await,
         SignalCommand::Title(command) => title::run(command, global, output).await,
     }

@@ -163,8 +163,8 @@ impl SignalTypes {
     /// # Errors
     /// The file cannot be written.
     pub async fn save(self: &Arc<Self>) -> io::Result<()> {
-        let catalogue = self.clone();
-        tokio::task::spawn_blocking(move || catalogue.write()).await?
+        let signal_types = self.clone();
+        tokio::task::spawn_blocking(move || signal_types.write()).await?
     }
 
     fn write(&self) -> io::Result<()> {

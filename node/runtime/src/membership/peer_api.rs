@@ -373,17 +373,17 @@ impl PeerApi {
         &self,
         request: Request<wire::SeenSignalsRequest>,
     ) -> Answered<stored::SeenSignals> {
-        let catalogue = &self.membership.shards.signal_types;
-        Ok(Response::new(catalogue.changes(request.get_ref().since)))
+        let signal_types = &self.membership.shards.signal_types;
+        Ok(Response::new(signal_types.changes(request.get_ref().since)))
     }
 
     async fn recent_signals(
         &self,
         request: Request<v1::ListRecentSignalsRequest>,
     ) -> Answered<v1::ListRecentSignalsResponse> {
-        let catalogue = &self.membership.shards.signal_types;
+        let signal_types = &self.membership.shards.signal_types;
         Ok(Response::new(
-            catalogue.recent(self.membership.me, request.get_ref()),
+            signal_types.recent(self.membership.me, request.get_ref()),
         ))
     }
 

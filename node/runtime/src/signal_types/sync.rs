@@ -58,9 +58,9 @@ async fn ask_all<T, F: Future<Output = Result<Response<T>, Status>>>(
 
 /// Merges what the other nodes have seen into this node's catalogue. Returns the nodes that did not respond.
 pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
-    let catalogue = &cluster.shards.signal_types;
+    let signal_types = &cluster.shards.signal_types;
     let revisions = {
-        let mut peers = catalogue.peers.lock();
+        let mut peers = signal_types.peers.lock();
         peers.asked_at = Some(Instant::now());
         peers.revisions.clone()
     };
@@ -75,8 +75,8 @@ pub async fn pull(cluster: &ClusterContext, within: Duration) -> Vec<NodeId> {
             continue;
         };
         let revision = changes.revision;
-        catalogue.store.lock().merge(changes);
-        catalogue.peers.lock().revisions.insert(node, revision);
+        signal_types.store.lock().merge(changes);
+        signal_types.peers.lock().revisions.insert(node, revision);
     }
     missing
 }
@@ -126,8 +126,8 @@ pub async fn recent(
 
 /// Keeps the catalogue merged, within retention and on disk while the node runs.
 pub async fn run(cluster: Arc<ClusterContext>) {
-    let catalogue = &cluster.shards.signal_types;
-    let mut saved_layout = catalogue.store.lock().layout();
+    let signal_types = &cluster.shards.signal_types;
+    let mut saved_layout = signal_types.store.lock().layout();
     let mut round = Instant::now();
     let mut failing = false;
     loop {
@@ -137,16 +137,16 @@ pub async fn run(cluster: Arc<ClusterContext>) {
             round = Instant::now() + ROUND;
             pull(&cluster, TICK).await;
         }
-        catalogue.feed.expire(catalogue.cutoff());
+        signal_types.feed.expire(signal_types.cutoff());
         let layout = {
-            let mut store = catalogue.store.lock();
-            store.expire(catalogue.cutoff());
+            let mut store = signal_types.store.lock();
+            store.expire(signal_types.cutoff());
             store.layout()
         };
         if !is_round && layout == saved_layout {
             continue;
         }
-        let saved = catalogue.save().await;
+        let saved = signal_types.save().await;
         match &saved {
             Ok(()) => saved_layout = layout,
             Err(error) if !failing => {

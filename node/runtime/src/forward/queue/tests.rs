@@ -10,8 +10,8 @@ use tokio::time::Instant;
 #[test]
 fn only_who_is_in_the_lines_is_waited_for() {
     let dir = tempfile::tempdir().unwrap();
-    let catalogue = crate::signal_types::SignalTypes::open(dir.path(), None);
-    let shards = Arc::new(Shards::new(1, catalogue));
+    let signal_types = crate::signal_types::SignalTypes::open(dir.path(), None);
+    let shards = Arc::new(Shards::new(1, signal_types));
     let (queue, _handed) = ForwardQueue::new(shards, Arc::default());
     let key = |value: &str| {
         let name = "id".to_owned();
