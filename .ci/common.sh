@@ -125,6 +125,8 @@ install_test_tools() {
     first_time tests || return 0
     install_rust
     install_python
+    # Some Rust tests run an identity provider and vendors' libraries from the console's packages.
+    install_console
     has curl || apt_install curl
     has ip || apt_install iproute2
     has fakeroot || apt_install fakeroot
@@ -137,7 +139,6 @@ install_test_tools() {
 
 install_browser_tools() {
     install_test_tools
-    install_console
     [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell
 }
 

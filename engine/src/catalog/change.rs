@@ -72,6 +72,8 @@ impl Catalog {
                     tokio::task::spawn_blocking(move || View::build(&machine.state(), &old)).await;
                 match built {
                     Ok(view) => drop(self.newest.send_replace(Arc::new(view))),
+                    // Let the caller's supervisor report it and try again.
+                    Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                     Err(error) => tracing::error!(%error, "the catalog's view could not be built"),
                 }
             }

@@ -56,3 +56,7 @@ pub const ALERT_TEXT_BYTES: usize = 500;
 pub const EVENT_LOG_BYTES: usize = 15 << 20;
 /// Rows of an uploaded event log.
 pub const EVENT_LOG_ROWS: u64 = 500_000;
+/// Saved views in a workspace.
+pub const VIEWS: usize = 1_000;
+/// Bytes of the name of a view, and of its address.
+pub const VIEW_BYTES: [usize; 2] = [200, 8 << 10];

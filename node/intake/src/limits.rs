@@ -2,9 +2,9 @@
 
 pub use sojourn_node_runtime::limits::*;
 
-/// Signals of one stream under way.
+/// Signals of one stream that await their receipts.
 pub const STREAM_WINDOW: usize = 1_024;
-/// Bytes of the signals of one stream under way.
+/// The total size of those signals.
 pub const STREAM_BYTES: usize = 4 << 20;
 /// Signals in one response of the live feed.
 pub const FEED_PAGE: u32 = 200;

@@ -2,7 +2,7 @@
 
 pub use sojourn_node_runtime::limits::*;
 
-/// Watches of single shards that other nodes follow here for theirs.
+/// Watches that other nodes have forwarded to this one. Each covers one shard.
 pub const WATCHES_HANDED: usize = 8_192;
 /// Drafts in a workspace.
 pub const DRAFTS: usize = 1_000;
@@ -34,3 +34,7 @@ pub const WEEKS: u32 = 106;
 pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
 /// Bytes of the data that an enrolment adds to every member's signal.
 pub const AUDIENCE_DATA_BYTES: usize = 4 << 10;
+/// Journeys in a workspace.
+pub const JOURNEYS: usize = 10_000;
+/// Bytes of the note of a version.
+pub const NOTE_BYTES: usize = 1 << 10;

@@ -1,5 +1,5 @@
 //! Supervises the node's background jobs. Each has a name. A job that panics is restarted after a delay, or stops the node
-//! if its state cannot be rebuilt. Either way, the panic shows in the log, the cluster's status and the metrics.
+//! if its state cannot be rebuilt. A restarted job shows in the log, the cluster's status and the metrics.
 
 mod owner_loop;
 

@@ -28,20 +28,12 @@ pub const PAGE_BYTES: usize = 3 << 20;
 pub const PRINCIPALS: usize = 10_000;
 /// Tokens and sessions in the cluster.
 pub const CREDENTIALS: usize = 20_000;
-/// Journeys in a workspace.
-pub const JOURNEYS: usize = 10_000;
-/// Bytes of the note of a version.
-pub const NOTE_BYTES: usize = 1 << 10;
 /// Bytes of a draft with its tests, and of the tests of a version.
 pub const DRAFT_BYTES: usize = 1 << 20;
 /// Types with a title in a workspace: as many as a shard tells apart in paths.
 pub const TITLES: usize = 4_096;
 /// Bytes of a title.
 pub const TITLE_BYTES: usize = 400;
-/// Saved views in a workspace.
-pub const VIEWS: usize = 1_000;
-/// Bytes of the name of a view, and of its address.
-pub const VIEW_BYTES: [usize; 2] = [200, 8 << 10];
 /// Free disk below which no signal is admitted.
 pub const DISK_FREE_MIN: u64 = 1 << 30;
 /// Bytes on disk that the index of receipts may take in one node.

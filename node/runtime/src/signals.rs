@@ -80,7 +80,7 @@ async fn submit_batch(
     for (number, signal) in request.signals.into_iter().enumerate() {
         match prepare(api, &mut access, &request.workspace, Some(signal)) {
             Ok((customer, input)) => {
-                // a batch may hold more of one customer than may be under way: then its items wait their turn
+                // A batch may exceed one customer's in-flight limit, in which case its signals wait.
                 let responder = Responder::stream(number as u64, tx.clone(), None);
                 let whole_batch = || admit(api, &call, &customer.workspace, count);
                 match admitted.get_or_insert_with(whole_batch).clone() {
@@ -139,7 +139,7 @@ pub async fn submit_in_turn(
     call: &CallContext,
 ) {
     let mut submitted = api.submit(customer, Arc::new(input), responder, call);
-    // the first try is mostly the last; only then is it worth to register for what ends
+    // The first attempt usually succeeds, so wait for free capacity only after a rejection.
     while let Err(undelivered) = submitted {
         let of_turns = matches!(
             undelivered.reply,
@@ -158,7 +158,7 @@ pub async fn submit_in_turn(
             Some(shard) => shard.customers.all_in_flight(&undelivered.customer),
             None => Vec::new(),
         };
-        // registered before the try, so that nothing that ends in between is missed
+        // Subscribe before retrying, so that capacity freed in between is not missed.
         let mut freed: Vec<_> = all_in_flight.iter().map(|g| Box::pin(g.freed())).collect();
         freed.push(Box::pin(api.queue.freed()));
         for waiting in &mut freed {

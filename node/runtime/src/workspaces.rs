@@ -1,7 +1,7 @@
 //! Decides which workspaces exist and are open, and applies the quotas that are checked when a request arrives.
 //! [`sojourn_engine::quota`] applies the daily ones.
 
-pub mod exchange;
+pub(crate) mod exchange;
 pub mod usage;
 
 use crate::access;

@@ -1,6 +1,6 @@
 //! The catalog is changed where it is owned, whichever node is asked.
 
-use crate::support::{JOURNEY, cluster, publish, stop};
+use crate::support::{JOURNEY, Member, cluster, key, publish, send, signal, stop, until};
 use sojourn_proto::v1;
 use tonic::Code;
 use tonic_types::StatusExt;
@@ -93,8 +93,6 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn consent_is_unknown_on_a_node_that_has_lost_the_catalog() {
-    use crate::support::{JOURNEY, Member, key, publish, send, signal, until};
-
     let member = Member::start(None, false).await;
     publish(&member, JOURNEY).await;
     send(&member, signal("ann", "1", "t.start")).await;

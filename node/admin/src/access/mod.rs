@@ -4,7 +4,7 @@ pub(super) mod accounts;
 mod configured;
 pub(super) mod profiles;
 mod register;
-pub mod state;
+pub(crate) mod state;
 pub(super) mod tokens;
 
 pub(crate) use register::register;

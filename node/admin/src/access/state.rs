@@ -118,7 +118,7 @@ pub(crate) async fn get(
     })
 }
 
-pub async fn enable(
+pub(crate) async fn enable(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::EnableAccessRequest,

@@ -6,7 +6,7 @@
 
 mod coordinator;
 pub(crate) mod export;
-pub mod peer;
+pub(crate) mod peer;
 mod purge;
 pub(crate) mod receipt;
 mod records;

@@ -116,7 +116,7 @@ pub(crate) async fn ask_node(
 }
 
 /// Returns the Erasures service, for the peer port.
-pub fn service(api: &PrivacyService) -> ErasuresServer<ErasuresService> {
+pub(crate) fn service(api: &PrivacyService) -> ErasuresServer<ErasuresService> {
     ErasuresServer::new(ErasuresService { api: api.clone() })
         .max_decoding_message_size(crate::limits::MESSAGE_BYTES)
 }

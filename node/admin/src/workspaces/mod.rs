@@ -2,7 +2,7 @@
 
 mod register;
 mod settings;
-pub mod upkeep;
+pub(crate) mod upkeep;
 
 pub(crate) use register::register;
 

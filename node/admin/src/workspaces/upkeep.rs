@@ -21,7 +21,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const ACTOR: &str = "sojourn";
 
 /// Runs until the node stops.
-pub async fn run(api: PrivacyService) {
+pub(crate) async fn run(api: PrivacyService) {
     let mut owner = OwnerLoop::every(&api.membership, INTERVAL).and_on_catalog_changes();
     loop {
         owner.turn().await;

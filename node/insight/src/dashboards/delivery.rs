@@ -53,7 +53,7 @@ pub(crate) async fn render(
 }
 
 /// Sends scheduled reports until the node stops.
-pub async fn run(api: PathsService) {
+pub(crate) async fn run(api: PathsService) {
     let mut owner = OwnerLoop::every(&api.membership, INTERVAL);
     loop {
         owner.turn().await;

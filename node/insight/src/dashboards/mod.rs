@@ -5,7 +5,7 @@
 mod calendar;
 mod cards;
 pub(crate) mod definition;
-pub mod delivery;
+pub(crate) mod delivery;
 mod email;
 mod plan;
 pub(crate) mod recipients;

@@ -5,7 +5,7 @@ pub mod deliveries;
 pub(crate) mod jwt;
 mod metrics;
 mod preview;
-pub mod receive;
+pub(crate) mod receive;
 mod register;
 pub(crate) mod segment;
 mod validate;

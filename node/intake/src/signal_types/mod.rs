@@ -1,7 +1,7 @@
 //! The SignalCatalogue service, which describes the signals that a workspace receives.
 
 mod register;
-pub mod titles;
+pub(crate) mod titles;
 
 pub(crate) use register::register;
 

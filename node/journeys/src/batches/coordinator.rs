@@ -115,16 +115,18 @@ pub(super) async fn make_lists(api: BatchesService) {
 
 /// Ends the batches whose shards have all finished.
 pub(super) async fn finish(api: BatchesService) {
+    let mut views = api.catalog.watch();
     let mut owner = OwnerLoop::every(&api.membership, IDLE).and_on_catalog_changes();
     loop {
         owner.turn().await;
-        let is_at_work = coordinator::finish(&api).await;
-        owner.interval = if is_at_work { POLL } else { IDLE };
+        while api.membership.coordinates() && coordinator::finish(&api).await {
+            drop(tokio::time::timeout(POLL, views.changed()).await);
+        }
     }
 }
 
 /// Returns the BatchLists service, for the peer port.
-pub fn service(api: &BatchesService) -> BatchListsServer<BatchListsService> {
+pub(crate) fn service(api: &BatchesService) -> BatchListsServer<BatchListsService> {
     BatchListsServer::new(BatchListsService { api: api.clone() })
         .max_decoding_message_size(limits::MESSAGE_BYTES)
 }

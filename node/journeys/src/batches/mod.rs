@@ -1,7 +1,7 @@
 //! The Batches service, which applies one operation to all executions that match a filter.
 
 pub(crate) mod change;
-pub mod coordinator;
+pub(crate) mod coordinator;
 pub(crate) mod preview;
 pub(crate) mod read;
 mod register;

@@ -13,7 +13,7 @@ use tokio::sync::{Notify, watch};
 pub struct OwnerLoop {
     membership: Arc<ClusterContext>,
     /// The pause between two turns.
-    pub interval: Duration,
+    interval: Duration,
     wake: Wake,
 }
 

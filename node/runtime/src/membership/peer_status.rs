@@ -13,6 +13,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 /// How long a question waits for news.
@@ -35,6 +36,7 @@ pub async fn hear(
     stop: CancellationToken,
 ) {
     let mut asking: HashMap<NodeId, CancellationToken> = HashMap::new();
+    let mut polls = JoinSet::new();
     loop {
         let now = cluster.borrow_and_update().clone();
         let present: HashMap<NodeId, String> = now
@@ -59,7 +61,7 @@ pub async fn hear(
                     (topology.clone(), introductions.clone(), cluster_id.clone());
                 let (ended, unwanted, transport) =
                     (stop.clone(), unwanted.clone(), transport.clone());
-                tokio::spawn(async move {
+                polls.spawn(async move {
                     tokio::select! {
                         () = ask(node, topology, introductions, transport, id, unwanted) => {}
                         () = ended.cancelled() => {}
@@ -71,6 +73,12 @@ pub async fn hear(
         topology.changed();
         tokio::select! {
             changed = cluster.changed() => if changed.is_err() { return },
+            // Without its poll, a peer's status would never change again.
+            Some(ended) = polls.join_next() => {
+                if let Err(Ok(panic)) = ended.map_err(|error| error.try_into_panic()) {
+                    std::panic::resume_unwind(panic);
+                }
+            }
             () = stop.cancelled() => return,
         }
     }

@@ -92,6 +92,21 @@ pub(super) async fn start(
     env: Option<MakeEnv>,
     features: Features,
 ) -> Result<Node, NodeError> {
+    let jobs = Jobs::default();
+    let monitor = jobs.monitor().clone();
+    // Start-up waits for some of the jobs, and would wait forever for one that has panicked.
+    tokio::select! {
+        started = Box::pin(run_phases(config, env, features, jobs)) => started,
+        why = monitor.fatal() => Err(NodeError::Other(why)),
+    }
+}
+
+async fn run_phases(
+    config: &Config,
+    env: Option<MakeEnv>,
+    features: Features,
+    jobs: Jobs,
+) -> Result<Node, NodeError> {
     // reqwest's TLS needs a provider. A second start in the same process finds it installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     if rules::is_known_guarded(config) {
@@ -132,7 +147,7 @@ pub(super) async fn start(
         me,
         listeners: security,
         stop: CancellationToken::new(),
-        jobs: Jobs::default(),
+        jobs,
         folder,
     };
     let storage = startup.open_storage(peer, joined.as_ref(), env).await?;
