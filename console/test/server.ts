@@ -22,8 +22,7 @@ export const home = dirname(dirname(fileURLToPath(import.meta.url)));
 export function binary(): string {
   const built = ["release", "debug"].map((profile) => join(home, "..", "target", profile, "sojourn"));
   const found = [process.env.SOJOURN_BIN, ...built].find((path) => path !== undefined && existsSync(path));
-  if (found === undefined)
-    throw new Error("no sojourn: build it (cargo build --bin sojourn) or set SOJOURN_BIN");
+  if (found === undefined) throw new Error("no sojourn: build it (cargo build --bin sojourn) or set SOJOURN_BIN");
   return found;
 }
 
