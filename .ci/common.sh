@@ -1,14 +1,15 @@
 # shellcheck shell=bash
 # Shared by .ci/run and .ci/long: installs the tools, runs steps and prints the summary. Source it from the repository root.
 
-# Nothing here may change how Cargo compiles, so that these scripts reuse a developer's build.
-
 # The summary parses the test output.
 export CARGO_TERM_COLOR=never NO_COLOR=1
 # Many tests mostly wait for timers and elections, so run two per core.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) * 2))}
 
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+# These scripts reuse a developer's build, so they must not change how Cargo compiles. The exception is a fresh clone in CI,
+# where incremental state would only take time to write.
+if [ -n "${CI:-}" ] && [ ! -d "$target/debug" ]; then export CARGO_INCREMENTAL=0; fi
 scratch=$(mktemp -d)
 log=$scratch/log
 failed_steps=()
