@@ -77,7 +77,7 @@ pub type MakeEnv = Box<dyn FnOnce(&HostConfig) -> Result<Env, OpenError>>;
 
 /// What the features contribute to the start of a node.
 pub struct Features {
-    /// Answers the cluster-wide questions of actions. It must exist before the replicas open.
+    /// Runs the cluster-wide checks that precede sending, such as suppression lookups. Replicas need it when they open.
     pub authority: Arc<dyn Authority>,
     /// Adds the features, once the shared services exist.
     pub register: Box<dyn FnOnce(&mut Registry<'_>)>,
