@@ -1,4 +1,4 @@
-// The operator of the cluster: is all well, what is in trouble, and changes after a dry run.
+// Operating the cluster: checking its health, finding problems, and making changes after a dry run.
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf, type Sojourn, startReceiver, startSojourn } from "./server";

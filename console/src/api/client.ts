@@ -46,7 +46,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   }
 }
 
-/** Changes something. Rejects with `Failed`, whose trouble says whether it may have been done. */
+/** Changes something. Rejects with `Failed`, which says whether it may have been done. */
 export async function change<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,

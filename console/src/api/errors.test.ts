@@ -22,20 +22,20 @@ test("the cause makes the sentence, and the delay is read", () => {
     .int32(500_000_000)
     .finish();
   const retry = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(duration).finish();
-  const trouble = toApiError(
+  const error = toApiError(
     failed(Code.Unavailable, "shard 3 has no owner", [info("not_owner"), ["RetryInfo", retry]]),
     true,
   );
-  expect(trouble).toMatchObject({ cause: "not_owner", retryAfter: 2500, unknown: false, passing: true });
-  expect(trouble.title).toContain("shard");
+  expect(error).toMatchObject({ cause: "not_owner", retryAfter: 2500, unknown: false, passing: true });
+  expect(error.title).toContain("shard");
 });
 
 test("fields that are wrong are named", () => {
   const violation = text(2, "expected at most 256 bytes", text(1, "actor")).finish();
   const bad = new BinaryWriter().tag(1, WireType.LengthDelimited).bytes(violation).finish();
-  const trouble = toApiError(failed(Code.InvalidArgument, "actor: too long", [["BadRequest", bad]]));
-  expect(trouble.fields).toEqual([{ field: "actor", description: "expected at most 256 bytes" }]);
-  expect(trouble.detail).toBeUndefined();
+  const error = toApiError(failed(Code.InvalidArgument, "actor: too long", [["BadRequest", bad]]));
+  expect(error.fields).toEqual([{ field: "actor", description: "expected at most 256 bytes" }]);
+  expect(error.detail).toBeUndefined();
 });
 
 test("without an answer a change may have been done, a read has just failed", () => {

@@ -77,7 +77,7 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
       });
     } catch (error) {
       if (!(error instanceof Failed) || done === undefined) throw error;
-      throw new Failed({ ...error.trouble, advice: `${done} ${error.trouble.advice}` });
+      throw new Failed({ ...error.apiError, advice: `${done} ${error.apiError.advice}` });
     }
   };
   return {
@@ -86,6 +86,6 @@ export function useMigration({ workspace, journey, sources, to, text, share, ini
     isReady: !isOn || isCurrent,
     needs: isOn && isBlocked ? ["a new stage for all customers"] : [],
     start,
-    form: { choices, choose, sources, from, to, plan, isCurrent, trouble: read.trouble, again: read.again },
+    form: { choices, choose, sources, from, to, plan, isCurrent, error: read.error, again: read.again },
   };
 }

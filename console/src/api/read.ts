@@ -33,7 +33,7 @@ export const queries = new QueryClient({
 export interface Read<T> {
   data: T | undefined;
   /** Why there is no answer, or none that is new. */
-  trouble: ApiError | undefined;
+  error: ApiError | undefined;
   /** When the data came, in milliseconds since 1970. */
   at: number;
   again: () => void;
@@ -62,7 +62,7 @@ export function useAnswer<T>(
       keep !== undefined && key.slice(0, keep).every((part, at) => part === query?.queryKey[at]) ? before : undefined,
   });
   return useMemo(
-    () => ({ data, trouble: error ? toApiError(error) : undefined, at: dataUpdatedAt, again: () => void refetch() }),
+    () => ({ data, error: error ? toApiError(error) : undefined, at: dataUpdatedAt, again: () => void refetch() }),
     [data, error, dataUpdatedAt, refetch],
   );
 }

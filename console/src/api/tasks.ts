@@ -32,11 +32,11 @@ async function reportOutcome(task: Task, by: By, done: Promise<unknown>, claims 
   try {
     await done;
   } catch (error) {
-    if (!(error instanceof Failed) || error.trouble.cause !== "refused") throw error;
+    if (!(error instanceof Failed) || error.apiError.cause !== "refused") throw error;
     const title = await sooner(by.workspace, task, claims);
     throw title === undefined
       ? error
-      : new Failed({ ...error.trouble, title, detail: undefined, advice: "Nothing was changed." });
+      : new Failed({ ...error.apiError, title, detail: undefined, advice: "Nothing was changed." });
   }
 }
 

@@ -10,7 +10,7 @@ export const batchLimit = 100;
 
 interface Result {
   label: string;
-  trouble: ApiError;
+  error: ApiError;
 }
 
 export interface Batch {
@@ -39,14 +39,14 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
       try {
         await run(item, id);
         done.current.add(key);
-      } catch (error) {
-        if (!(error instanceof Failed)) throw error;
-        results.push({ label, trouble: error.trouble });
+      } catch (thrown) {
+        if (!(thrown instanceof Failed)) throw thrown;
+        results.push({ label, error: thrown.apiError });
         // What was refused is another request next time; what may have been done is the same one.
-        if (!error.trouble.unknown) ids.current.delete(key);
+        if (!thrown.apiError.unknown) ids.current.delete(key);
       }
     }
-    const first = results[0]?.trouble;
+    const first = results[0]?.error;
     if (!first) return;
     if (items.length === 1) throw new Failed(first);
     setFailed(results);
@@ -55,14 +55,14 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
       title: `${results.length} of ${items.length} failed`,
       advice: `${many(items.length - results.length, "item")} succeeded and won't be repeated. Try again for the rest.`,
       detail: undefined,
-      unknown: results.some(({ trouble }) => trouble.unknown),
+      unknown: results.some(({ error }) => error.unknown),
     });
   };
   const results = failed.length > 0 && (
     <ul className={style.results}>
-      {failed.map(({ label, trouble }) => (
+      {failed.map(({ label, error }) => (
         <li key={label}>
-          <b>{label}</b> {trouble.detail ?? trouble.title}
+          <b>{label}</b> {error.detail ?? error.title}
         </li>
       ))}
     </ul>

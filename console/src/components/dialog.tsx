@@ -5,7 +5,7 @@ import { Failed, type ApiError } from "../words/api-error";
 import { announce } from "./announce";
 import { Button, IconButton } from "./button";
 import style from "./dialog.module.css";
-import { TroubleBox } from "./panel";
+import { ErrorBox } from "./panel";
 
 export function Dialog({
   title,
@@ -81,19 +81,19 @@ export function Decision({
   children,
 }: DecisionProps) {
   const [busy, setBusy] = useState(false);
-  const [trouble, setTrouble] = useState<ApiError>();
+  const [error, setError] = useState<ApiError>();
   const submit = async (event?: FormEvent) => {
     event?.preventDefault();
     if (busy) return;
     setBusy(true);
-    setTrouble(undefined);
+    setError(undefined);
     try {
       await act();
       announce(done);
       close();
-    } catch (error) {
-      if (!(error instanceof Failed)) throw error;
-      setTrouble(error.trouble);
+    } catch (thrown) {
+      if (!(thrown instanceof Failed)) throw thrown;
+      setError(thrown.apiError);
     } finally {
       setBusy(false);
     }
@@ -103,13 +103,13 @@ export function Decision({
       <form onSubmit={(event) => void submit(event)}>
         <div className={style.body}>
           {children}
-          {trouble && <TroubleBox trouble={trouble} />}
+          {error && <ErrorBox error={error} />}
         </div>
         <div className={style.buttons}>
           {needs.length > 0 && <p className={style.needs}>Required: {list(needs)}.</p>}
-          <Button onClick={close}>{trouble?.unknown ? "Close" : "Cancel"}</Button>
+          <Button onClick={close}>{error?.unknown ? "Close" : "Cancel"}</Button>
           <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
-            {busy ? "Working…" : trouble?.unknown ? "Try again" : verb}
+            {busy ? "Working…" : error?.unknown ? "Try again" : verb}
           </Button>
         </div>
       </form>

@@ -1,11 +1,12 @@
 // The choices and the plan of a migration, for the dialogs that publish, restore and migrate a version.
+import { inPlainWords } from "../document/sentences";
 import type { ApiError } from "../words/api-error";
 import { list, many, number } from "../words/numbers";
 import { placeOf } from "../words/states";
 import { Check, SelectField } from "./field";
 import style from "./migration.module.css";
 import { Notice } from "./notice";
-import { TroubleBox } from "./panel";
+import { ErrorBox } from "./panel";
 import { Quiet, Waiting } from "./text";
 
 type Count = "executions" | "examined" | "moveAtOnce" | "actAtOnce" | "contactedAtOnce" | "held";
@@ -43,13 +44,11 @@ interface Props {
   plan: Plan | undefined;
   /** Whether the plan is for the current choices. */
   isCurrent: boolean;
-  trouble: ApiError | undefined;
+  error: ApiError | undefined;
   again: () => void;
   /** A stage's title in a version. */
   title: (stage: string, version: number) => string;
 }
-
-const plain = (message: string) => message.replaceAll("`", "");
 
 function StageMap({ plan, choices, choose, from = 0, to, title }: Props & { plan: Plan }) {
   const exists = (name: string) => plan.targets.some(({ stage }) => stage === name);
@@ -103,7 +102,7 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
               <div key={`${timer.place} ${timer.dropped > 0n}`}>
                 <dt>
                   {stage !== undefined && `${title(stage, timer.dropped > 0n ? from : to)}: `}
-                  {plain(timer.description)}
+                  {inPlainWords(timer.description, (name) => title(name, timer.dropped > 0n ? from : to))}
                 </dt>
                 <dd>{list(counts.map(([fate, words]) => `${number(timer[fate])} ${words}`))}</dd>
               </div>
@@ -121,7 +120,7 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
       </Notice>
       {plan.refusals.map(({ reason, executions }) => (
         <Notice key={reason} tone="warn">
-          {many(executions, "customer")} would stay on version {from}: {plain(reason)}.
+          {many(executions, "customer")} would stay on version {from}: {inPlainWords(reason, (name) => title(name, from))}.
         </Notice>
       ))}
     </>
@@ -129,7 +128,7 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
 }
 
 export function MigrationForm(props: Props) {
-  const { choices, choose, sources, from, plan, isCurrent, trouble, again } = props;
+  const { choices, choose, sources, from, plan, isCurrent, error, again } = props;
   return (
     <div className={style.form}>
       {sources.length > 1 && (
@@ -152,8 +151,8 @@ export function MigrationForm(props: Props) {
         checked={choices.recompute}
         onChange={({ target }) => choose({ ...choices, recompute: target.checked })}
       />
-      {trouble ? (
-        <TroubleBox trouble={trouble} again={again} />
+      {error ? (
+        <ErrorBox error={error} again={again} />
       ) : !plan || !isCurrent ? (
         <Waiting lines={2} what="Planning the migration" />
       ) : (

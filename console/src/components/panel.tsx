@@ -1,4 +1,4 @@
-// Areas of a page: with content, empty, or in trouble.
+// Areas of a page, and their empty, loading and error states.
 import { type ReactNode, useId } from "react";
 import type { ApiError } from "../words/api-error";
 import { Button } from "./button";
@@ -32,27 +32,19 @@ export function Panel({
 }
 
 /** What failed, what that means and what to do. */
-export function TroubleBox({
-  trouble,
-  again,
-  children,
-}: {
-  trouble: ApiError;
-  again?: () => void;
-  children?: ReactNode;
-}) {
+export function ErrorBox({ error, again, children }: { error: ApiError; again?: () => void; children?: ReactNode }) {
   return (
-    <div className={`${style.trouble} ${trouble.passing || trouble.unknown ? style.passing : ""}`} role="alert">
+    <div className={`${style.error} ${error.passing || error.unknown ? style.passing : ""}`} role="alert">
       <Icon name="warning" />
       <div>
-        <b>{trouble.title}</b>
-        {trouble.detail && <p>{trouble.detail}</p>}
-        {trouble.fields.map(({ field, description }) => (
+        <b>{error.title}</b>
+        {error.detail && <p>{error.detail}</p>}
+        {error.fields.map(({ field, description }) => (
           <p key={`${field} ${description}`}>
             <code>{field}</code> {description}
           </p>
         ))}
-        <p className={style.quiet}>{trouble.advice}</p>
+        <p className={style.quiet}>{error.advice}</p>
         {(again ?? children) && (
           <div className={style.buttons}>
             {again && (
@@ -92,7 +84,7 @@ export function Empty({
 
 interface Answer<T> {
   data: T | undefined;
-  trouble: ApiError | undefined;
+  error: ApiError | undefined;
   again: () => void;
 }
 
@@ -107,6 +99,6 @@ export function Shown<T>({
   children: (data: T) => ReactNode;
 }) {
   if (read.data !== undefined) return children(read.data);
-  if (read.trouble) return <TroubleBox trouble={read.trouble} again={read.again} />;
+  if (read.error) return <ErrorBox error={read.error} again={read.again} />;
   return <Waiting lines={lines} />;
 }

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { type ApiError, Failed } from "../words/api-error";
 import { Button } from "./button";
 import { type Cell, csvOf, download, save } from "./csv";
-import { TroubleBox } from "./panel";
+import { ErrorBox } from "./panel";
 import style from "./table.module.css";
 
 type Cells = readonly (readonly Cell[])[];
@@ -16,7 +16,7 @@ interface SaveTableProps {
 }
 
 export function SaveTable({ file, cells }: SaveTableProps) {
-  const [{ busy, trouble }, setState] = useState<{ busy?: boolean; trouble?: ApiError }>({});
+  const [{ busy, error }, setState] = useState<{ busy?: boolean; error?: ApiError }>({});
   const run = async (format: "csv" | "xlsx") => {
     setState({ busy: true });
     try {
@@ -24,9 +24,9 @@ export function SaveTable({ file, cells }: SaveTableProps) {
       if (format === "csv") save(file, csvOf(all));
       else download(`${file}.xlsx`, await (await import("./workbook")).workbookOf(all));
       setState({});
-    } catch (error) {
-      setState(error instanceof Failed ? { trouble: error.trouble } : {});
-      if (!(error instanceof Failed)) throw error;
+    } catch (thrown) {
+      setState(thrown instanceof Failed ? { error: thrown.apiError } : {});
+      if (!(thrown instanceof Failed)) throw thrown;
     }
   };
   return (
@@ -44,7 +44,7 @@ export function SaveTable({ file, cells }: SaveTableProps) {
       >
         Export Excel
       </Button>
-      {trouble && <TroubleBox trouble={trouble} />}
+      {error && <ErrorBox error={error} />}
     </div>
   );
 }

@@ -3,15 +3,15 @@ import { type ApiError, Failed } from "../words/api-error";
 
 /** The state of a form outside a dialog. `act` rejects with `Failed`. */
 export function useSubmit(act: () => Promise<unknown>) {
-  const [state, setState] = useState<{ busy?: boolean; done?: boolean; trouble?: ApiError }>({});
+  const [state, setState] = useState<{ busy?: boolean; done?: boolean; error?: ApiError }>({});
   const run = async () => {
     setState({ busy: true });
     try {
       await act();
       setState({ done: true });
-    } catch (error) {
-      setState(error instanceof Failed ? { trouble: error.trouble } : {});
-      if (!(error instanceof Failed)) throw error;
+    } catch (thrown) {
+      setState(thrown instanceof Failed ? { error: thrown.apiError } : {});
+      if (!(thrown instanceof Failed)) throw thrown;
     }
   };
   const submit = (event?: FormEvent) => {

@@ -2,7 +2,7 @@ import { useId, useRef, useState } from "react";
 import { Link } from "../address";
 import { toApiError } from "../api";
 import { logOut, useSession } from "../api/session";
-import { Button, Icon, Quiet, TroubleBox } from "../components";
+import { Button, Icon, Quiet, ErrorBox } from "../components";
 import type { ApiError } from "../words/api-error";
 import { myName } from "../words/me";
 import style from "./account-menu.module.css";
@@ -11,7 +11,7 @@ export function AccountMenu() {
   const { person } = useSession();
   const id = useId();
   const menu = useRef<HTMLDivElement>(null);
-  const [trouble, setTrouble] = useState<ApiError>();
+  const [error, setError] = useState<ApiError>();
   if (!person) return <Link to={{ page: "settings", part: "me" }}>{myName() || "Your name"}</Link>;
   const name = person.settings?.name || person.email;
   const close = () => menu.current?.hidePopover();
@@ -31,10 +31,10 @@ export function AccountMenu() {
         <Link to={{ page: "settings", part: "security" }} onClick={close}>
           Password and sessions
         </Link>
-        <button type="button" onClick={() => void logOut().catch((error: unknown) => setTrouble(toApiError(error)))}>
+        <button type="button" onClick={() => void logOut().catch((thrown: unknown) => setError(toApiError(thrown)))}>
           Log out
         </button>
-        {trouble && <TroubleBox trouble={{ ...trouble, title: "You are still logged in" }} />}
+        {error && <ErrorBox error={{ ...error, title: "You are still logged in" }} />}
       </div>
     </>
   );

@@ -13,7 +13,7 @@ export function App() {
   const read = useAnswer(sessionKey, loadSession, { every: 30_000 });
   // If the server is unreachable, the pages say so themselves.
   const [unreachable, setUnreachable] = useState(false);
-  if (read.trouble && !unreachable) setUnreachable(true);
+  if (read.error && !unreachable) setUnreachable(true);
   const session = read.data ?? (unreachable ? unrestricted : undefined);
   const loggedOut = session !== undefined && session.guarded && !session.principal;
   const [hadSession, setHadSession] = useState(false);

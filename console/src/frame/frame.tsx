@@ -1,6 +1,6 @@
 import { Component, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
 import { Link, needsOf, type Route, useCan, usePermissions, useRoute, write } from "../address";
-import { Announcer, Button, Icon, type IconName, IconButton, Spoken, TroubleBox, Waiting } from "../components";
+import { Announcer, Button, Icon, type IconName, IconButton, Spoken, ErrorBox, Waiting } from "../components";
 import { clockSeconds, clockTime, micros } from "../words/times";
 import { refusal } from "../words/api-error";
 import { useConnection, useRead } from "../api";
@@ -112,16 +112,16 @@ class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
 
   override render() {
     if (this.state.error === undefined) return this.props.children;
-    const trouble = {
+    const error = {
       ...refusal("This page crashed", "Other pages still work. Please report what you did, along with this message."),
       detail: String(this.state.error),
     };
     return (
-      <TroubleBox trouble={trouble}>
+      <ErrorBox error={error}>
         <Button small onClick={() => this.setState({ error: undefined })}>
           Reload page
         </Button>
-      </TroubleBox>
+      </ErrorBox>
     );
   }
 }

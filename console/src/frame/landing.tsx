@@ -25,10 +25,10 @@ function remembered(): string {
 /** The user's last choice if it is still available, or else `default`, or else their first workspace. */
 function usePreferred(): string | undefined {
   const { everywhere, workspaces } = useSession();
-  const { data, trouble } = useWorkspaces();
+  const { data, error } = useWorkspaces();
   const last = remembered();
   if (last === defaultWorkspace && (everywhere || workspaces.includes(last))) return last;
-  if (!data) return trouble && defaultWorkspace;
+  if (!data) return error && defaultWorkspace;
   const names = data.workspaces.filter(({ state }) => state === WorkspaceState.ACTIVE).map(({ name }) => name);
   return [last, defaultWorkspace].find((name) => names.includes(name)) ?? names[0] ?? defaultWorkspace;
 }

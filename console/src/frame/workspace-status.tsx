@@ -12,10 +12,10 @@ const Unavailable = lazy(() => import("./workspace-unavailable"));
 export function WorkspaceStatus({ children }: { children: ReactNode }) {
   const route = useRoute();
   const { guarded } = useSession();
-  const { data, trouble } = useWorkspace(route.workspace, 30_000);
+  const { data, error } = useWorkspace(route.workspace, 30_000);
   const isPersonal = route.page === "settings" && ["me", "security"].includes(route.part);
   if (route.page === "cluster" || isPersonal) return children;
-  if (guarded && trouble?.cause === "no_workspace") return <Unavailable name={route.workspace} />;
+  if (guarded && error?.cause === "no_workspace") return <Unavailable name={route.workspace} />;
   if (data?.workspace && data.workspace.state !== WorkspaceState.ACTIVE) {
     return <Unavailable name={route.workspace} deleted={data.workspace} />;
   }

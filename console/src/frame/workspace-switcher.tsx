@@ -2,7 +2,7 @@ import { lazy, Suspense, useId, useRef, useState } from "react";
 import { go, type Route, useRoute } from "../address";
 import { useSession } from "../api/session";
 import { titleOf, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces";
-import { Icon, Quiet, SearchField, TroubleBox } from "../components";
+import { Icon, Quiet, SearchField, ErrorBox } from "../components";
 import { rememberWorkspace } from "./landing";
 import style from "./workspace-switcher.module.css";
 
@@ -40,7 +40,7 @@ function equivalent(route: Route): Route {
 export function WorkspaceSwitcher({ close }: { close: () => void }) {
   const route = useRoute();
   const { can } = useSession();
-  const { data, trouble, again } = useWorkspaces();
+  const { data, error, again } = useWorkspaces();
   const id = useId();
   const menu = useRef<HTMLDivElement>(null);
   const [search, setSearch] = useState("");
@@ -68,7 +68,7 @@ export function WorkspaceSwitcher({ close }: { close: () => void }) {
       </button>
       <div ref={menu} id={id} popover="auto" className={style.menu} onToggle={() => setSearch("")}>
         {all.length >= searchFrom && <SearchField label="Find a workspace" value={search} set={setSearch} />}
-        {!data && trouble && <TroubleBox trouble={trouble} again={again} />}
+        {!data && error && <ErrorBox error={error} again={again} />}
         <ul aria-label="Workspaces">
           {matches.map((one) => (
             <li key={one.name}>

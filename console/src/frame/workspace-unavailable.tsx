@@ -1,7 +1,7 @@
 import { change, refreshAll } from "../api";
 import { useSession } from "../api/session";
 import { titleOf, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces";
-import { Button, Empty, Page, Panel, TroubleBox } from "../components";
+import { Button, Empty, Page, Panel, ErrorBox } from "../components";
 import { useSubmit } from "../components/submit";
 import { myName } from "../words/me";
 import { moment, now } from "../words/times";
@@ -9,7 +9,7 @@ import { moment, now } from "../words/times";
 function Deleted({ workspace }: { workspace: Workspace }) {
   const { name, state, eraseAt = 0n } = workspace;
   const mayRestore = useSession().can("workspace.delete", name);
-  const { submit, busy, trouble } = useSubmit(async () => {
+  const { submit, busy, error } = useSubmit(async () => {
     await change(Workspaces.method.restore, { workspace: name, actor: myName() });
     await refreshAll();
   });
@@ -25,7 +25,7 @@ function Deleted({ workspace }: { workspace: Workspace }) {
       <Empty title={title} action={mayRestore && restore}>
         A super administrator can restore it until {moment(eraseAt)}. After that, its customers are erased.
       </Empty>
-      {trouble && <TroubleBox trouble={trouble} />}
+      {error && <ErrorBox error={error} />}
     </>
   );
 }

@@ -22,8 +22,8 @@ export interface ApiError {
 
 /** A change that was not made, or of which nobody knows whether it was. */
 export class Failed extends Error {
-  constructor(readonly trouble: ApiError) {
-    super(trouble.title);
+  constructor(readonly apiError: ApiError) {
+    super(apiError.title);
   }
 }
 
@@ -43,15 +43,15 @@ export const refusal = (title: string, advice: string): ApiError => ({
  * `rest` is what no input shows, and belongs in an error box.
  */
 export function fieldErrors<K extends string>(
-  trouble: ApiError | undefined,
+  error: ApiError | undefined,
   inputs: Record<K, string>,
 ): { errors: Partial<Record<K, string>>; rest: ApiError | undefined } {
   const errors: Partial<Record<K, string>> = {};
-  if (!trouble || trouble.fields.length === 0) return { errors, rest: trouble };
-  const unplaced = trouble.fields.filter(({ field, description }) => {
+  if (!error || error.fields.length === 0) return { errors, rest: error };
+  const unplaced = error.fields.filter(({ field, description }) => {
     const input = (Object.keys(inputs) as K[]).find((key) => field.startsWith(inputs[key]));
     if (input !== undefined) errors[input] ??= description.charAt(0).toUpperCase() + description.slice(1);
     return input === undefined;
   });
-  return { errors, rest: unplaced.length > 0 ? { ...trouble, fields: unplaced } : undefined };
+  return { errors, rest: unplaced.length > 0 ? { ...error, fields: unplaced } : undefined };
 }

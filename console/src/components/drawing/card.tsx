@@ -29,6 +29,10 @@ export interface CardData extends Record<string, unknown> {
   /** The number of the way that is chosen. */
   way?: number;
   href?: string;
+  /** The test customer has been here, and left by these transitions. */
+  taken?: readonly number[];
+  /** The badge that says that the test customer is here now. */
+  visitor?: string;
 }
 
 export type CardNode = Node<CardData, "card">;
@@ -104,6 +108,7 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
     // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
     <div
       data-way={way.number}
+      data-taken={data.taken?.includes(way.number) || undefined}
       className={`${style.row} ${data.way === way.number ? style.chosenRow : ""}`}
       title={way.label}
       onClick={(event) => {
@@ -121,7 +126,7 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
       <span className={style.order}>{way.number}</span>
       <span className={style.words}>{way.label}</span>
       <Sign marks={data.marks.filter((m) => m.way === way.number)} />
-      {flag && <span className={`${style.flag} ${flag.kind === "missing" ? style.missing : ""}`}>{flag.title}</span>}
+      {flag && <span className={style.flag} data-kind={flag.kind}>{flag.title}</span>}
       {count !== undefined && (
         <span className={style.count} title={total ? `${percent(count, total)} of entries` : undefined}>
           {number(count)}
@@ -193,6 +198,8 @@ function sameCard({ data: a }: NodeProps<CardNode>, { data: b }: NodeProps<CardN
     a.chosen === b.chosen &&
     a.way === b.way &&
     a.href === b.href &&
+    a.visitor === b.visitor &&
+    a.taken?.join() === b.taken?.join() &&
     figureKeys.every((key) => a.figures?.[key] === b.figures?.[key]) &&
     (a.figures === undefined) === (b.figures === undefined) &&
     a.counts.size === b.counts.size &&
@@ -213,7 +220,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
   }, [card, edits, id, measureHandles]);
   const value = figure(data);
   const end = card.stage.end;
-  const trouble =
+  const warnings =
     end !== undefined
       ? []
       : [
@@ -233,7 +240,9 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
       style={{ width: WIDTH, height: card.height, "--heat": heat } as CSSProperties}
       title={card.stage.title}
       data-stage={card.stage.name}
+      data-visited={data.taken && true}
     >
+      {data.visitor !== undefined && <span className={style.visitor}>{data.visitor}</span>}
       <div className={style.head}>
         <span className={style.title}>{card.stage.title}</span>
         <Sign marks={marks.filter((m) => m.way === undefined)} />
@@ -247,8 +256,8 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
           ))}
         <span className={style.second}>
           {/* there is room for one of both */}
-          {trouble.length > 0 && data.show === "customers" ? (
-            <span className={style.warn}>{trouble.join(" · ")}</span>
+          {warnings.length > 0 && data.show === "customers" ? (
+            <span className={style.warn}>{warnings.join(" · ")}</span>
           ) : (
             second(data)
           )}

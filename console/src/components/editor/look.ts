@@ -5,7 +5,7 @@ import { tags } from "@lezer/highlight";
 
 export const look = [
   EditorView.theme({
-    "&": { height: "100%", color: "var(--text)", backgroundColor: "var(--surface)", fontSize: "0.8125rem" },
+    "&": { height: "100%", color: "var(--text)", backgroundColor: "var(--surface)", fontSize: "var(--font-sm)" },
     "&.cm-focused": { outline: "none" },
     ".cm-scroller": { fontFamily: "var(--code)", lineHeight: "1.25rem" },
     ".cm-content": { padding: "8px 0", caretColor: "var(--accent)" },
@@ -42,7 +42,7 @@ export const look = [
       color: "var(--quiet)",
       fontStyle: "normal",
       fontFamily: "var(--font)",
-      fontSize: "0.75rem",
+      fontSize: "var(--font-xs)",
     },
     ".cm-diagnostic": { padding: "6px 10px", fontFamily: "var(--font)", borderLeft: "none", maxWidth: "420px" },
     ".cm-diagnostic-error": { borderLeft: "3px solid var(--bad)" },

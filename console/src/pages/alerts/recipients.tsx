@@ -11,7 +11,7 @@ import {
   Table,
   Tag,
   TextField,
-  TroubleBox,
+  ErrorBox,
 } from "../../components";
 import { bind, useSubmit } from "../../components/submit";
 import { change, Journeys, useRead } from "../../api";
@@ -149,7 +149,7 @@ export function Recipients(props: SettingsProps) {
   ];
   return (
     <>
-      {test.trouble && <TroubleBox trouble={test.trouble} />}
+      {test.error && <ErrorBox error={test.error} />}
       <Panel
         title="Recipients"
         flush

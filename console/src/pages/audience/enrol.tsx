@@ -13,7 +13,7 @@ import {
   Quiet,
   SelectField,
   TextField,
-  TroubleBox,
+  ErrorBox,
   Waiting,
 } from "../../components";
 import { newId } from "../../words/ids";
@@ -97,7 +97,7 @@ function Form({
   const { read, request, isCurrent, setColumns } = useReading(workspace, journey, upload);
   const { columns } = request;
   const file = read.data?.file;
-  const { errors, rest } = fieldErrors(read.trouble, { file: "file" });
+  const { errors, rest } = fieldErrors(read.error, { file: "file" });
   const isMapped = (field: string) => columns.some(({ role, name }) => role === ColumnRole.DATA && name === field);
   const unmapped = file?.journeyFields.filter((field) => !isMapped(field)) ?? [];
   const valueOf = (name: string) => (Object.hasOwn(values, name) ? (values[name] ?? "") : "");
@@ -151,8 +151,8 @@ function Form({
             />
           </div>
         </Panel>
-        {rest && <TroubleBox trouble={rest} again={read.again} />}
-        {!file && upload?.content && journey !== "" && !read.trouble && <Waiting what="Reading the file" />}
+        {rest && <ErrorBox error={rest} again={read.again} />}
+        {!file && upload?.content && journey !== "" && !read.error && <Waiting what="Reading the file" />}
         {file && (
           <>
             {file.notes.map((note) => (
@@ -230,12 +230,12 @@ function Form({
 }
 
 export default function EnrolPage({ place }: { place: Extract<WorkspaceRoute, { page: "enrol" }> }) {
-  const { data, trouble, again } = useRead(Journeys.method.list, { workspace: place.workspace }, { every: 30_000 });
+  const { data, error, again } = useRead(Journeys.method.list, { workspace: place.workspace }, { every: 30_000 });
   return (
     <Page title="Enrol from CSV" named="Enrol from CSV" beside="Start a journey for a list of people">
       {!data ? (
-        trouble ? (
-          <TroubleBox trouble={trouble} again={again} />
+        error ? (
+          <ErrorBox error={error} again={again} />
         ) : (
           <Waiting />
         )

@@ -1,7 +1,7 @@
 // Checks every row, says what would happen, enrols on confirmation, and shows the result.
 import { useEffect, useEffectEvent, useRef, useState } from "react";
 import { Link } from "../../address";
-import { Button, buttonClass, type Column, Notice, Panel, Table, TroubleBox } from "../../components";
+import { Button, buttonClass, type Column, Notice, Panel, Table, ErrorBox } from "../../components";
 import { list, many, number } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import type { ApiError } from "../../words/api-error";
@@ -18,7 +18,7 @@ interface State {
   settled: Person[];
   /** How many people this phase began with. */
   total: number;
-  trouble?: ApiError;
+  error?: ApiError;
 }
 
 const initial: State = { phase: "checking", waiting: [], settled: [], total: 0 };
@@ -70,18 +70,18 @@ function useEnrolment(file: FileRequest, campaign: Campaign) {
       }
       const waiting = checked.filter(isEnrolled);
       setState({ phase: "review", waiting, settled: checked.filter((one) => !isEnrolled(one)), total: waiting.length });
-    } catch (error) {
-      if (!signal.aborted) setState((old) => ({ ...old, trouble: toApiError(error) }));
+    } catch (thrown) {
+      if (!signal.aborted) setState((old) => ({ ...old, error: toApiError(thrown) }));
     }
   };
 
   const enrol = async () => {
     const signal = begin();
     let { waiting, settled } = state;
-    const update = (phase: State["phase"], trouble?: ApiError) =>
-      setState({ phase, waiting, settled, total: state.total, trouble });
+    const update = (phase: State["phase"], error?: ApiError) =>
+      setState({ phase, waiting, settled, total: state.total, error });
     update("enrolling");
-    let trouble: ApiError | undefined;
+    let error: ApiError | undefined;
     try {
       for (const batch of batchesOf(state.waiting)) {
         const results = await submit(campaign, batch, false);
@@ -91,10 +91,10 @@ function useEnrolment(file: FileRequest, campaign: Campaign) {
         if (signal.aborted || undecided.length > 0) break;
         update("enrolling");
       }
-    } catch (error) {
-      trouble = toApiError(error, true);
+    } catch (thrown) {
+      error = toApiError(thrown, true);
     }
-    update(waiting.length === 0 ? "finished" : "stopped", trouble);
+    update(waiting.length === 0 ? "finished" : "stopped", error);
     void refreshAll();
   };
 
@@ -125,7 +125,7 @@ interface Props {
 }
 
 export function Run({ file, campaign, missing, back }: Props) {
-  const { phase, waiting, settled, total, trouble, checkAgain, enrol, stop } = useEnrolment(file, campaign);
+  const { phase, waiting, settled, total, error, checkAgain, enrol, stop } = useEnrolment(file, campaign);
   const titles = useTitles(campaign.workspace);
   const journey = titles.journey(campaign.journey);
 
@@ -135,8 +135,8 @@ export function Run({ file, campaign, missing, back }: Props) {
     return (
       <Panel title={label}>
         <div className={style.stack}>
-          {trouble ? (
-            <TroubleBox trouble={trouble} again={checkAgain} />
+          {error ? (
+            <ErrorBox error={error} again={checkAgain} />
           ) : (
             <>
               <progress aria-label={label} max={total || 1} value={total === 0 ? undefined : done} />
@@ -198,7 +198,7 @@ export function Run({ file, campaign, missing, back }: Props) {
               waits that need a missing field will not work.
             </Notice>
           )}
-          {trouble && <TroubleBox trouble={trouble} />}
+          {error && <ErrorBox error={error} />}
           {phase === "stopped" && (
             <Notice tone="warn">
               {people(waiting.length)} still to enrol. Continue now or upload the file again later; nobody is enrolled

@@ -1,7 +1,7 @@
 // The builder page: opens a draft and hands it to the workbench.
 import { useEffect, useState } from "react";
 import { go, read as readAddress } from "../../address";
-import { Page, TroubleBox, Waiting } from "../../components";
+import { Page, ErrorBox, Waiting } from "../../components";
 import { newId } from "../../words/ids";
 import { useAnswer } from "../../api";
 import { loadLocal, openDraft } from "./drafts";
@@ -53,7 +53,7 @@ export default function Builder({ place }: { place: BuilderPlace }) {
     const title = name ?? "New journey";
     return (
       <Page title={title} named={`Edit ${title}`}>
-        {loaded.trouble ? <TroubleBox trouble={loaded.trouble} again={loaded.again} /> : <Waiting lines={8} />}
+        {loaded.error ? <ErrorBox error={loaded.error} again={loaded.again} /> : <Waiting lines={8} />}
       </Page>
     );
   }

@@ -1,8 +1,8 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
 import { go } from "../../address";
-import { type Journey, lines, read, titleOf } from "../../document";
-import { Decision, Icon, Quiet, Spoken, Tag, TroubleBox, Waiting, useWho } from "../../components";
+import { type Journey, lines } from "../../document";
+import { Decision, Icon, Quiet, Spoken, Tag, ErrorBox, Waiting, useWho } from "../../components";
 import { MigrationOffer } from "../../components/migration";
 import { ShareField, shareOf } from "../../components/share-field";
 import { many, number } from "../../words/numbers";
@@ -20,6 +20,7 @@ import {
 } from "../../api";
 import { useStageTitles } from "../../api/journey";
 import { useMigration } from "../../api/migrations";
+import { type Words, wordsFor } from "./change-words";
 import style from "./dialogs.module.css";
 import type { Work } from "./drafts";
 import { InlineCode } from "./inline-code";
@@ -59,34 +60,25 @@ function Sign({ kind }: { kind: ChangeKind }) {
   );
 }
 
-/** Titles as the new text has them, then as the live one. */
-const titles = (journey: Journey, before: string | undefined) => {
-  const reading = before === undefined ? undefined : read(before);
-  const stages = [...journey.stages, ...(reading && "journey" in reading ? reading.journey.stages : [])];
-  return (stage: string) => stages.find(({ name }) => name === stage)?.title ?? titleOf(stage);
-};
-type Title = ReturnType<typeof titles>;
+type Title = Words["title"];
 
 /** What differs from the live version, in sentences, and line by line. */
 function Differences({
   plan,
-  title,
+  words,
   before,
   after,
 }: {
   plan: PlanPublishResponse;
-  title: Title;
+  words: Words;
   before: string;
   after: string;
 }) {
   const text = useMemo(() => lines(before, after), [before, after]);
   const changed = plan.stages.filter(({ change: kind }) => kind !== ChangeKind.UNSPECIFIED);
-  const line = ({ kind, place, text: words }: JourneyChange) => (
-    <li key={`${kind} ${place} ${words}`} data-sign={signs[kind][0]}>
-      <Sign kind={kind} />{" "}
-      <span>
-        <InlineCode>{words}</InlineCode>
-      </span>
+  const line = (one: JourneyChange) => (
+    <li key={`${one.kind} ${one.place} ${one.text}`} data-sign={signs[one.kind][0]}>
+      <Sign kind={one.kind} /> <span>{words.change(one)}</span>
     </li>
   );
   if (text.length === 0) return <p>The code is unchanged.</p>;
@@ -100,7 +92,7 @@ function Differences({
           {changed.map(({ stage, change: kind, changes }) => (
             <Fragment key={stage}>
               <li data-sign={signs[kind][0]}>
-                <Sign kind={kind} /> <span>{title(stage)}</span>
+                <Sign kind={kind} /> <span>{words.title(stage)}</span>
                 {kind !== ChangeKind.CHANGED && <Quiet>{signs[kind][1]}</Quiet>}
               </li>
               {changes.length > 0 && (
@@ -201,7 +193,8 @@ export default function Publish({
     { workspace, journey: journey.name, version: plan?.liveVersion },
     { when: update, every: false },
   ).data;
-  const title = useMemo(() => titles(journey, live?.text), [journey, live]);
+  const words = useMemo(() => wordsFor(live?.text ?? "", text), [live, text]);
+  const { title } = words;
   const last = live?.journey?.versions.find(({ version }) => version === plan?.liveVersion);
   // A fix to a version that is being rolled out must not reach everyone by default.
   const rollout = live?.journey?.rollout;
@@ -227,10 +220,10 @@ export default function Publish({
     try {
       return await change(Journeys.method.publish, request);
     } catch (error) {
-      if (!(error instanceof Failed) || error.trouble.cause !== "other_live") throw error;
+      if (!(error instanceof Failed) || error.apiError.cause !== "other_live") throw error;
       planned.again();
       throw new Failed({
-        ...error.trouble,
+        ...error.apiError,
         title: "Another version went live meanwhile",
         advice: "Nothing was published. Review the dialog again before you publish.",
         detail: undefined,
@@ -265,7 +258,7 @@ export default function Publish({
       act={act}
       done={`${journey.title} is published`}
     >
-      {!plan && (planned.trouble ? <TroubleBox trouble={planned.trouble} again={planned.again} /> : <Waiting />)}
+      {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <Waiting />)}
       {plan?.valid && first && (
         <p>
           This publishes a new journey with {many(journey.stages.length, "stage")}.{" "}
@@ -308,7 +301,7 @@ export default function Publish({
             {plan.publishedBefore && (
               <p>This draft is identical to version {plan.version}, which becomes live again.</p>
             )}
-            {live && <Differences plan={plan} title={title} before={live.text} after={text} />}
+            {live && <Differences plan={plan} words={words} before={live.text} after={text} />}
           </section>
           <section>
             <h3>Rollout</h3>
@@ -344,7 +337,7 @@ export default function Publish({
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
-                <Icon name="warning" size={14} /> {locationOf(w, journey)}: <InlineCode>{w.message}</InlineCode>
+                <Icon name="warning" size={14} /> {locationOf(w, journey)}: <InlineCode>{words.warning(w.message)}</InlineCode>
               </li>
             ))}
           </ul>

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../address";
 import type { Journey } from "../../document";
-import { Button, Icon, Quiet, TroubleBox } from "../../components";
+import { Button, Icon, Quiet, ErrorBox } from "../../components";
 import { many, number, percent } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useAnswer } from "../../api";
@@ -41,8 +41,8 @@ export function Replay({ workspace, journey, text }: { workspace: string; journe
     );
   }
   if (!data) {
-    return read.trouble ? (
-      <TroubleBox trouble={read.trouble} again={read.again} />
+    return read.error ? (
+      <ErrorBox error={read.error} again={read.again} />
     ) : (
       <p role="status">Replaying the signals of the last 1,000 customers…</p>
     );

@@ -14,7 +14,7 @@ import {
   Shown,
   Table,
   Tag,
-  TroubleBox,
+  ErrorBox,
   useWho,
   Waiting,
 } from "../../components";
@@ -238,13 +238,13 @@ function Compare({ status, close }: { status: ClusterStatus; close: () => void }
   return (
     <Dialog title="Compare replicas" close={close}>
       <div className={style.compare}>
-        {!verdict && !read.trouble && (
+        {!verdict && !read.error && (
           <>
             <p>Hashing the state of each replica…</p>
             <Waiting lines={2} />
           </>
         )}
-        {!verdict && read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />}
+        {!verdict && read.error && <ErrorBox error={read.error} again={read.again} />}
         {verdict && (
           <>
             <p className={style.well} role="status">

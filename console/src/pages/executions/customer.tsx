@@ -1,7 +1,7 @@
 // One customer over all journeys and applications.
 import { useCallback, useMemo } from "react";
 import { go, type Identifier, Link, type WorkspaceRoute } from "../../address";
-import { Empty, Page, Panel, Time, TroubleBox, Waiting } from "../../components";
+import { Empty, Page, Panel, Time, ErrorBox, Waiting } from "../../components";
 import { many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { titleOf } from "../../words/states";
@@ -52,9 +52,9 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
   if (!known) {
     return (
       <Page title={name} named={name} beside={customer.name}>
-        {found.trouble && !found.trouble.missing ? (
-          <TroubleBox trouble={found.trouble} again={found.again} />
-        ) : found.trouble ? (
+        {found.error && !found.error.missing ? (
+          <ErrorBox error={found.error} again={found.again} />
+        ) : found.error ? (
           <Panel>
             <Empty
               title={`Customer ${textOf(customer)} not found`}

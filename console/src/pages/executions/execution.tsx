@@ -1,6 +1,6 @@
 import { useCallback, useMemo } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
-import { Page, Panel, Time, TroubleBox } from "../../components";
+import { Page, Panel, Time, ErrorBox } from "../../components";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
 import { useTitles } from "../../api/titles";
 import { customerText } from "./byhand";
@@ -66,10 +66,10 @@ export default function ExecutionPage({ place }: { place: Extract<WorkspaceRoute
     { workspace, execution: id },
     useCallback(() => void refreshAll(), []),
   );
-  if (read.trouble && !read.data) {
+  if (read.error && !read.data) {
     return (
       <Page title="Record" named="Record">
-        <TroubleBox trouble={read.trouble} again={read.again} />
+        <ErrorBox error={read.error} again={read.again} />
       </Page>
     );
   }

@@ -66,7 +66,7 @@ export function Merge({ workspace, into, suggested, close }: MergeProps) {
       title={`Merge a customer into ${into.value}`}
       verb="Merge customers"
       danger
-      ready={isCurrent && !read.trouble && read.data?.unchanged === false}
+      ready={isCurrent && !read.error && read.data?.unchanged === false}
       needs={who.needs}
       close={close}
       act={() =>
@@ -84,7 +84,7 @@ export function Merge({ workspace, into, suggested, close }: MergeProps) {
         onChange={({ target }) => setChoice({ text: target.value, id: newId() })}
       />
       {isCurrent &&
-        (read.trouble?.missing ? (
+        (read.error?.missing ? (
           <Notice tone="warn">There is no customer {identifierText(from)}.</Notice>
         ) : (
           <Shown read={read} lines={3}>

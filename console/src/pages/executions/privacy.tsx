@@ -5,7 +5,7 @@ import { change, refreshAll, toApiError } from "../../api";
 import { useCan } from "../../api/can";
 import { identifierText } from "../../api/linking";
 import { exportCustomer, Privacy } from "../../api/privacy";
-import { Button, Check, Decision, Notice, Panel, Quiet, TextField, TroubleBox, useWho } from "../../components";
+import { Button, Check, Decision, Notice, Panel, Quiet, TextField, ErrorBox, useWho } from "../../components";
 import { download } from "../../components/csv";
 import type { ApiError } from "../../words/api-error";
 import { newId } from "../../words/ids";
@@ -67,20 +67,20 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
 export function PersonalData(props: Props) {
   const [mayExport, mayErase] = [useCan("customers.export"), useCan("customers.erase")];
   const [erasing, setErasing] = useState(false);
-  const [exporting, setExporting] = useState<{ busy?: boolean; trouble?: ApiError }>({});
+  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
   if (!mayExport && !mayErase) return null;
   const startExport = async () => {
     setExporting({ busy: true });
     try {
       download(`customer-${dayKey(now())}.jsonl`, await exportCustomer(props.workspace, props.customer));
       setExporting({});
-    } catch (error) {
-      setExporting({ trouble: toApiError(error) });
+    } catch (thrown) {
+      setExporting({ error: toApiError(thrown) });
     }
   };
   return (
     <Panel title="Personal data">
-      {exporting.trouble && <TroubleBox trouble={exporting.trouble} again={() => void startExport()} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={() => void startExport()} />}
       <div className={style.buttons}>
         {mayExport && (
           <Button small disabled={exporting.busy} onClick={() => void startExport()}>

@@ -4,7 +4,7 @@ import type { WorkspaceRoute } from "../../address";
 import { Journeys, useRead } from "../../api";
 import { toApiError } from "../../api/errors";
 import { type ExportedFile, ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/exports";
-import { AsCommand, Button, Command, Notice, Page, Panel, SelectField, TextField, TroubleBox } from "../../components";
+import { AsCommand, Button, Command, Notice, Page, Panel, SelectField, TextField, ErrorBox } from "../../components";
 import { download } from "../../components/csv";
 import { bind } from "../../components/submit";
 import type { ApiError } from "../../words/api-error";
@@ -42,7 +42,7 @@ const optionsOf = (all: Record<string, readonly [number, string, string]>) =>
 interface State {
   running?: ExportProgress;
   done?: Omit<ExportedFile, "content">;
-  trouble?: ApiError;
+  error?: ApiError;
 }
 
 export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, { page: "export" }> }) {
@@ -55,7 +55,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   const [first, setFirst] = useState("");
   const [last, setLast] = useState("");
   const [after, setAfter] = useState("");
-  const [{ running, done, trouble }, setState] = useState<State>({});
+  const [{ running, done, error }, setState] = useState<State>({});
   const abort = useRef<AbortController>(undefined);
   const cancel = () => abort.current?.abort();
   useEffect(() => () => abort.current?.abort(), []);
@@ -80,8 +80,8 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
       const { content, ...result } = await exportTable(request, formats[format][0], report, signal);
       download(file, content);
       setState({ done: result });
-    } catch (error) {
-      setState(signal.aborted ? {} : { trouble: toApiError(error) });
+    } catch (thrown) {
+      setState(signal.aborted ? {} : { error: toApiError(thrown) });
     }
   };
   const command = [
@@ -159,7 +159,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
               </>
             )}
           </div>
-          {trouble && <TroubleBox trouble={trouble} />}
+          {error && <ErrorBox error={error} />}
           {done && (
             <>
               <Notice tone="good">Exported {many(done.rows, "row")}.</Notice>

@@ -13,7 +13,7 @@ import {
   Table,
   Tag,
   Time,
-  TroubleBox,
+  ErrorBox,
 } from "../../components";
 import { list, many, number } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
@@ -195,7 +195,7 @@ function useMatters(workspace: string, delivery: Delivery | undefined): Matter[]
     });
   }
   // "No issues" has to wait for the counts.
-  if (matters.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.trouble))) return undefined;
+  if (matters.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.error))) return undefined;
   return matters.length > 0
     ? matters
     : [{ key: "well", tone: "good", to: { page: "cluster" }, words: "No issues", more: cluster && wellOf(cluster) }];
@@ -344,7 +344,7 @@ export default function Home({ place }: { place: Extract<WorkspaceRoute, { page:
           journeys={journeys.length}
         />
       )}
-      {seesRecords && !weeks.data && weeks.trouble && <TroubleBox trouble={weeks.trouble} again={weeks.again} />}
+      {seesRecords && !weeks.data && weeks.error && <ErrorBox error={weeks.error} again={weeks.again} />}
       {matters && (
         <Panel title={matters[0]?.tone === "good" ? "Status" : "Needs attention"}>
           <ul className={style.attention}>

@@ -55,12 +55,12 @@ function Preview(props: { workspace: string; document: string; body: string; hea
     useSettled(props.body, 400),
     useSettled(props.headers, 400),
   ];
-  const { data, trouble } = useRead(
+  const { data, error } = useRead(
     Hooks.method.preview,
     { workspace: props.workspace, hook: { name: "preview", document }, body, headers: headersOf(headers) },
     { every: false, when: document.trim() !== "", keep: 2 },
   );
-  if (trouble) return <Notice tone="bad">{trouble.fields[0]?.description ?? trouble.detail ?? trouble.title}</Notice>;
+  if (error) return <Notice tone="bad">{error.fields[0]?.description ?? error.detail ?? error.title}</Notice>;
   if (!data || body.trim() === "") return null;
   const more = data.events.length - shownEvents;
   return (

@@ -1,5 +1,5 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
-import { type Column, Notice, Panel, Quiet, Table, Tag, TroubleBox } from "../../components";
+import { type Column, Notice, Panel, Quiet, Table, Tag, ErrorBox } from "../../components";
 import { decimal, list, many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
@@ -102,7 +102,7 @@ function Period({ split, period }: { split: string; period: ExperimentPeriod }) 
 
 export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
   const read = useRead(Experiments.method.get, { workspace, journey }, { every: 10_000 });
-  if (!read.data) return read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />;
+  if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
   return read.data.experiments.map(({ split, periods }) => (
     <Panel key={split} title={`Experiment: ${titleOf(split)}`}>
       {periods.toReversed().map((period, index) => (

@@ -2,8 +2,8 @@
 import { lazy, Suspense, useCallback, useMemo, useState } from "react";
 import { go, Link, type WorkspaceRoute, type Show, write } from "../../address";
 import { journeyFrom } from "../../document/model";
-import { Button, buttonClass, Choice, Empty, Page, Panel, Shown, TroubleBox } from "../../components";
-import { type Chosen, Drawing, figuresOf } from "../../components/drawing";
+import { Button, buttonClass, Choice, Empty, Menu, Picker, Page, Panel, Shown, ErrorBox } from "../../components";
+import { type Chosen, Drawing, figuresOf, FullHeight } from "../../components/drawing";
 import { many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
@@ -36,6 +36,7 @@ type JourneyPlace = Extract<WorkspaceRoute, { page: "journey" }>;
 export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const { workspace, name, version, show = "customers", at } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
+  const Frame = as === "drawing" ? FullHeight : "div";
   const read = useRead(Journeys.method.get, { workspace, journey: name, version, values: true });
   const report = useRead(
     Journeys.method.report,
@@ -53,7 +54,6 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const canCopy = useWorkspaces().data?.workspaces.some(
     (one) => one.name !== workspace && can("journeys.draft", one.name),
   );
-  const [fit, setFit] = useState<number>();
   const info = read.data?.journey;
   const text = read.data?.text;
   const values = read.data?.values ?? "";
@@ -83,14 +83,14 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const title = journey?.title ?? info?.title ?? titleOf(name);
   const shownVersion = read.data?.version ?? 0;
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
-  if (read.trouble && !read.data) {
+  if (read.error && !read.data) {
     return (
       <Page title={title} named={title}>
-        <TroubleBox trouble={read.trouble} again={read.again}>
+        <ErrorBox error={read.error} again={read.again}>
           <Link to={{ page: "journeys" }} className={buttonClass({ small: true })}>
             Open Journeys
           </Link>
-        </TroubleBox>
+        </ErrorBox>
       </Page>
     );
   }
@@ -121,15 +121,14 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
                 Delete…
               </Button>
             )}
-            <Button needs="journeys.draft" onClick={() => setDialog("duplicate")}>
-              Duplicate…
-            </Button>
-            {canCopy && <Button onClick={() => setDialog("copy")}>Copy to workspace…</Button>}
-            {info.state === JourneyState.ACTIVE && !info.deleted && (
-              <Link to={{ page: "enrol", journey: name }} className={buttonClass()}>
-                Enrol from CSV
-              </Link>
-            )}
+            <Menu
+              label="More actions"
+              items={[
+                info.state === JourneyState.ACTIVE && !info.deleted && { label: "Enrol from CSV", to: { page: "enrol", journey: name } },
+                { label: "Duplicate…", needs: "journeys.draft", run: () => setDialog("duplicate") },
+                canCopy === true && { label: "Copy to workspace…", run: () => setDialog("copy") },
+              ]}
+            />
             <Button needs="journeys.publish" onClick={() => setDialog("state")}>
               {info.state === JourneyState.ACTIVE ? "Pause or deactivate…" : "Activate…"}
             </Button>
@@ -167,20 +166,18 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           choose={(next) => go({ ...place, as: next }, true)}
         />
         {info && info.versions.length > 1 && (
-          <select
-            aria-label="Version"
-            value={version ?? 0}
-            onChange={(event) => go({ ...place, version: Number(event.target.value) || undefined }, true)}
-          >
-            <option value={0}>All customers, live version</option>
-            {info.versions.toReversed().map((one) => (
-              <option key={one.version} value={one.version}>
-                Version {one.version}, {date(one.publishedAt)}
-                {one.actor && `, ${one.actor}`}
-                {one.note && `: ${one.note}`}
-              </option>
-            ))}
-          </select>
+          <Picker
+            label="Version"
+            value={String(version ?? 0)}
+            options={[
+              { value: "0", label: "All customers, live version" },
+              ...info.versions.toReversed().map((one) => ({
+                value: String(one.version),
+                label: `Version ${one.version}, ${date(one.publishedAt)}${one.actor && `, ${one.actor}`}${one.note && `: ${one.note}`}`,
+              })),
+            ]}
+            choose={(next) => go({ ...place, version: Number(next) || undefined }, true)}
+          />
         )}
         {report.data && (
           <span>
@@ -209,12 +206,12 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           </Link>
         )}
       </div>
-      {seesReports && report.trouble && !report.data && (
-        <TroubleBox
-          trouble={{
-            ...report.trouble,
+      {seesReports && report.error && !report.data && (
+        <ErrorBox
+          error={{
+            ...report.error,
             title: "The metrics could not be loaded",
-            detail: report.trouble.detail ?? report.trouble.title,
+            detail: report.error.detail ?? report.error.title,
           }}
           again={report.again}
         />
@@ -224,10 +221,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           journey ? (
             <div className={style.view}>
               <Panel flush>
-                <div
-                  className={as === "drawing" ? style.drawing : style.table}
-                  style={as === "drawing" ? { maxHeight: fit } : undefined}
-                >
+                <Frame className={as === "drawing" ? style.drawing : undefined}>
                   <Drawing
                     journey={journey}
                     show={show}
@@ -237,9 +231,8 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
                     selected={way?.stage === at ? way : selected}
                     onSelect={select}
                     href={seesRecords ? href : undefined}
-                    onFit={setFit}
                   />
-                </div>
+                </Frame>
               </Panel>
               {at !== undefined && seesReports && (
                 <Suspense>

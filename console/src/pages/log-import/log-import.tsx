@@ -2,7 +2,7 @@
 import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
 import { usePermissions, type WorkspaceRoute } from "../../address";
-import { AsCommand, Button, Notice, Page, Panel, Quiet, TextField, TroubleBox, Waiting } from "../../components";
+import { AsCommand, Button, Notice, Page, Panel, Quiet, TextField, ErrorBox, Waiting } from "../../components";
 import { newId } from "../../words/ids";
 import { bytes, many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
@@ -93,11 +93,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
   const preview = read.data?.preview;
   const isCurrent = read.data?.wanted === wanted;
   if (!preview)
-    return read.trouble ? (
-      <TroubleBox trouble={read.trouble} again={read.again} />
-    ) : (
-      <Waiting what="Reading the file" />
-    );
+    return read.error ? <ErrorBox error={read.error} again={read.again} /> : <Waiting what="Reading the file" />;
 
   const { sheet, encoding } = isCurrent ? (preview.mapping ?? choices.mapping) : choices.mapping;
   const mapping = choices.propose ? { ...(preview.mapping ?? choices.mapping), sheet, encoding } : choices.mapping;
@@ -130,7 +126,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
           <MappingForm preview={preview} mapping={mapping} shape={shape} setShape={setShape} change={change} />
         </Panel>
       )}
-      {read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />}
+      {read.error && <ErrorBox error={read.error} again={read.again} />}
       {problem === "" ? (
         <>
           {preview.notes

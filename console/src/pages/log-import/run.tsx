@@ -1,7 +1,7 @@
 // Runs an import, and shows its progress and its result.
 import { useEffect, useEffectEvent, useRef, useState } from "react";
 import { Link } from "../../address";
-import { Button, buttonClass, Notice, Panel, TroubleBox } from "../../components";
+import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
 import type { ApiError } from "../../words/api-error";
 import { many, number } from "../../words/numbers";
 import { refreshAll, toApiError } from "../../api";
@@ -16,7 +16,7 @@ interface State {
   preview?: EventLogPreview;
   /** The batches that are still to be sent, once the file has been converted. */
   batches?: Uint8Array[];
-  trouble?: ApiError;
+  error?: ApiError;
 }
 
 const initial: State = { phase: "running", totals: { imported: 0, duplicates: 0, refused: 0 } };
@@ -31,11 +31,11 @@ function useImport(request: LogRequest) {
     running.current = controller;
     const { signal } = controller;
     let { totals, preview, batches } = state;
-    const update = (phase: State["phase"], trouble?: ApiError) => {
-      if (running.current === controller) setState({ phase, totals, preview, batches, trouble });
+    const update = (phase: State["phase"], error?: ApiError) => {
+      if (running.current === controller) setState({ phase, totals, preview, batches, error });
     };
     update("running");
-    let trouble: ApiError | undefined;
+    let error: ApiError | undefined;
     try {
       if (!preview || !batches) ({ preview, batches } = await convert(request, signal));
       await prepare(request.workspace, preview);
@@ -44,10 +44,10 @@ function useImport(request: LogRequest) {
         totals = await send(request.workspace, batch, totals);
         batches = batches.slice(1);
       }
-    } catch (error) {
-      if (!signal.aborted) trouble = toApiError(error);
+    } catch (thrown) {
+      if (!signal.aborted) error = toApiError(thrown);
     }
-    update(batches?.length === 0 ? "finished" : "stopped", trouble);
+    update(batches?.length === 0 ? "finished" : "stopped", error);
     void refreshAll();
   };
 
@@ -66,7 +66,7 @@ function useImport(request: LogRequest) {
 }
 
 export function Run({ request, back }: { request: LogRequest; back: () => void }) {
-  const { phase, totals, preview, trouble, run, stop } = useImport(request);
+  const { phase, totals, preview, error, run, stop } = useImport(request);
   const total = Number(preview?.events ?? 0);
   const done = totals.imported + totals.duplicates + totals.refused;
 
@@ -100,7 +100,7 @@ export function Run({ request, back }: { request: LogRequest; back: () => void }
               The server refused {many(totals.refused, "event")}. The first reason was: {totals.reason}
             </Notice>
           )}
-          {trouble && <TroubleBox trouble={trouble} />}
+          {error && <ErrorBox error={error} />}
           {phase === "stopped" && preview && (
             <Notice tone="warn">
               {many(total - done, "event")} still to import. Continue now, or upload the file again within a week;

@@ -27,9 +27,9 @@ export function Card({ title, children }: { title: string; children: ReactNode }
 }
 
 /** Shows why a login failed. The server's messages already say what to do. */
-export function Refusal({ trouble }: { trouble: ApiError | undefined }) {
-  if (!trouble) return null;
-  const text = trouble.detail ?? trouble.fields[0]?.description ?? `${trouble.title}. Try again in a moment`;
-  const wait = trouble.cause === "login_throttled" && span(Math.ceil((trouble.retryAfter ?? 0) / 1000));
+export function Refusal({ error }: { error: ApiError | undefined }) {
+  if (!error) return null;
+  const text = error.detail ?? error.fields[0]?.description ?? `${error.title}. Try again in a moment`;
+  const wait = error.cause === "login_throttled" && span(Math.ceil((error.retryAfter ?? 0) / 1000));
   return <Notice tone="bad">{wait ? `${text}. Try again in ${wait}.` : `${text}.`}</Notice>;
 }

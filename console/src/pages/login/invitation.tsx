@@ -17,11 +17,11 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
   const [repeated, setRepeated] = useState("");
   const workspace = invitation.grants.find((grant) => grant.workspace !== "*")?.workspace;
   const home = workspace === undefined ? "/" : `/w/${encodeURIComponent(workspace)}/`;
-  const { submit, busy, done, trouble } = useSubmit(async () => {
+  const { submit, busy, done, error } = useSubmit(async () => {
     await change(People.method.acceptInvitation, { code, email, name, password, ...browserSession() }, 20_000);
     location.replace(home);
   });
-  const { errors, rest } = fieldErrors(trouble, { email: "email", name: "name", password: "password" });
+  const { errors, rest } = fieldErrors(error, { email: "email", name: "name", password: "password" });
   const roles = invitation.grants.map((grant) => `${workspaceTitle(grant.workspace)} (${profileTitle(grant.profile)})`);
   return (
     <Card title={first ? "Create the first administrator" : reset ? "Choose a new password" : "Accept your invitation"}>
@@ -54,7 +54,7 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
           error={password.startsWith(repeated) ? undefined : "The passwords don’t match."}
           {...bind(repeated, setRepeated)}
         />
-        <Refusal trouble={rest} />
+        <Refusal error={rest} />
         <Button type="submit" look="primary" disabled={busy || done || password !== repeated}>
           {busy || done ? "Working…" : reset ? "Set password" : "Create account"}
         </Button>
@@ -85,12 +85,12 @@ export function Invitation() {
 }
 
 function Lookup({ code }: { code: string }) {
-  const { data, trouble } = useRead(People.method.getInvitation, { code }, { every: false });
+  const { data, error } = useRead(People.method.getInvitation, { code }, { every: false });
   if (data) return <Form code={code} invitation={data} />;
   return (
-    <Card title={trouble ? "This link doesn’t work" : "Accept your invitation"}>
-      {trouble ? <Refusal trouble={trouble} /> : <Waiting />}
-      {trouble && (
+    <Card title={error ? "This link doesn’t work" : "Accept your invitation"}>
+      {error ? <Refusal error={error} /> : <Waiting />}
+      {error && (
         <a className={buttonClass()} href="/login">
           Go to login
         </a>

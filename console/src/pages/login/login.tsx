@@ -11,14 +11,14 @@ export function Login({ expired }: { expired: boolean }) {
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const atLogin = /^\/login\/?$/.test(location.pathname);
-  const { submit, busy, trouble } = useSubmit(async () => {
+  const { submit, busy, error } = useSubmit(async () => {
     await change(People.method.login, { email, password, ...browserSession() });
     if (atLogin) location.replace("/");
     else await refreshSession();
   });
   return (
     <Card title="Log in">
-      {expired && !trouble && <Notice tone="warn">Your session has ended. Log in to return to your page.</Notice>}
+      {expired && !error && <Notice tone="warn">Your session has ended. Log in to return to your page.</Notice>}
       <form onSubmit={submit}>
         <TextField label="Email" inputMode="email" autoComplete="username" required {...bind(email, setEmail)} />
         <TextField
@@ -28,7 +28,7 @@ export function Login({ expired }: { expired: boolean }) {
           required
           {...bind(password, setPassword)}
         />
-        <Refusal trouble={trouble} />
+        <Refusal error={error} />
         <Button type="submit" look="primary" disabled={busy}>
           {busy ? "Logging in…" : "Log in"}
         </Button>

@@ -19,7 +19,7 @@ const key = "pending-login";
 type Destination = Omit<Pending, "secret">;
 
 function ProviderButton({ provider, ...destination }: Destination & { provider: LoginOption }) {
-  const { submit, busy, trouble } = useSubmit(async () => {
+  const { submit, busy, error } = useSubmit(async () => {
     const { url, secret } = await change(People.method.beginLogin, { provider: provider.name }, 20_000);
     sessionStorage.setItem(key, JSON.stringify({ secret, ...destination } satisfies Pending));
     location.assign(url);
@@ -29,7 +29,7 @@ function ProviderButton({ provider, ...destination }: Destination & { provider: 
       <Button disabled={busy} onClick={submit}>
         Continue with {provider.title}
       </Button>
-      <Refusal trouble={trouble} />
+      <Refusal error={error} />
     </>
   );
 }
@@ -62,9 +62,9 @@ async function finish(provider: string): Promise<ApiError | null> {
   const [code, state] = [query.get("code") ?? "", query.get("state") ?? ""];
   try {
     await change(People.method.finishLogin, { provider, secret, code, state, invitation, ...browserSession() }, 30_000);
-  } catch (error) {
-    if (error instanceof Failed) return error.trouble;
-    throw error;
+  } catch (thrown) {
+    if (thrown instanceof Failed) return thrown.apiError;
+    throw thrown;
   }
   location.replace(location.origin + returnTo);
   return null;
@@ -74,8 +74,8 @@ async function finish(provider: string): Promise<ApiError | null> {
 let finishing: Promise<ApiError | null> | undefined;
 
 export function Callback({ provider }: { provider: string }) {
-  const trouble = useAnswer(["finish-login"], () => (finishing ??= finish(provider)), { every: false }).data;
-  if (!trouble) {
+  const error = useAnswer(["finish-login"], () => (finishing ??= finish(provider)), { every: false }).data;
+  if (!error) {
     return (
       <Card title="Logging in">
         <Waiting lines={2} />
@@ -84,7 +84,7 @@ export function Callback({ provider }: { provider: string }) {
   }
   return (
     <Card title="Login failed">
-      <Refusal trouble={trouble} />
+      <Refusal error={error} />
       <a className={buttonClass()} href="/login">
         Back to login
       </a>

@@ -8,7 +8,7 @@ import { Card, Refusal } from "./card";
 
 export function TerminalLogin({ email }: { email: string }) {
   const [code, setCode] = useState<string>();
-  const { submit, busy, trouble } = useSubmit(async () =>
+  const { submit, busy, error } = useSubmit(async () =>
     setCode((await change(People.method.createLoginCode, {})).code),
   );
   return (
@@ -17,7 +17,7 @@ export function TerminalLogin({ email }: { email: string }) {
         Continue only if you just ran <code>sojourn login</code> yourself. The command line will act as <b>{email}</b>{" "}
         for 12 hours.
       </p>
-      <Refusal trouble={trouble} />
+      <Refusal error={error} />
       {code === undefined ? (
         <Button look="primary" disabled={busy} onClick={submit}>
           Show code

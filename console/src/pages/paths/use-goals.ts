@@ -7,7 +7,7 @@ export function useGoals({ workspace, stages: journey, goal }: ViewProps["place"
   ready: boolean;
 } {
   const own = journey !== undefined && goal === undefined;
-  const { data, trouble } = useRead(Journeys.method.report, { workspace, journey }, { when: own, every: 30_000 });
+  const { data, error } = useRead(Journeys.method.report, { workspace, journey }, { when: own, every: 30_000 });
   if (!own) return { goals: goal === undefined ? [] : [goal], ready: true };
-  return { goals: data ? conversionSteps(data) : [], ready: data !== undefined || trouble !== undefined };
+  return { goals: data ? conversionSteps(data) : [], ready: data !== undefined || error !== undefined };
 }

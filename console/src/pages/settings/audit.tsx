@@ -16,7 +16,7 @@ import {
   Table,
   Tag,
   TextField,
-  TroubleBox,
+  ErrorBox,
 } from "../../components";
 import { download } from "../../components/csv";
 import type { ApiError } from "../../words/api-error";
@@ -134,15 +134,15 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
   const token = tokens.at(-1) ?? "";
   const read = useAnswer(["audit", queryKey, token], (signal) => readAuditPage(query, token, signal), { every: false });
   const [open, setOpen] = useState<AuditRow>();
-  const [exporting, setExporting] = useState<{ busy?: boolean; trouble?: ApiError }>({});
+  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
   const startExport = async () => {
     setExporting({ busy: true });
     try {
       const name = query.workspace === "*" ? "cluster" : query.workspace;
       download(`audit-${name}-${dayKey(now())}.jsonl`, await exportAudit(query));
       setExporting({});
-    } catch (error) {
-      setExporting({ trouble: toApiError(error) });
+    } catch (thrown) {
+      setExporting({ error: toApiError(thrown) });
     }
   };
   const columns: Column<AuditRow>[] = [
@@ -199,7 +199,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
   ];
   return (
     <>
-      {exporting.trouble && <TroubleBox trouble={exporting.trouble} again={() => void startExport()} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={() => void startExport()} />}
       <Panel
         title="Audit trail"
         flush

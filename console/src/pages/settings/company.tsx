@@ -4,18 +4,7 @@ import { defaultWorkspace } from "../../address";
 import { change, refreshAll } from "../../api";
 import { useSession } from "../../api/session";
 import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces";
-import {
-  Button,
-  Check,
-  Decision,
-  Notice,
-  Panel,
-  Quiet,
-  Shown,
-  TextArea,
-  TextField,
-  TroubleBox,
-} from "../../components";
+import { Button, Check, Decision, Notice, Panel, Quiet, Shown, TextArea, TextField, ErrorBox } from "../../components";
 import { bind, useSubmit } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { fieldErrors } from "../../words/api-error";
@@ -46,7 +35,7 @@ function Details({ workspace }: { workspace: Workspace }) {
     ...bind(values[key], (value) => setEdits({ ...edits, [key]: value })),
     disabled: !mayWrite,
   });
-  const { submit, busy, done, trouble } = useSubmit(async () => {
+  const { submit, busy, done, error } = useSubmit(async () => {
     const { title, timeZone, locale, auditReads, origins, ...company } = edits;
     const { name, address, email, phone, website } = values;
     const settings = {
@@ -61,7 +50,7 @@ function Details({ workspace }: { workspace: Workspace }) {
     await refreshAll();
     setEdits({});
   });
-  const { errors, rest } = fieldErrors(trouble, {
+  const { errors, rest } = fieldErrors(error, {
     title: "settings.title",
     locale: "settings.locale",
     name: "settings.company.name",
@@ -110,7 +99,7 @@ function Details({ workspace }: { workspace: Workspace }) {
           <TextField label="Website" error={errors.website} {...field("website")} />
         </div>
       </Panel>
-      {rest && <TroubleBox trouble={rest} />}
+      {rest && <ErrorBox error={rest} />}
       {done && Object.keys(edits).length === 0 && <Notice tone="good">Changes saved.</Notice>}
       {mayWrite && (
         <div>

@@ -152,7 +152,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
         </>
       }
     >
-      {(integrations.length > 0 || read.trouble) && (
+      {(integrations.length > 0 || read.error) && (
         <Panel
           title="Connected applications"
           flush

@@ -12,7 +12,7 @@ import {
   Shown,
   TextField,
   Time,
-  TroubleBox,
+  ErrorBox,
   useWho,
 } from "../../components";
 import { sentence } from "../../words/states";
@@ -131,7 +131,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   const zones = useId();
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
   const [draft, setDraft] = useState<Draft>();
-  const [result, setResult] = useState<{ busy?: boolean; trouble?: ApiError; warnings?: string[] }>({});
+  const [result, setResult] = useState<{ busy?: boolean; error?: ApiError; warnings?: string[] }>({});
   const stored = readPolicy(saved?.text ?? "");
   const { policy, base } = draft ?? { policy: stored, base: saved };
   const edit = (part: Partial<Policy>) => setDraft({ policy: { ...policy, ...part }, base });
@@ -166,8 +166,8 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
       setDraft(undefined);
       setResult({ warnings: response.warnings });
       announce("Messaging settings saved");
-    } catch (error) {
-      setResult({ trouble: error instanceof Failed ? error.trouble : toApiError(error) });
+    } catch (thrown) {
+      setResult({ error: thrown instanceof Failed ? thrown.apiError : toApiError(thrown) });
     }
   };
 
@@ -284,7 +284,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
         </div>
       </Panel>
       {mayEdit ? who.fields : <Quiet>Only administrators can change these settings.</Quiet>}
-      {result.trouble && <TroubleBox trouble={result.trouble} />}
+      {result.error && <ErrorBox error={result.error} />}
       {result.warnings?.map((warning) => (
         <Notice key={warning} tone="warn">
           {sentence(warning)}

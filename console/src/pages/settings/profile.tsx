@@ -3,7 +3,7 @@ import { useState } from "react";
 import { change } from "../../api";
 import { People } from "../../api/people";
 import { refreshSession, useSession } from "../../api/session";
-import { Button, Choice, Notice, Panel, Quiet, SelectField, TextField, TroubleBox } from "../../components";
+import { Button, Choice, Notice, Panel, Quiet, SelectField, TextField, ErrorBox } from "../../components";
 import { bind, useSubmit } from "../../components/submit";
 import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../look/theme";
 import { fieldErrors } from "../../words/api-error";
@@ -39,7 +39,7 @@ function Details() {
   });
   const [saved, setSaved] = useState<typeof values>();
   const field = (key: keyof typeof values) => bind(values[key], (value) => setValues({ ...values, [key]: value }));
-  const { submit, busy, trouble } = useSubmit(async () => {
+  const { submit, busy, error } = useSubmit(async () => {
     if (person) await change(People.method.updateSelf, { settings: values });
     else {
       setMyName(values.name);
@@ -48,7 +48,7 @@ function Details() {
     await refreshSession();
     setSaved(values);
   });
-  const { errors, rest } = fieldErrors(trouble, { name: "settings.name", phone: "settings.phone" });
+  const { errors, rest } = fieldErrors(error, { name: "settings.name", phone: "settings.phone" });
   return (
     <Panel title="Profile">
       <form className={style.form} onSubmit={submit}>
@@ -81,8 +81,8 @@ function Details() {
         <Quiet>
           It is {moment(now(), 0n)} in {zoneName()}. Numbers look like {decimal(1_234_567.8)}.
         </Quiet>
-        {rest && <TroubleBox trouble={rest} />}
-        {saved === values && !trouble && <Notice tone="good">Profile saved.</Notice>}
+        {rest && <ErrorBox error={rest} />}
+        {saved === values && !error && <Notice tone="good">Profile saved.</Notice>}
         <Button type="submit" look="primary" disabled={busy}>
           Save profile
         </Button>

@@ -14,7 +14,7 @@ import {
   Tag,
   TextField,
   Time,
-  TroubleBox,
+  ErrorBox,
 } from "../../components";
 import { bind, useSubmit } from "../../components/submit";
 import { fieldErrors } from "../../words/api-error";
@@ -31,12 +31,12 @@ function Password({ email }: { email: string }) {
     autoComplete: key === "currentPassword" ? "current-password" : "new-password",
     ...bind(values[key], (value) => setValues({ ...values, [key]: value })),
   });
-  const { submit, busy, done, trouble } = useSubmit(async () => {
+  const { submit, busy, done, error } = useSubmit(async () => {
     await change(People.method.changePassword, { currentPassword, newPassword }, 20_000);
     setValues(blank);
     await refreshAll();
   });
-  const { errors, rest } = fieldErrors(trouble, { current: "current_password", next: "new_password" });
+  const { errors, rest } = fieldErrors(error, { current: "current_password", next: "new_password" });
   return (
     <form className={style.form} onSubmit={submit}>
       <input hidden readOnly autoComplete="username" value={email} />
@@ -52,7 +52,7 @@ function Password({ email }: { email: string }) {
         error={newPassword.startsWith(repeated) ? undefined : "The passwords don’t match."}
         {...field("repeated")}
       />
-      {rest && <TroubleBox trouble={rest} />}
+      {rest && <ErrorBox error={rest} />}
       {done && <Notice tone="good">Password changed. Your other sessions have ended.</Notice>}
       <Button type="submit" look="primary" disabled={busy || newPassword !== repeated}>
         Change password

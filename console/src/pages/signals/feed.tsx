@@ -13,7 +13,7 @@ import {
   Quiet,
   SearchField,
   Table,
-  TroubleBox,
+  ErrorBox,
   Waiting,
 } from "../../components";
 import { list } from "../../words/numbers";
@@ -41,7 +41,7 @@ interface Feed {
   rows?: Row[];
   skipped?: boolean;
   missingNodes?: bigint[];
-  trouble?: ApiError;
+  error?: ApiError;
 }
 
 function useFeed(workspace: string, type: string, customer: string, paused: boolean): Feed {
@@ -69,12 +69,12 @@ function useFeed(workspace: string, type: string, customer: string, paused: bool
             rows: [...fresh, ...(cursor === "" ? [] : rows)].slice(0, shown),
             skipped: page.skipped || skipped,
             missingNodes: page.missingNodes,
-            trouble: undefined,
+            error: undefined,
           }));
         }
-      } catch (error) {
+      } catch (thrown) {
         if (abort.signal.aborted) return;
-        update(() => ({ trouble: toApiError(error) }));
+        update(() => ({ error: toApiError(thrown) }));
       }
       timer = setTimeout(() => void poll(), pollEvery);
     };
@@ -184,7 +184,7 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
   const [open, setOpen] = useState<Row>();
   const type = useSettled(place.type?.trim() ?? "");
   const customer = useSettled(place.customer?.trim() ?? "");
-  const { rows, skipped, missingNodes = [], trouble } = useFeed(workspace, type, customer, paused);
+  const { rows, skipped, missingNodes = [], error } = useFeed(workspace, type, customer, paused);
   const types = useCatalogue(workspace).data?.types.map((one) => one.type) ?? [];
   const flags = `${type && ` --type ${quoted(type)}`}${customer && ` --customer ${quoted(customer)}`}`;
   return (
@@ -208,7 +208,7 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
               set={(next) => go({ ...place, customer: next || undefined }, true)}
             />
           </div>
-          {trouble && <TroubleBox trouble={trouble} />}
+          {error && <ErrorBox error={error} />}
           {missingNodes.length > 0 && (
             <Notice tone="warn">No response from {list(missingNodes.map((node) => `node ${node}`))}.</Notice>
           )}
@@ -218,7 +218,7 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
             flush
           >
             {rows === undefined ? (
-              !trouble && <Waiting lines={6} />
+              !error && <Waiting lines={6} />
             ) : rows.length === 0 ? (
               <Empty title={flags === "" ? "Waiting for signals" : "Waiting for matching signals"}>
                 They appear here within a second of arriving.

@@ -1,7 +1,7 @@
 // Sends one signal, and shows its receipt.
 import { type FormEvent, useRef, useState } from "react";
 import { Link } from "../../address";
-import { Button, Icon, Panel, TextArea, TextField, TroubleBox } from "../../components";
+import { Button, Icon, Panel, TextArea, TextField, ErrorBox } from "../../components";
 import { newId } from "../../words/ids";
 
 import { Failed, fieldErrors, type ApiError } from "../../words/api-error";
@@ -87,11 +87,11 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
   const [data, setData] = useState(example);
   const [attributes, setAttributes] = useState("");
   const [receipt, setReceipt] = useState<Receipt>();
-  const [trouble, setTrouble] = useState<ApiError>();
+  const [error, setError] = useState<ApiError>();
   const [busy, setBusy] = useState(false);
   const id = useRef<string>(undefined);
   const invalid = { data: jsonObjectError(data), attributes: jsonObjectError(attributes) };
-  const { errors, rest } = fieldErrors(trouble, {
+  const { errors, rest } = fieldErrors(error, {
     type: "signal.type",
     customer: "signal.identifiers",
     data: "signal.data",
@@ -101,13 +101,13 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
   const changed = () => {
     // Another content is another signal.
     id.current = undefined;
-    setTrouble(undefined);
+    setError(undefined);
   };
   const send = async (event: FormEvent) => {
     event.preventDefault();
     id.current ??= newId();
     setBusy(true);
-    setTrouble(undefined);
+    setError(undefined);
     setReceipt(undefined);
 
     try {
@@ -123,10 +123,10 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
       setReceipt(answer.receipt);
       id.current = undefined;
       void refreshAll();
-    } catch (error) {
-      if (!(error instanceof Failed)) throw error;
-      setTrouble(error.trouble);
-      if (!error.trouble.unknown) id.current = undefined;
+    } catch (thrown) {
+      if (!(thrown instanceof Failed)) throw thrown;
+      setError(thrown.apiError);
+      if (!thrown.apiError.unknown) id.current = undefined;
     } finally {
       setBusy(false);
     }
@@ -180,9 +180,9 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
             busy || (invalid.data ?? invalid.attributes) !== undefined || type.trim() === "" || customer.trim() === ""
           }
         >
-          {trouble?.unknown ? "Try again" : "Send signal"}
+          {error?.unknown ? "Try again" : "Send signal"}
         </Button>
-        {rest && <TroubleBox trouble={rest} />}
+        {rest && <ErrorBox error={rest} />}
         {receipt && <ReceiptView workspace={workspace} receipt={receipt} />}
       </form>
     </Panel>

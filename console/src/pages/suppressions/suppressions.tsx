@@ -1,7 +1,7 @@
 // Addresses that the workspace must not contact.
 import { useState } from "react";
 import { go, type WorkspaceRoute } from "../../address";
-import { Button, type Column, Empty, Page, Panel, SearchField, Shown, Table, Time, TroubleBox } from "../../components";
+import { Button, type Column, Empty, Page, Panel, SearchField, Shown, Table, Time, ErrorBox } from "../../components";
 import { asTextFormula, csvOf, save } from "../../components/csv";
 import { many, number } from "../../words/numbers";
 import { toDate } from "../../words/times";
@@ -61,13 +61,13 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
     every: 15_000,
   });
   const [dialog, setDialog] = useState<"add" | "import" | Suppression>();
-  const [exporting, setExporting] = useState<{ busy?: boolean; trouble?: ApiError }>({});
+  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
   const close = () => setDialog(undefined);
   const startExport = () => {
     setExporting({ busy: true });
     exportCsv(query).then(
       () => setExporting({}),
-      (error: unknown) => setExporting({ trouble: toApiError(error) }),
+      (thrown: unknown) => setExporting({ error: toApiError(thrown) }),
     );
   };
   const filtered = query.search !== "" || reason !== undefined;
@@ -128,7 +128,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
           ))}
         </select>
       </div>
-      {exporting.trouble && <TroubleBox trouble={exporting.trouble} again={startExport} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={startExport} />}
       <Panel flush>
         <Shown read={read} lines={8}>
           {({ entries, more }) =>

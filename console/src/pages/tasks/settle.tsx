@@ -35,7 +35,7 @@ export function Take({ workspace, task, close }: Props) {
       await claimTask(task, by.actor, { ...by, requestId: second });
     } catch (error) {
       // what was refused is another request next time
-      if (error instanceof Failed && !error.trouble.unknown) ids.current = [newId(), newId()];
+      if (error instanceof Failed && !error.apiError.unknown) ids.current = [newId(), newId()];
       throw error;
     } finally {
       void refreshAll();

@@ -10,19 +10,20 @@ import {
   Empty,
   Page,
   Panel,
+  Picker,
   Quiet,
   Shown,
-  Spoken,
   Table,
   Tag,
   Time,
-  TroubleBox,
+  useWrite,
+  ErrorBox,
 } from "../../components";
 import { newId } from "../../words/ids";
 import { myName } from "../../words/me";
 import { many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
-import { Failed, type ApiError } from "../../words/api-error";
+import { titleOf } from "../../words/states";
 import { refreshAll, useRead } from "../../api";
 import { claimTask, type Task, Tasks } from "../../api/tasks";
 import { Complete, isOverdue, Take, titleOfTask } from "./settle";
@@ -36,38 +37,24 @@ interface Claim {
   task: Task;
   to: string;
   id: string;
-  trouble?: ApiError;
 }
 
 /** Takes a task, or gives it back, with one click; what went wrong is shown above the list. */
 function useClaim(workspace: string) {
-  const [claim, setClaim] = useState<Claim>();
-  const busy = claim !== undefined && claim.trouble === undefined;
-  const run = async (next: Claim) => {
-    if (busy) return;
-    setClaim({ ...next, trouble: undefined });
-    const { task, to, id } = next;
-    try {
-      await claimTask(task, to, { workspace, requestId: id, actor: myName() });
-      announce(to === "" ? `Unassigned: ${titleOfTask(task)}` : `Assigned to you: ${titleOfTask(task)}`);
-      setClaim(undefined);
-    } catch (error) {
-      if (!(error instanceof Failed)) throw error;
-      setClaim({ ...next, trouble: error.trouble });
-    } finally {
-      void refreshAll();
-    }
-  };
-  const trouble = claim?.trouble && (
-    <TroubleBox trouble={claim.trouble} again={claim.trouble.unknown ? () => void run(claim) : undefined}>
-      {!claim.trouble.unknown && (
-        <Button small onClick={() => setClaim(undefined)}>
+  const { run, input, error, reset } = useWrite(async ({ task, to, id }: Claim) => {
+    await claimTask(task, to, { workspace, requestId: id, actor: myName() }).finally(() => void refreshAll());
+    announce(to === "" ? `Unassigned: ${titleOfTask(task)}` : `Assigned to you: ${titleOfTask(task)}`);
+  });
+  const failure = error && input && (
+    <ErrorBox error={error} again={error.unknown ? () => run(input) : undefined}>
+      {!error.unknown && (
+        <Button small onClick={reset}>
           Close
         </Button>
       )}
-    </TroubleBox>
+    </ErrorBox>
   );
-  return { trouble, start: (task: Task, to: string) => void run({ task, to, id: newId() }) };
+  return { error: failure, start: (task: Task, to: string) => run({ task, to, id: newId() }) };
 }
 
 type TasksPlace = Extract<WorkspaceRoute, { page: "tasks" }>;
@@ -94,7 +81,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
   );
   const all = useRead(Tasks.method.list, { workspace, limit: 1_000 }, { every: 60_000 }).data?.tasks ?? [];
   const queues = [...new Set([...all.map((task) => task.queue), ...(queue === undefined ? [] : [queue])])].toSorted();
-  const { trouble, start } = useClaim(workspace);
+  const { error, start } = useClaim(workspace);
   const [taking, setTaking] = useState<Task>();
   const [settling, setSettling] = useState<Task>();
   const tasks = read.data?.tasks ?? [];
@@ -117,7 +104,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
       title: "Customer",
       render: ({ customer, execution }) => <Link to={{ page: "execution", id: execution }}>{customer?.value}</Link>,
     },
-    { key: "queue", title: "Queue", render: (task) => task.queue },
+    { key: "queue", title: "Queue", render: (task) => titleOf(task.queue) },
     {
       key: "due",
       title: "Due",
@@ -177,17 +164,12 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
       actions={
         <>
           {queues.length > 0 && (
-            <label className={style.queue}>
-              <Spoken>Queue</Spoken>
-              <select value={queue ?? ""} onChange={({ target }) => go({ ...place, queue: target.value || undefined })}>
-                <option value="">All queues</option>
-                {queues.map((name) => (
-                  <option key={name} value={name}>
-                    {name}
-                  </option>
-                ))}
-              </select>
-            </label>
+            <Picker
+              label="Queue"
+              value={queue ?? ""}
+              options={[{ value: "", label: "All queues" }, ...queues.map((name) => ({ value: name, label: titleOf(name) }))]}
+              choose={(next) => go({ ...place, queue: next || undefined })}
+            />
           )}
           {(me !== "" || mine) && (
             <Choice
@@ -203,7 +185,7 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
         </>
       }
     >
-      {trouble}
+      {error}
       <Panel flush>
         {missing > 0 && (
           <p className={style.note}>

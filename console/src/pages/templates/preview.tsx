@@ -2,7 +2,7 @@
 import { type MessageInitShape } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
 import { type Identifier, Link } from "../../address";
-import { Button, Decision, Notice, Panel, Quiet, Shown, TextField, TroubleBox } from "../../components";
+import { Button, Decision, Notice, Panel, Quiet, Shown, TextField, ErrorBox } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { sentence } from "../../words/states";
 import { Failed, fieldErrors } from "../../words/api-error";
@@ -48,9 +48,9 @@ function SendTest({
       void refreshAll();
     } catch (error) {
       // Unlike other changes, a test email has no ID that would make repeating it harmless.
-      if (error instanceof Failed && error.trouble.unknown)
+      if (error instanceof Failed && error.apiError.unknown)
         throw new Failed({
-          ...error.trouble,
+          ...error.apiError,
           advice: "The server didn't respond in time. Trying again may send a second test email.",
         });
       throw error;
@@ -177,7 +177,7 @@ export function Preview({ workspace, name: template, text, explained }: PreviewP
     { every: false, keep: 2 },
   );
   const { data } = read;
-  const { errors, rest } = fieldErrors(read.trouble, { text: "text" });
+  const { errors, rest } = fieldErrors(read.error, { text: "text" });
   const error = errors.text ?? data?.error;
   // The sample customer is in no journey, so a missing variable says nothing about real messages.
   const needsSamples =
@@ -188,7 +188,7 @@ export function Preview({ workspace, name: template, text, explained }: PreviewP
   const sendable =
     data !== undefined &&
     !error &&
-    !read.trouble &&
+    !read.error &&
     !data.unknownCustomer &&
     data.request.text === text &&
     settled === current;
@@ -248,8 +248,8 @@ export function Preview({ workspace, name: template, text, explained }: PreviewP
             {sentence(warning)}
           </Notice>
         ))}
-        {rest && <TroubleBox trouble={rest} again={read.again} />}
-        {!read.trouble && (
+        {rest && <ErrorBox error={rest} again={read.again} />}
+        {!read.error && (
           <Shown read={read} lines={8}>
             {({ email }) => email && <EmailView email={email} />}
           </Shown>

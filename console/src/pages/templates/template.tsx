@@ -12,7 +12,7 @@ import {
   Quiet,
   Shown,
   Time,
-  TroubleBox,
+  ErrorBox,
   useWho,
 } from "../../components";
 import { titleOf } from "../../words/states";
@@ -89,16 +89,16 @@ function Editor({ workspace, name, saved }: EditorProps) {
   const who = useWho({ why: false });
   const [draft, keep] = useDraft(workspace, name);
   const [busy, setBusy] = useState(false);
-  const [trouble, setTrouble] = useState<ApiError>();
+  const [error, setError] = useState<ApiError>();
   const begun = { ...partsOf(saved?.text ?? ""), revision: saved?.revision ?? 0n };
   const shown = draft ?? (saved ? begun : newTemplate());
   const kind = isLayout(shown) ? "layout" : "template";
   const Fields = isLayout(shown) ? LayoutFields : TemplateFields;
   const changed = saved ? textOf(shown) !== textOf(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
-  const { errors, rest } = fieldErrors(trouble, { body: "text" });
+  const { errors, rest } = fieldErrors(error, { body: "text" });
   const edit = (part: Partial<Parts>) => {
-    setTrouble(undefined);
+    setError(undefined);
     const next = { ...shown, ...part };
     const same = Object.entries(next).every(([key, value]) => (value ?? "") === (begun[key as keyof Parts] ?? ""));
     keep(saved && same ? undefined : next);
@@ -107,7 +107,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
     event.preventDefault();
     if (busy) return;
     setBusy(true);
-    setTrouble(undefined);
+    setError(undefined);
     const request = { workspace, name, text: textOf(shown), expectedRevision: shown.revision, actor: who.actor() };
     try {
       const answer = await change(Templates.method.put, request);
@@ -120,11 +120,11 @@ function Editor({ workspace, name, saved }: EditorProps) {
       } else if (!answer.template) {
         // The next save recreates it.
         keep({ ...shown, revision: 0n });
-        setTrouble(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
+        setError(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
       }
-    } catch (error) {
-      if (!(error instanceof Failed)) throw error;
-      setTrouble(error.trouble);
+    } catch (thrown) {
+      if (!(thrown instanceof Failed)) throw thrown;
+      setError(thrown.apiError);
     } finally {
       setBusy(false);
     }
@@ -143,7 +143,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
           )}
           <Fields workspace={workspace} parts={shown} edit={edit} error={errors.body} />
           {maySave ? who.fields : <Quiet>You can try changes in the preview, but you can’t save them.</Quiet>}
-          {rest && <TroubleBox trouble={rest} />}
+          {rest && <ErrorBox error={rest} />}
           <div className={style.buttons}>
             <Button
               needs="journeys.publish"
@@ -151,7 +151,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
               look="primary"
               disabled={busy || !changed || newer !== undefined || shown.subject?.trim() === "" || who.needs.length > 0}
             >
-              {trouble?.unknown ? "Try again" : `Save ${kind}`}
+              {error?.unknown ? "Try again" : `Save ${kind}`}
             </Button>
             {draft && changed && saved && !newer && <Button onClick={() => keep(undefined)}>Discard changes</Button>}
           </div>

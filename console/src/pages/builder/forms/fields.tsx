@@ -174,8 +174,8 @@ export function Pick({ options, fallback = "", choose, ...field }: PickProps) {
   );
 }
 
-/** A checkbox. The key is only written while it differs from its default. */
-export function Flag({ path, label, hint, fallback = false }: FieldProps & { fallback?: boolean }) {
+/** A checkbox. The key is only written while it differs from its default. `on` is its value when ticked. */
+export function Flag({ path, label, hint, fallback = false, on = true }: FieldProps & { fallback?: boolean; on?: string | true }) {
   const [value, setValue] = useValue(path);
   return (
     <div className={style.flag} data-path={path.join(".")}>
@@ -183,7 +183,7 @@ export function Flag({ path, label, hint, fallback = false }: FieldProps & { fal
         label={label}
         hint={hint}
         checked={value === undefined ? fallback : value !== false}
-        onChange={({ target }) => setValue(target.checked === fallback ? undefined : target.checked)}
+        onChange={({ target }) => setValue(target.checked === fallback ? undefined : target.checked && on)}
       />
       <Messages problems={useProblemsAt(path, true)} />
     </div>
@@ -358,9 +358,9 @@ export const Zone = ({ fields = [], ...props }: FieldProps & { placeholder: stri
 export function More({ path, keys, children }: { path: Path; keys: readonly string[]; children: ReactNode }) {
   const { value, problems } = useForm();
   const [open, setOpen] = useState(keys.some((key) => valueAt(value, [...path, key]) !== undefined));
-  const troubled = keys.some((key) => problems.some((problem) => within(problem.path, [...path, key])));
+  const hasProblems = keys.some((key) => problems.some((problem) => within(problem.path, [...path, key])));
   return (
-    <details className={style.more} open={open || troubled} onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details className={style.more} open={open || hasProblems} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>More options</summary>
       <div className={style.fields}>{children}</div>
     </details>

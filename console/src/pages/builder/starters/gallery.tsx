@@ -1,12 +1,10 @@
 // Offers the starter journeys on a blank canvas.
-import { useState } from "react";
-import { plain, textOf, valueAt } from "../../../document";
+import { apply, plain, set, textOf, valueAt } from "../../../document";
 import { duplicate } from "../../../document/duplicate";
 import { freeId, slug } from "../../../document/ids";
-import { TroubleBox } from "../../../components";
+import { ErrorBox, useWrite } from "../../../components";
 import { myName } from "../../../words/me";
 import { many } from "../../../words/numbers";
-import type { ApiError } from "../../../words/api-error";
 import { call, change, keyOf, queries, toApiError } from "../../../api";
 import { Templates } from "../../../api/templates";
 import type { Edit } from "../edits";
@@ -28,13 +26,15 @@ async function addTemplates(workspace: string, starter: Starter): Promise<number
   return missing.length;
 }
 
-/** Replaces the blank journey, but keeps a name that has already been typed. */
+/** Replaces the blank journey, but keeps its time zone and a name that has already been typed. */
 const startFrom =
   (starter: Starter, takenIds: readonly string[], notice: string): Edit =>
   (text) => {
     const typed = textOf(valueAt(plain(text), ["title"]));
     const title = typed === "" || typed === BLANK_TITLE ? starter.title : typed;
-    const insert = duplicate(starter.text, freeId(slug(title, "journey"), takenIds), title);
+    const copy = duplicate(starter.text, freeId(slug(title, "journey"), takenIds), title);
+    const zone = valueAt(plain(copy), ["zone"]) ?? valueAt(plain(text), ["zone"]);
+    const insert = zone === undefined ? copy : apply(copy, set(copy, ["zone"], zone));
     return { changes: [{ from: 0, to: text.length, insert }], notice };
   };
 
@@ -48,39 +48,27 @@ interface GalleryProps {
 }
 
 export default function Gallery({ workspace, takenIds, act, setTests }: GalleryProps) {
-  const [busy, setBusy] = useState<Starter>();
-  const [trouble, setTrouble] = useState<ApiError>();
   const savesTemplates = useCan("journeys.publish");
-  const choose = async (starter: Starter) => {
-    setBusy(starter);
-    setTrouble(undefined);
-    try {
-      const added = savesTemplates ? await addTemplates(workspace, starter) : 0;
-      const also = added === 0 ? "" : `, and added ${many(added, "email template")} for you to edit`;
-      act(
-        startFrom(starter, takenIds, `Started from ${starter.title}${also}.${savesTemplates ? "" : withoutTemplates}`),
-      );
-      setTests(starter.tests);
-    } catch (error) {
-      setTrouble(toApiError(error));
-    } finally {
-      setBusy(undefined);
-    }
-  };
+  const { run, busy, input, error } = useWrite(async (starter: Starter) => {
+    const added = savesTemplates ? await addTemplates(workspace, starter) : 0;
+    const also = added === 0 ? "" : `, and added ${many(added, "email template")} for you to edit`;
+    act(startFrom(starter, takenIds, `Started from ${starter.title}${also}.${savesTemplates ? "" : withoutTemplates}`));
+    setTests(starter.tests);
+  }, toApiError);
   return (
     <section className={style.gallery} aria-label="Starter journeys">
       <h2>Or start from a ready-made journey</h2>
       <ul>
         {starters.map((starter) => (
           <li key={starter.id}>
-            <button type="button" disabled={busy !== undefined} onClick={() => void choose(starter)}>
+            <button type="button" disabled={busy} onClick={() => run(starter)}>
               <b>{starter.title}</b>
-              <span>{busy === starter ? "Adding its email templates…" : starter.description}</span>
+              <span>{busy && input === starter ? "Adding its email templates…" : starter.description}</span>
             </button>
           </li>
         ))}
       </ul>
-      {trouble && <TroubleBox trouble={trouble} />}
+      {error && <ErrorBox error={error} />}
     </section>
   );
 }

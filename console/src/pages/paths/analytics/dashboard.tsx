@@ -2,7 +2,7 @@
 import { useEffect, useState } from "react";
 import { go, type WorkspaceRoute } from "../../../address";
 import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/dashboards";
-import { Button, Decision, Empty, IconButton, Notice, Page, Panel, Shown, TroubleBox } from "../../../components";
+import { Button, Decision, Empty, IconButton, Notice, Page, Panel, Shown, ErrorBox } from "../../../components";
 import { type ApiError, Failed } from "../../../words/api-error";
 import style from "./analytics.module.css";
 import { CardEditor } from "./editor";
@@ -26,7 +26,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   const { cards, ...defaults } = definitionOf(dashboard);
   const [open, setOpen] = useState<Open>();
   const [isEditing, setEditing] = useState(false);
-  const [trouble, setTrouble] = useState<ApiError>();
+  const [error, setError] = useState<ApiError>();
   const [warning, setWarning] = useState("");
   const when = { period: place.period ?? defaults.period ?? "all", timeZone: place.zone ?? defaults.time_zone };
   const show = (next: Partial<Place>) => go({ ...place, name: dashboard.name, ...next }, true);
@@ -37,10 +37,10 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   const saveCard = ({ card, at, from }: Extract<Open, { at: number }>, edit: Edit) =>
     save(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
   const move = (at: number, to: number) => {
-    setTrouble(undefined);
-    save(workspace, dashboard, { move: at, to }).catch((error: unknown) => {
-      if (!(error instanceof Failed)) throw error;
-      setTrouble(error.trouble);
+    setError(undefined);
+    save(workspace, dashboard, { move: at, to }).catch((thrown: unknown) => {
+      if (!(thrown instanceof Failed)) throw thrown;
+      setError(thrown.apiError);
     });
   };
   const addCard = (
@@ -111,7 +111,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           )}
         </span>
       </div>
-      {trouble && <TroubleBox trouble={trouble} />}
+      {error && <ErrorBox error={error} />}
       {warning && <Notice tone="warn">The schedule is saved, but {warning}.</Notice>}
       {hasFailed && (
         <Notice tone="warn">The latest email report has not reached every recipient. Email has the details.</Notice>

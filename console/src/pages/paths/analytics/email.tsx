@@ -8,7 +8,7 @@ import {
   type DashboardSchedule,
   refreshDashboards,
 } from "../../../api/dashboards";
-import { Button, Choice, Decision, Notice, SelectField, TextArea, TextField, TroubleBox } from "../../../components";
+import { Button, Choice, Decision, Notice, SelectField, TextArea, TextField, ErrorBox } from "../../../components";
 import { bind, useSubmit } from "../../../components/submit";
 import { Failed, refusal } from "../../../words/api-error";
 import { myName } from "../../../words/me";
@@ -31,7 +31,7 @@ const monthDays = Array.from({ length: 31 }, (_, at) => (at < 28 ? `${at + 1}` :
 const failure = ({ to, error }: DashboardDelivery) => `${to}: ${error}`;
 
 function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => Promise<void> }) {
-  const { busy, trouble, submit } = useSubmit(stop);
+  const { busy, error, submit } = useSubmit(stop);
   const failed = schedule.deliveries.filter(({ error }) => error !== "");
   return (
     <>
@@ -45,7 +45,7 @@ function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => 
           Stop scheduled emails
         </Button>
       </Notice>
-      {trouble && <TroubleBox trouble={trouble} />}
+      {error && <ErrorBox error={error} />}
     </>
   );
 }

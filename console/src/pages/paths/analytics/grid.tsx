@@ -1,7 +1,7 @@
 // Lays out cards, which are computed together.
 import { type ReactNode, useState } from "react";
 import { type Card, useCards } from "../../../api/dashboards";
-import { Button, Panel, Shown, TroubleBox } from "../../../components";
+import { Button, Panel, Shown, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
 import { CardView, isDrawn, Omissions } from "./card-view";
 import type { Computed } from "./cells";
@@ -43,7 +43,7 @@ export function CardGrid({ title, tools, ...run }: GridProps) {
         const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
         return (
           <>
-            {read.trouble && <TroubleBox trouble={read.trouble} again={read.again} />}
+            {read.error && <ErrorBox error={read.error} again={read.again} />}
             <Omissions result={result} />
             <div className={style.grid}>
               {[...cards.entries()].map(([at, card]) => {

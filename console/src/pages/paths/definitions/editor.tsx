@@ -13,7 +13,7 @@ import {
   Page,
   Panel,
   Shown,
-  TroubleBox,
+  ErrorBox,
   useWho,
 } from "../../../components";
 import { Editor } from "../../../components/editor";
@@ -89,7 +89,7 @@ function Conflict({ actor, draft }: { actor: string | undefined; draft: Draft })
 
 function Workbench({ start }: { start: Start }) {
   const { workspace, name, maySave } = start;
-  const [{ text, base, saved, conflict, trouble, generation }, draft] = useDraft(start);
+  const [{ text, base, saved, conflict, error, generation }, draft] = useDraft(start);
   const live = usePathDefinitions(workspace).data?.definitions.find((one) => one.name === name);
   const definition = useMemo(() => model.read(text), [text]);
   const [view, setView] = useState<"form" | "yaml">(definition ? "form" : "yaml");
@@ -98,7 +98,7 @@ function Workbench({ start }: { start: Start }) {
   const isChanged = text !== base;
   const title = definition?.title || name;
   let status = isChanged ? "Draft saved" : "No changes";
-  if (text !== saved) status = maySave && !conflict && !trouble ? "Saving…" : "Not saved";
+  if (text !== saved) status = maySave && !conflict && !error ? "Saving…" : "Not saved";
   return (
     <Page
       title={title}
@@ -128,7 +128,7 @@ function Workbench({ start }: { start: Start }) {
     >
       {!maySave && <Notice tone="warn">You can try changes in the preview, but you can’t save them.</Notice>}
       {conflict && <Conflict actor={conflict.theirs?.actor} draft={draft} />}
-      {trouble && <TroubleBox trouble={trouble} again={() => void draft.save(true)} />}
+      {error && <ErrorBox error={error} again={() => void draft.save(true)} />}
       <div>
         <Choice label="Editor" value={view} options={views} choose={setView} />
       </div>

@@ -49,8 +49,8 @@ interface RowDialogProps {
 }
 
 function Records({ workspace, name }: { workspace: string; name: string }) {
-  const { data, trouble } = usePathReports({ workspace, of: name }, ["totals"], {}, { every: false });
-  if (!data) return <Quiet>{trouble ? "Unavailable" : "Counting…"}</Quiet>;
+  const { data, error } = usePathReports({ workspace, of: name }, ["totals"], {}, { every: false });
+  if (!data) return <Quiet>{error ? "Unavailable" : "Counting…"}</Quiet>;
   const { totals } = data.reports;
   return (
     <>

@@ -82,7 +82,7 @@ export function Preview({ workspace, text, definition }: Props) {
   const isBlank = text.trim() === "" || (definition?.stages.length === 0 && definition.touchpoints.length === 0);
   const options = { keep: 2, when: !isBlank && settled === text };
   const read = usePathReports({ workspace, text: settled }, reports, { variants_top: 5 }, options);
-  const problem = read.trouble?.fields[0]?.description;
+  const problem = read.error?.fields[0]?.description;
   const stages = definition?.stages.map(({ name }) => name) ?? [];
   return (
     <Panel title="Preview" beside={<Quiet>From recorded signals</Quiet>}>

@@ -23,7 +23,7 @@ interface State {
   saved: string;
   /** Someone else saved or deleted the draft first. */
   conflict?: { theirs: DefinitionDraft | undefined };
-  trouble?: ApiError;
+  error?: ApiError;
   /** Counts the times that the text was replaced rather than edited. */
   generation: number;
 }
@@ -75,13 +75,13 @@ export class Draft {
       // After a save whose outcome was unknown, the other draft may be our own.
       if (isSaved || draft?.text === sent) {
         this.revision = draft?.revision ?? 0n;
-        this.update({ saved: text, trouble: undefined });
+        this.update({ saved: text, error: undefined });
       } else {
-        this.update({ conflict: { theirs: draft }, trouble: undefined });
+        this.update({ conflict: { theirs: draft }, error: undefined });
       }
-    } catch (error) {
-      if (!(error instanceof Failed)) throw error;
-      this.update({ trouble: error.trouble });
+    } catch (thrown) {
+      if (!(thrown instanceof Failed)) throw thrown;
+      this.update({ error: thrown.apiError });
     }
   }
 
