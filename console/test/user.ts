@@ -6,6 +6,7 @@ import type axe from "axe-core";
 import type { Browser, Disposable, Locator, Page } from "playwright-core";
 import type { TestContext } from "vitest";
 import { returnTab, takeTab } from "./browser";
+import { findSmallText } from "./small-text";
 
 const axeSource = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -89,13 +90,27 @@ export class User {
     await this.page.keyboard.type(text);
   }
 
+  /** Chooses an option of a picker, or an item of a menu. It counts as one click, as with a native select. */
+  async pick(control: string | RegExp | Locator, name: string | RegExp) {
+    const { page } = this;
+    const named = (label: string | RegExp) => ({ name: label, exact: true });
+    const trigger =
+      typeof control === "string" || control instanceof RegExp
+        ? page.getByRole("combobox", named(control)).or(page.getByRole("button", named(control)))
+        : control;
+    await trigger.click();
+    const popup = page.getByRole("listbox").or(page.getByRole("menu"));
+    const item = (role: "option" | "menuitem" | "menuitemcheckbox") => popup.getByRole(role, named(name));
+    await this.click(item("option").or(item("menuitem")).or(item("menuitemcheckbox")));
+  }
+
   link = (name: string | RegExp) => this.page.getByRole("link", { name });
   button = (name: string | RegExp) => this.page.getByRole("button", { name });
   sees = (text: string | RegExp) => this.page.getByText(text).filter({ visible: true }).first().waitFor();
 
-  /** Returns the accessibility violations that axe finds on the page, in both themes. */
+  /** Returns the text that is too small to read, and the violations that axe finds in both themes. */
   async barriers(): Promise<string[]> {
-    const found: string[] = [];
+    const found = await this.page.evaluate(findSmallText, 12);
     if (!(await this.page.evaluate(() => "axe" in globalThis))) {
       // not page.evaluate, whose `eval` compiles it again for each page
       const session = await this.page.context().newCDPSession(this.page);

@@ -56,7 +56,7 @@ type LinkProps = Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "href"> & { to: R
 export function Link({ to, onClick, children, ...others }: LinkProps) {
   const { workspace } = useRoute();
   const allowed = useCan(needsOf(to));
-  if (!allowed) return others.className ? null : <span>{children}</span>;
+  if (!allowed) return others.className && others.className !== "plain-link" ? null : <span>{children}</span>;
   const follow = (event: MouseEvent<HTMLAnchorElement>) => {
     onClick?.(event);
     const plain = event.button === 0 && !event.metaKey && !event.ctrlKey && !event.shiftKey && !event.altKey;

@@ -12,6 +12,8 @@ export function buttonClass({ look = "plain", small }: Look = {}) {
   return [style.button, look !== "plain" && style[look], small && style.small].filter(Boolean).join(" ");
 }
 
+export const iconButtonClass = (look: Look) => `${buttonClass(look)} ${style.icon}`;
+
 type ButtonProps = ButtonHTMLAttributes<HTMLButtonElement> &
   Look & {
     ref?: Ref<HTMLButtonElement>;
@@ -26,7 +28,7 @@ export function Button({ look, small, type = "button", className, needs, ...othe
   return <button {...others} type={type} className={className ? `${own} ${className}` : own} />;
 }
 
-/** A button with a drawing only; its words are for those who do not see it, and appear under the pointer. */
+/** A button with only an icon. The label is its accessible name and its tooltip. */
 export function IconButton({
   icon,
   label,

@@ -1,11 +1,11 @@
 // A native dialog: it keeps the focus inside, Escape closes it, and the focus goes back to where it was.
-import { type FormEvent, type ReactNode, useEffect, useId, useRef, useState } from "react";
+import { type ReactNode, useEffect, useId, useRef } from "react";
 import { list } from "../words/numbers";
-import { Failed, type ApiError } from "../words/api-error";
 import { announce } from "./announce";
 import { Button, IconButton } from "./button";
 import style from "./dialog.module.css";
 import { ErrorBox } from "./panel";
+import { useWrite } from "./write";
 
 export function Dialog({
   title,
@@ -55,19 +55,19 @@ interface DecisionProps {
   verb: string;
   danger?: boolean;
   wide?: boolean;
-  /** It can be done. */
+  /** False disables the submit button. */
   ready?: boolean;
-  /** What is missing before it can be done, in words. */
+  /** The required inputs that are still missing. */
   needs?: readonly string[];
   close: () => void;
-  /** Does it; asked again with the same arguments when nobody knows whether it was done. Rejects with `Failed`. */
+  /** Makes the change. Must be safe to repeat after an unknown outcome. Rejects with `Failed`. */
   act: () => Promise<unknown>;
   /** Announced once it is done. */
   done: string;
   children: ReactNode;
 }
 
-/** Something that is to be done: what it does, what it needs, and what became of it. */
+/** A dialog that confirms a change, makes it, and shows the error if it fails. */
 export function Decision({
   title,
   verb,
@@ -80,27 +80,14 @@ export function Decision({
   done,
   children,
 }: DecisionProps) {
-  const [busy, setBusy] = useState(false);
-  const [error, setError] = useState<ApiError>();
-  const submit = async (event?: FormEvent) => {
-    event?.preventDefault();
-    if (busy) return;
-    setBusy(true);
-    setError(undefined);
-    try {
-      await act();
-      announce(done);
-      close();
-    } catch (thrown) {
-      if (!(thrown instanceof Failed)) throw thrown;
-      setError(thrown.apiError);
-    } finally {
-      setBusy(false);
-    }
-  };
+  const { submit, busy, error } = useWrite(async () => {
+    await act();
+    announce(done);
+    close();
+  });
   return (
     <Dialog title={title} close={close} wide={wide}>
-      <form onSubmit={(event) => void submit(event)}>
+      <form onSubmit={submit}>
         <div className={style.body}>
           {children}
           {error && <ErrorBox error={error} />}

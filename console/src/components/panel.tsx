@@ -2,7 +2,7 @@
 import { type ReactNode, useId } from "react";
 import type { ApiError } from "../words/api-error";
 import { Button } from "./button";
-import { Icon } from "./icon";
+import { Icon, type IconName } from "./icon";
 import style from "./panel.module.css";
 import { Command, Waiting } from "./text";
 
@@ -63,17 +63,20 @@ export function ErrorBox({ error, again, children }: { error: ApiError; again?: 
 /** One sentence on what would be here, one button, one command. */
 export function Empty({
   title,
+  icon,
   children,
   action,
   command,
 }: {
   title: string;
+  icon?: IconName;
   children?: ReactNode;
   action?: ReactNode;
   command?: string;
 }) {
   return (
     <div className={style.empty}>
+      {icon && <Icon name={icon} size={20} />}
       <p className={style.what}>{title}</p>
       {children && <p>{children}</p>}
       {action}
@@ -88,7 +91,7 @@ interface Answer<T> {
   again: () => void;
 }
 
-/** Shows an answer; grey lines before there is one; what went wrong, if there never was. */
+/** Renders the data of a read, a placeholder while it loads, or the error if it never succeeded. */
 export function Shown<T>({
   read,
   lines,

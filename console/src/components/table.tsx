@@ -82,7 +82,7 @@ function LongBody<T>({ columns, rows, keyOf, chosen, end }: TableProps<T>) {
   }, []);
   const virtual = useWindowVirtualizer({
     count: rows.length,
-    estimateSize: () => 36,
+    estimateSize: () => 40,
     overscan: 20,
     scrollMargin: top,
     getItemKey: (index) => {

@@ -1,108 +1,20 @@
 import { Component, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
-import { Link, needsOf, type Route, useCan, usePermissions, useRoute, write } from "../address";
-import { Announcer, Button, Icon, type IconName, IconButton, Spoken, ErrorBox, Waiting } from "../components";
+import { needsOf, useCan, useRoute, write } from "../address";
+import { Announcer, Button, ErrorBox, IconButton, Waiting } from "../components";
 import { clockSeconds, clockTime, micros } from "../words/times";
 import { refusal } from "../words/api-error";
-import { useConnection, useRead } from "../api";
+import { useConnection } from "../api";
 import { useIsSample } from "../api/sample";
-import { Templates } from "../api/templates";
 import { AccountMenu } from "./account-menu";
 import style from "./frame.module.css";
+import { Navigation } from "./navigation";
 import { fetchAhead, pages } from "./pages";
 import { NoAccess } from "./permissions";
 import { Search } from "./search";
-import { useProblems } from "./problems";
-import { SavedViews, SaveView } from "./views";
+import { SaveView } from "./views";
 import { WorkspaceStatus } from "./workspace-status";
-import { WorkspaceSwitcher } from "./workspace-switcher";
 
-interface Entry {
-  to: Route;
-  words: string;
-  icon: IconName;
-  /** Pages that belong to it. */
-  pages: Route["page"][];
-  /** Of a page that has several: which view it is. */
-  has?: (place: Route) => boolean;
-}
-
-const isAnalytics = (place: Route) => place.page === "paths" && place.view === "figures";
-
-const entries: Entry[] = [
-  { to: { page: "home" }, words: "Home", icon: "home", pages: ["home"] },
-  { to: { page: "alerts" }, words: "Alerts", icon: "bell", pages: ["alerts"] },
-  {
-    to: { page: "paths" },
-    words: "Path Finder",
-    icon: "paths",
-    pages: ["paths", "definitions", "definition", "log-import"],
-    has: (place) => !isAnalytics(place),
-  },
-  {
-    to: { page: "analytics" },
-    words: "Analytics",
-    icon: "figures",
-    pages: ["paths", "analytics", "dashboard"],
-    has: (place) => place.page !== "paths" || isAnalytics(place),
-  },
-  {
-    to: { page: "journeys" },
-    words: "Journeys",
-    icon: "journeys",
-    pages: ["journeys", "journey", "builder"],
-  },
-  {
-    to: { page: "executions", filter: {}, order: "started", newest: true },
-    words: "Records",
-    icon: "executions",
-    pages: ["executions", "execution", "batches", "records", "export"],
-  },
-  { to: { page: "customers" }, words: "Customers", icon: "customers", pages: ["customers", "customer", "enrol"] },
-  { to: { page: "tasks" }, words: "Tasks", icon: "tasks", pages: ["tasks"] },
-  { to: { page: "templates" }, words: "Templates", icon: "email", pages: ["templates", "template"] },
-  { to: { page: "inbox" }, words: "Inbox", icon: "inbox", pages: ["inbox"] },
-  { to: { page: "suppressions" }, words: "Suppression list", icon: "blocked", pages: ["suppressions"] },
-  { to: { page: "catalogue" }, words: "Signals", icon: "signals", pages: ["catalogue", "feed", "signals"] },
-  { to: { page: "integrations" }, words: "Integrations", icon: "plug", pages: ["integrations", "hooks"] },
-  { to: { page: "cluster" }, words: "Cluster", icon: "cluster", pages: ["cluster"] },
-  { to: { page: "settings", part: "me" }, words: "Settings", icon: "settings", pages: ["settings"] },
-];
-
-function Navigation({ open, close }: { open: boolean; close: () => void }) {
-  const place = useRoute();
-  const problems = useProblems(place.workspace);
-  const can = usePermissions();
-  const inbox = useRead(Templates.method.listInbox, { workspace: place.workspace, limit: 1 }, { every: false }).data;
-  return (
-    <nav id="navigation" aria-label="Pages" className={`${style.nav} ${open ? style.open : ""}`}>
-      <Link to={{ page: "home" }} className={style.brand} onClick={close}>
-        <img src="/icon.svg" alt="" />
-        Sojourn
-      </Link>
-      <WorkspaceSwitcher close={close} />
-      <ul>
-        {entries
-          .filter(({ to }) => pages[to.page] && can(needsOf(to)) && (to.page !== "inbox" || inbox?.enabled))
-          .map(({ to, words, icon, pages: own, has = () => true }) => (
-            <li key={words}>
-              <Link to={to} aria-current={own.includes(place.page) && has(place) ? "page" : undefined} onClick={close}>
-                <Icon name={icon} />
-                {words}
-                {problems[to.page] && (
-                  <span className={style.dot} title={problems[to.page]}>
-                    <Spoken>, {problems[to.page]}</Spoken>
-                  </span>
-                )}
-              </Link>
-            </li>
-          ))}
-      </ul>
-      <SavedViews close={close} />
-    </nav>
-  );
-}
-
-/** A page that failed because of a defect of ours. The others go on working. */
+/** Contains a crash to the page that caused it. */
 class Guard extends Component<{ children: ReactNode }, { error?: unknown }> {
   override state: { error?: unknown } = {};
 
@@ -160,7 +72,7 @@ export function Frame() {
   const before = useRef(path);
   useEffect(fetchAhead, []);
   useEffect(() => {
-    // Another page: a user who uses the keyboard, or hears the page, begins at its top.
+    // Keyboard and screen reader users start each new page at its top.
     if (before.current !== path) {
       main.current?.focus({ preventScroll: true });
       window.scrollTo(0, 0);
@@ -187,6 +99,7 @@ export function Frame() {
         Skip to content
       </a>
       <Navigation open={open} close={() => setOpen(false)} />
+      {open && <div className={style.backdrop} role="presentation" onClick={() => setOpen(false)} />}
       <header className={style.top}>
         <div className={style.menu}>
           <IconButton

@@ -20,7 +20,7 @@ export function SavedViews({ close }: { close: () => void }) {
   if (views.length === 0) return null;
   return (
     <>
-      <h2 className={style.saved}>Saved views</h2>
+      <h2 className={style.group}>Saved views</h2>
       <ul>
         {views.slice(0, most).map((view) => (
           <li key={view.name}>

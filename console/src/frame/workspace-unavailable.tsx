@@ -1,15 +1,14 @@
 import { change, refreshAll } from "../api";
 import { useSession } from "../api/session";
 import { titleOf, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces";
-import { Button, Empty, Page, Panel, ErrorBox } from "../components";
-import { useSubmit } from "../components/submit";
+import { Button, Empty, ErrorBox, Page, Panel, useWrite } from "../components";
 import { myName } from "../words/me";
 import { moment, now } from "../words/times";
 
 function Deleted({ workspace }: { workspace: Workspace }) {
   const { name, state, eraseAt = 0n } = workspace;
   const mayRestore = useSession().can("workspace.delete", name);
-  const { submit, busy, error } = useSubmit(async () => {
+  const { submit, busy, error } = useWrite(async () => {
     await change(Workspaces.method.restore, { workspace: name, actor: myName() });
     await refreshAll();
   });

@@ -5,15 +5,16 @@ import {
   Button,
   type Column,
   Empty,
+  ErrorBox,
   Panel,
   Quiet,
   SelectField,
   Table,
   Tag,
   TextField,
-  ErrorBox,
+  useWrite,
 } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import { bind } from "../../components/submit";
 import { change, Journeys, useRead } from "../../api";
 import {
   type AlertNotification,
@@ -120,7 +121,7 @@ export function Recipients(props: SettingsProps) {
   const [isAdding, setAdding] = useState(false);
   const [removing, setRemoving] = useState<AlertRecipient>();
   const [results, setResults] = useState<AlertNotification[]>([]);
-  const test = useSubmit(async () => {
+  const test = useWrite(async () => {
     setResults([]);
     setResults((await change(Alerts.method.sendTest, { workspace: props.workspace }, 30_000)).notifications);
   });

@@ -2,8 +2,8 @@
 import { useState } from "react";
 import { change, useRead } from "../../api";
 import { browserSession, type GetInvitationResponse, People, profileTitle, workspaceTitle } from "../../api/people";
-import { Button, buttonClass, TextField, Waiting } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import { Button, buttonClass, TextField, useWrite, Waiting } from "../../components";
+import { bind } from "../../components/submit";
 import { fieldErrors } from "../../words/api-error";
 import { list } from "../../words/numbers";
 import { Card, Refusal } from "./card";
@@ -17,7 +17,7 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
   const [repeated, setRepeated] = useState("");
   const workspace = invitation.grants.find((grant) => grant.workspace !== "*")?.workspace;
   const home = workspace === undefined ? "/" : `/w/${encodeURIComponent(workspace)}/`;
-  const { submit, busy, done, error } = useSubmit(async () => {
+  const { submit, busy, done, error } = useWrite(async () => {
     await change(People.method.acceptInvitation, { code, email, name, password, ...browserSession() }, 20_000);
     location.replace(home);
   });
@@ -66,7 +66,7 @@ function Form({ code, invitation }: { code: string; invitation: GetInvitationRes
 
 function AskForCode({ enter }: { enter: (code: string) => void }) {
   const [typed, setTyped] = useState("");
-  const { submit } = useSubmit(async () => enter(typed.trim().split("#").at(-1) ?? ""));
+  const { submit } = useWrite(async () => enter(typed.trim().split("#").at(-1) ?? ""));
   return (
     <Card title="Accept your invitation">
       <form onSubmit={submit}>

@@ -2,8 +2,8 @@ import { useState } from "react";
 import { change } from "../../api";
 import { browserSession, People } from "../../api/people";
 import { refreshSession } from "../../api/session";
-import { Button, Notice, Quiet, TextField } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import { Button, Notice, Quiet, TextField, useWrite } from "../../components";
+import { bind } from "../../components/submit";
 import { Card, Refusal } from "./card";
 import { ProviderButtons } from "./provider";
 
@@ -11,7 +11,7 @@ export function Login({ expired }: { expired: boolean }) {
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const atLogin = /^\/login\/?$/.test(location.pathname);
-  const { submit, busy, error } = useSubmit(async () => {
+  const { submit, busy, error } = useWrite(async () => {
     await change(People.method.login, { email, password, ...browserSession() });
     if (atLogin) location.replace("/");
     else await refreshSession();

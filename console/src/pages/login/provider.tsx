@@ -1,8 +1,7 @@
 // Login through an OpenID Connect provider: the buttons that leave for it, and the page that it redirects back to.
 import { change, useAnswer, useRead } from "../../api";
 import { browserSession, type LoginOption, People } from "../../api/people";
-import { Button, buttonClass, Waiting } from "../../components";
-import { useSubmit } from "../../components/submit";
+import { Button, buttonClass, useWrite, Waiting } from "../../components";
 import { type ApiError, Failed, refusal } from "../../words/api-error";
 import { Card, Refusal } from "./card";
 import style from "./login.module.css";
@@ -19,7 +18,7 @@ const key = "pending-login";
 type Destination = Omit<Pending, "secret">;
 
 function ProviderButton({ provider, ...destination }: Destination & { provider: LoginOption }) {
-  const { submit, busy, error } = useSubmit(async () => {
+  const { submit, busy, error } = useWrite(async () => {
     const { url, secret } = await change(People.method.beginLogin, { provider: provider.name }, 20_000);
     sessionStorage.setItem(key, JSON.stringify({ secret, ...destination } satisfies Pending));
     location.assign(url);

@@ -2,15 +2,12 @@
 import { useState } from "react";
 import { change } from "../../api";
 import { People } from "../../api/people";
-import { Button, Command, Notice } from "../../components";
-import { useSubmit } from "../../components/submit";
+import { Button, Command, Notice, useWrite } from "../../components";
 import { Card, Refusal } from "./card";
 
 export function TerminalLogin({ email }: { email: string }) {
   const [code, setCode] = useState<string>();
-  const { submit, busy, error } = useSubmit(async () =>
-    setCode((await change(People.method.createLoginCode, {})).code),
-  );
+  const { submit, busy, error } = useWrite(async () => setCode((await change(People.method.createLoginCode, {})).code));
   return (
     <Card title="Log in on the command line">
       <p>

@@ -4,8 +4,20 @@ import { defaultWorkspace } from "../../address";
 import { change, refreshAll } from "../../api";
 import { useSession } from "../../api/session";
 import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces";
-import { Button, Check, Decision, Notice, Panel, Quiet, Shown, TextArea, TextField, ErrorBox } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import {
+  Button,
+  Check,
+  Decision,
+  ErrorBox,
+  Notice,
+  Panel,
+  Quiet,
+  Shown,
+  TextArea,
+  TextField,
+  useWrite,
+} from "../../components";
+import { bind } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { fieldErrors } from "../../words/api-error";
 import { myName } from "../../words/me";
@@ -35,7 +47,7 @@ function Details({ workspace }: { workspace: Workspace }) {
     ...bind(values[key], (value) => setEdits({ ...edits, [key]: value })),
     disabled: !mayWrite,
   });
-  const { submit, busy, done, error } = useSubmit(async () => {
+  const { submit, busy, done, error } = useWrite(async () => {
     const { title, timeZone, locale, auditReads, origins, ...company } = edits;
     const { name, address, email, phone, website } = values;
     const settings = {

@@ -3,8 +3,8 @@ import { useState } from "react";
 import { change } from "../../api";
 import { People } from "../../api/people";
 import { refreshSession, useSession } from "../../api/session";
-import { Button, Choice, Notice, Panel, Quiet, SelectField, TextField, ErrorBox } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import { Button, Choice, ErrorBox, Notice, Panel, Quiet, SelectField, TextField, useWrite } from "../../components";
+import { bind } from "../../components/submit";
 import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../look/theme";
 import { fieldErrors } from "../../words/api-error";
 import { browserFormats, saveBrowserFormats } from "../../words/formats";
@@ -39,7 +39,7 @@ function Details() {
   });
   const [saved, setSaved] = useState<typeof values>();
   const field = (key: keyof typeof values) => bind(values[key], (value) => setValues({ ...values, [key]: value }));
-  const { submit, busy, error } = useSubmit(async () => {
+  const { submit, busy, error } = useWrite(async () => {
     if (person) await change(People.method.updateSelf, { settings: values });
     else {
       setMyName(values.name);

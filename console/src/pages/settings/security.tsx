@@ -7,6 +7,7 @@ import {
   Button,
   type Column,
   Decision,
+  ErrorBox,
   Notice,
   Panel,
   Shown,
@@ -14,9 +15,9 @@ import {
   Tag,
   TextField,
   Time,
-  ErrorBox,
+  useWrite,
 } from "../../components";
-import { bind, useSubmit } from "../../components/submit";
+import { bind } from "../../components/submit";
 import { fieldErrors } from "../../words/api-error";
 import style from "./settings.module.css";
 
@@ -31,7 +32,7 @@ function Password({ email }: { email: string }) {
     autoComplete: key === "currentPassword" ? "current-password" : "new-password",
     ...bind(values[key], (value) => setValues({ ...values, [key]: value })),
   });
-  const { submit, busy, done, error } = useSubmit(async () => {
+  const { submit, busy, done, error } = useWrite(async () => {
     await change(People.method.changePassword, { currentPassword, newPassword }, 20_000);
     setValues(blank);
     await refreshAll();

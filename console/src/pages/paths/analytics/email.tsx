@@ -8,8 +8,18 @@ import {
   type DashboardSchedule,
   refreshDashboards,
 } from "../../../api/dashboards";
-import { Button, Choice, Decision, Notice, SelectField, TextArea, TextField, ErrorBox } from "../../../components";
-import { bind, useSubmit } from "../../../components/submit";
+import {
+  Button,
+  Choice,
+  Decision,
+  ErrorBox,
+  Notice,
+  SelectField,
+  TextArea,
+  TextField,
+  useWrite,
+} from "../../../components";
+import { bind } from "../../../components/submit";
 import { Failed, refusal } from "../../../words/api-error";
 import { myName } from "../../../words/me";
 import { moment } from "../../../words/times";
@@ -31,7 +41,7 @@ const monthDays = Array.from({ length: 31 }, (_, at) => (at < 28 ? `${at + 1}` :
 const failure = ({ to, error }: DashboardDelivery) => `${to}: ${error}`;
 
 function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => Promise<void> }) {
-  const { busy, error, submit } = useSubmit(stop);
+  const { busy, error, submit } = useWrite(stop);
   const failed = schedule.deliveries.filter(({ error }) => error !== "");
   return (
     <>

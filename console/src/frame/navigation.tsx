@@ -1,0 +1,122 @@
+import { useId } from "react";
+import { Link, needsOf, type Route, usePermissions, useRoute } from "../address";
+import { useRead } from "../api";
+import { Templates } from "../api/templates";
+import { Icon, type IconName, Spoken } from "../components";
+import style from "./frame.module.css";
+import { useProblems } from "./problems";
+import { SavedViews } from "./views";
+import { WorkspaceSwitcher } from "./workspace-switcher";
+
+interface Entry {
+  to: Route;
+  label: string;
+  icon: IconName;
+  /** Other pages on which this entry is highlighted. */
+  also?: Route["page"][];
+}
+
+const home: Entry[] = [{ to: { page: "home" }, label: "Home", icon: "home" }];
+
+const groups: Record<string, Entry[]> = {
+  Engage: [
+    { to: { page: "journeys" }, label: "Journeys", icon: "journeys", also: ["journey", "builder"] },
+    { to: { page: "templates" }, label: "Templates", icon: "email", also: ["template"] },
+    { to: { page: "tasks" }, label: "Tasks", icon: "tasks" },
+    { to: { page: "inbox" }, label: "Inbox", icon: "inbox" },
+  ],
+  People: [
+    { to: { page: "customers" }, label: "Customers", icon: "customers", also: ["customer", "enrol"] },
+    {
+      to: { page: "executions", filter: {}, order: "started", newest: true },
+      label: "Records",
+      icon: "executions",
+      also: ["execution", "batches", "records", "export"],
+    },
+    { to: { page: "suppressions" }, label: "Suppression list", icon: "blocked" },
+  ],
+  Insight: [
+    { to: { page: "analytics" }, label: "Analytics", icon: "figures", also: ["dashboard"] },
+    { to: { page: "paths" }, label: "Path Finder", icon: "paths", also: ["definitions", "definition", "log-import"] },
+    { to: { page: "alerts" }, label: "Alerts", icon: "bell" },
+  ],
+  Data: [
+    { to: { page: "catalogue" }, label: "Signals", icon: "signals", also: ["feed", "signals"] },
+    { to: { page: "integrations" }, label: "Integrations", icon: "plug", also: ["hooks"] },
+  ],
+};
+
+const administration: Entry[] = [
+  { to: { page: "cluster" }, label: "Cluster", icon: "cluster" },
+  { to: { page: "settings", part: "me" }, label: "Settings", icon: "settings" },
+];
+
+interface GroupProps {
+  title?: string;
+  entries: Entry[];
+  problems: ReturnType<typeof useProblems>;
+  close: () => void;
+}
+
+function Group({ title, entries, problems, close }: GroupProps) {
+  const route = useRoute();
+  const id = useId();
+  // Path Finder's reports are part of Analytics.
+  const current = route.page === "paths" && route.view === "figures" ? "analytics" : route.page;
+  if (entries.length === 0) return null;
+  return (
+    <>
+      {title && (
+        <p id={id} className={style.group}>
+          {title}
+        </p>
+      )}
+      <ul aria-labelledby={title && id}>
+        {entries.map(({ to, label, icon, also = [] }) => (
+          <li key={label}>
+            <Link to={to} aria-current={[to.page, ...also].includes(current) ? "page" : undefined} onClick={close}>
+              <Icon name={icon} />
+              {label}
+              {problems[to.page] && (
+                <span className={style.dot} title={problems[to.page]}>
+                  <Spoken>, {problems[to.page]}</Spoken>
+                </span>
+              )}
+            </Link>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+export function Navigation({ open, close }: { open: boolean; close: () => void }) {
+  const { workspace } = useRoute();
+  const problems = useProblems(workspace);
+  const can = usePermissions();
+  const inbox = useRead(Templates.method.listInbox, { workspace, limit: 1 }, { every: false }).data;
+  const group = (entries: Entry[], title?: string) => (
+    <Group
+      key={title}
+      title={title}
+      entries={entries.filter(({ to }) => can(needsOf(to)) && (to.page !== "inbox" || inbox?.enabled))}
+      problems={problems}
+      close={close}
+    />
+  );
+  return (
+    <nav id="navigation" aria-label="Pages" className={`${style.nav} ${open ? style.open : ""}`}>
+      <Link to={{ page: "home" }} className={style.brand} onClick={close}>
+        <img src="/icon.svg" alt="" />
+        Sojourn
+      </Link>
+      <WorkspaceSwitcher close={close} />
+      <div className={style.groups}>
+        {group(home)}
+        {Object.entries(groups).map(([title, entries]) => group(entries, title))}
+        <SavedViews close={close} />
+      </div>
+      <div className={style.administration}>{group(administration)}</div>
+    </nav>
+  );
+}
