@@ -202,12 +202,12 @@ test("a number on every type of card opens exactly the records that it counted",
   );
   const inJanuary = ({ at }: Path["events"][number]) => periodOf("month", at) === "2024-01";
   const january = paths.filter(({ events }) => events.some((event) => event.name === "paid" && inJanuary(event)));
-  await opens(user, link("Monthly", `2024-01: ${january.length}`), january, "a bar over time");
+  await opens(user, link("Monthly", `Jan 2024: ${january.length}`), january, "a bar over time");
 
   // Every day of the year is a point, including those without events.
   await expect.poll(() => card(user, "Daily").locator("circle").count()).toBe(366);
   const busy = paths.filter(({ events }) => events.some(({ at }) => periodOf("day", at) === "2024-01-03"));
-  await link("Daily", /2024-01-03/).dispatchEvent("click");
+  await link("Daily", /\b3 Jan\b/).dispatchEvent("click");
   await user.sees(new RegExp(`^${busy.length} customers$`));
   await user.page.goBack();
 

@@ -81,5 +81,5 @@ test("every page shows the same conversion rate, with its base, and titles inste
   }
   await user.sees(/^6 entries, 5 customers/);
   await user.page.getByRole("cell", { name: "Cart open" }).waitFor();
-  expect(await user.page.getByLabel("Data source").locator(":checked").textContent()).toBe("Stages of Abandoned cart");
+  await expect.poll(() => user.page.getByLabel("Data source").textContent()).toBe("Stages of Abandoned cart");
 });

@@ -1,9 +1,10 @@
-// What holds for every page: no barriers, no errors, nothing cut off on narrow screens, and what the first load weighs.
+// What holds for every page: no accessibility violations, no text under 12 px, no errors, nothing cut off on narrow screens, and what the first load weighs.
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { built } from "./built";
 import { startSojourn } from "./server";
+import { findSmallText } from "./small-text";
 import { everybodyLeaves, User } from "./user";
 import { send, publish, workspace } from "./world";
 
@@ -16,6 +17,7 @@ const pages = {
   Home: `${here}/`,
   Alerts: `${here}/alerts/settings`,
   "Path Finder": `${here}/paths#at=web.signup`,
+  Analytics: `${here}/paths#view=figures&rows=day&columns=none&as=drawing`,
   Journeys: `${here}/journeys`,
   "Quick loan": `${here}/journeys/loan#at=applied`,
   "From sign-up to first order": `${here}/journeys/welcome/edit#at=confirmed&try=1`,
@@ -39,12 +41,17 @@ const pages = {
   "Page not found": `${here}/nothing`,
 };
 
+const withCanvas = ["Path Finder", "Quick loan", "From sign-up to first order"];
+
 describe("every page", () => {
   test.each(Object.entries(pages))("%s", async (title, address) => {
     const user = await User.with(browser, inject("console"));
     await user.open(address);
     await user.page.getByRole("heading", { level: 1, name: title }).waitFor();
     await user.page.getByRole("status", { name: "Loading" }).first().waitFor({ state: "detached" });
+    await user.page.locator("[data-loading]").first().waitFor({ state: "detached" });
+    // A canvas appears once it has been laid out.
+    if (withCanvas.includes(title)) await user.page.locator(".react-flow__node").first().waitFor();
     expect(await user.barriers()).toEqual([]);
     // 320 px wide, which is also a screen of 1280 at 400 %.
     await user.page.setViewportSize({ width: 320, height: 640 });
@@ -55,6 +62,33 @@ describe("every page", () => {
     expect(await user.barriers()).toEqual([]);
     expect(user.errors).toEqual([]);
   });
+});
+
+test("the navigation fits the window, and menus and pickers work with the keyboard", async () => {
+  const user = await User.with(browser, inject("console"), { width: 1440, height: 900 });
+  const { page } = user;
+  await user.open(`${here}/executions`);
+  await page.getByRole("list", { name: "People" }).getByRole("link", { name: "Records" }).waitFor();
+  const overflows = (nav: Element) => [nav, ...nav.children].some((part) => part.scrollHeight > part.clientHeight);
+  expect(await page.getByRole("navigation", { name: "Pages" }).evaluate(overflows)).toBe(false);
+
+  const order = page.getByRole("combobox", { name: "Order" });
+  await order.press("Enter");
+  await page.getByRole("option", { name: "Longest in stage" }).and(page.locator(":focus")).waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await user.press("ArrowDown");
+  await user.press("Enter");
+  await order.and(page.locator(":focus")).getByText("Shortest in stage").waitFor();
+  await user.button("Add a filter").press("Enter");
+  await page.getByRole("menuitem").first().and(page.locator(":focus")).waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await user.press("Escape");
+  await user.button("Add a filter").and(page.locator(":focus")).waitFor();
+
+  // The size check must see through scaling, or it would pass any zoomed canvas.
+  await page.getByRole("heading", { level: 1 }).evaluate((title) => (title.style.transform = "scale(0.5)"));
+  expect(await page.evaluate(findSmallText, 12)).toEqual(["small text: 10.0 px in h1: Records"]);
+  expect(user.errors).toEqual([]);
 });
 
 test("the keyboard alone reaches everything, and the focus is always seen", async () => {
@@ -86,7 +120,7 @@ test("the address is the state: reload, back and a copied link show the same", a
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}/executions`);
   await user.sees(/records$/);
-  await user.page.getByLabel("Add a filter").selectOption({ label: "Quick loan" });
+  await user.pick("Add a filter", "Quick loan");
   await user.sees("journey: Quick loan");
   const address = user.page.url();
   expect(address).toContain("#journey=loan");
@@ -102,7 +136,7 @@ test("the address is the state: reload, back and a copied link show the same", a
 test("a condition filters as in a journey, and one that cannot be read says why", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}/executions#journey=loan`);
-  await user.page.getByLabel("Add a filter").selectOption({ label: "Condition…" });
+  await user.pick("Add a filter", "Condition…");
   await user.type("vars.amount > 20000");
   await user.press("Enter");
   const rows = user.page.locator("tbody tr");

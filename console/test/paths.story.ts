@@ -131,7 +131,7 @@ test("the flow shows where customers are after each step, and follows them from 
   await user.click(user.button("ordered 78 · 78 %"));
   await user.button("ordered 83 · 100 %").waitFor();
   expect(user.page.url()).toContain("from=shop.ordered");
-  await user.page.getByLabel("Starting point").selectOption({ label: "Before paid" });
+  await user.pick("Starting point", "Before paid");
   await user.button("paid 53 · 100 %").waitFor();
   await user.sees("1 before");
   await user.click(user.button("Table"));
@@ -145,7 +145,7 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   await user.click(user.button("Funnel"));
   const steps = user.page.locator("ol > li");
   await user.sees("These steps are suggested");
-  await user.page.getByLabel("Add a step").selectOption({ label: "asked" });
+  await user.pick("Add a step", "asked");
   await steps.nth(3).waitFor();
   await user.click(user.button("Remove asked"));
   await steps.nth(3).waitFor({ state: "detached" });
@@ -156,7 +156,7 @@ test("a funnel counts who gets from step to step, in three ways", async () => {
   // They started 20 days ago, and the window is 30 days.
   await steps.nth(1).getByText("30 customers still within the window, 36 %.").waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("Conversion window").selectOption({ label: "1 d" });
+  await user.pick("Conversion window", "1 d");
   await steps.nth(1).getByText("83 customers dropped off, 100 %.").waitFor();
   await steps.nth(2).getByText("0", { exact: true }).waitFor();
   await user.click(user.button("Consecutive"));
@@ -173,7 +173,7 @@ test("where customers wait leads to the arrow, and a goal says who was lost", as
   await user.open(here);
   user.begin();
   await user.click(user.button("Bottlenecks and drop-off"));
-  await user.page.getByLabel("Goal").selectOption({ label: "Goal: paid" });
+  await user.pick("Goal", "Goal: paid");
   await user.page.getByRole("row", { name: /^ordered 30 30 % 36 % 30$/ }).waitFor();
   expect(await user.barriers()).toEqual([]);
   const waits = user.page.getByRole("table", { name: "Longest median wait" }).locator("tbody tr");
@@ -204,7 +204,7 @@ test("every number opens the customers that it counted", async () => {
   // their map, and further conditions
   await user.click(user.button("Map"));
   await arrow(user, "to ordered: 48").waitFor({ state: "attached" });
-  await user.page.getByLabel("Add filter").selectOption({ label: "with asked" });
+  await user.pick("Add filter", "with asked");
   await user.sees(/^5 customers · 20 events/);
   await user.click(user.page.getByRole("group", { name: "View" }).getByRole("button", { name: "Customers" }));
   await user.sees(/^5 customers$/);
@@ -245,7 +245,7 @@ test("two groups are compared, with three clicks from the map", async () => {
   await user.sees(/^30 customers$/);
   await user.page.goBack();
   // seven customers are too few to tell anything
-  await user.page.getByLabel("Second group: add filter").selectOption({ label: "with asked" });
+  await user.pick("Second group: add filter", "with asked");
   await user.sees("Each group needs 30 or more for a significance test.");
   await user.click(user.button("Show all metrics"));
   await user.page.getByRole("row", { name: /^Reached asked/ }).waitFor();
@@ -256,7 +256,7 @@ test("customers who leave the ways of a journey are counted, and found", async (
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}#view=conformance`);
   await user.sees(/followed the \d most frequent paths/);
-  await user.page.getByLabel("Data source").selectOption({ label: "Signals of Shop" });
+  await user.pick("Data source", "Signals of Shop");
   await user.sees(/^47 of 100 customers \(47 %\) followed the journey Shop/);
   expect(await user.barriers()).toEqual([]);
   const rows = user.page.locator("tbody tr");
@@ -316,7 +316,7 @@ test("any figure is a table or lines over time, and a cell opens its customers",
   await user.click(user.link("Explore"));
   await user.click(user.button("Conversion by start week"));
   expect(user.clicks).toBe(3);
-  await user.page.getByLabel("Goal", { exact: true }).selectOption({ label: "paid" });
+  await user.pick("Goal", "paid");
   const rows = user.page.locator("tbody tr");
   await rows.last().getByText("53 % (53 of 100)").waitFor();
   expect(await user.barriers()).toEqual([]);
@@ -325,7 +325,7 @@ test("any figure is a table or lines over time, and a cell opens its customers",
   await user.click(ordered.getByRole("link", { name: "83" }).last());
   await user.sees(/^83 customers$/);
   await user.page.goBack();
-  await user.page.getByLabel("Columns").selectOption({ label: "Day" });
+  await user.pick("Columns", "Day");
   await user.click(user.button("Lines"));
   await user.page.getByRole("group", { name: "Customers, as lines" }).waitFor();
   expect(await user.barriers()).toEqual([]);
@@ -383,7 +383,7 @@ test("saved figures are a dashboard", async () => {
   const months = user.page.getByRole("region", { name: "Activity by month" });
   await months.getByRole("link", { name: "83" }).last().waitFor();
   expect(await user.barriers()).toEqual([]);
-  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 7 days" });
+  await user.pick("Entry date", "Entered in the last 7 days");
   await months.getByRole("link", { name: "83" }).first().waitFor({ state: "detached" });
   expect(user.errors).toEqual([]);
 });
@@ -391,14 +391,14 @@ test("saved figures are a dashboard", async () => {
 test("paths are those that began in a time, and where there are none the page says why", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 30 days" });
+  await user.pick("Entry date", "Entered in the last 30 days");
   await user.sees(/^100 customers/);
-  await user.page.getByLabel("Entry date").selectOption({ label: "Entered in the last 7 days" });
+  await user.pick("Entry date", "Entered in the last 7 days");
   await user.sees("No matching customers");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Show all customers"));
   await user.sees(/^100 customers/);
-  await user.page.getByLabel("Entry date").selectOption({ label: "Custom range…" });
+  await user.pick("Entry date", "Custom range…");
   await user.page.getByLabel("First day").fill("2020-01-01");
   await user.sees(/^100 customers/);
   expect(user.page.url()).toContain("since=2020-01-01&until=");
@@ -453,7 +453,7 @@ test("a path definition shows its stages instead of all signals", async () => {
   await apiOf(inject("server")).paths.publishDefinition({ workspace: space, text, actor: "Ada" });
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("Data source").selectOption({ label: "From looking to paying" });
+  await user.pick("Data source", "From looking to paying");
   // 53 who paid have one touchpoint more than the others
   await user.sees(/^100 customers · 153 events/);
   await arrow(user, "to paid for it: 53").waitFor({ state: "attached" });
@@ -461,8 +461,8 @@ test("a path definition shows its stages instead of all signals", async () => {
   expect(await user.barriers()).toEqual([]);
   // what it knows of customers is an axis, a condition and a column
   await user.open(`${here}#view=figures&of=shop`);
-  await user.page.getByLabel("Columns").selectOption({ label: "None" });
-  await user.page.getByLabel("Rows").selectOption({ label: "bought" });
+  await user.pick("Columns", "None");
+  await user.pick("Rows", "bought");
   const rows = user.page.locator("tbody tr");
   await rows.filter({ hasText: "Not set" }).getByText("47").first().waitFor();
   await user.click(rows.filter({ hasText: "yes" }).getByRole("link", { name: "53" }).first());
@@ -478,7 +478,7 @@ test("a path definition shows its stages instead of all signals", async () => {
 test("the stages of a journey are paths as well, those of its own past included", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(here);
-  await user.page.getByLabel("Data source").selectOption({ label: "Stages of Shop" });
+  await user.pick("Data source", "Stages of Shop");
   await user.sees(/^100 entries, 100 customers/);
   // who ordered was gone before they paid
   await arrow(user, "to Gone: 85").waitFor({ state: "attached" });

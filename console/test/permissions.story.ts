@@ -283,7 +283,7 @@ test("an administrator filters the audit trail, pages through it and exports a f
   await user.click(user.button("Apply"));
   await expect.poll(() => rows.first().innerText()).toContain("<b>view</b> 55");
   expect(await rows.count()).toBe(50);
-  await user.click(user.button("Older"));
+  await user.click(user.button("Next"));
   await expect.poll(() => rows.count()).toBe(5);
 
   const [download] = await Promise.all([page.waitForEvent("download"), user.click(user.button("Export matches"))]);

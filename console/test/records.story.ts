@@ -99,7 +99,7 @@ test("executions are filtered by period, and a file has all of them with their i
   const times = await column(workbook, "Started (UTC)");
   if (times) expect(new Set(times)).toEqual(new Set(["2026-03-01 12:00:00", "2026-03-10 12:00:00"]));
 
-  await user.page.getByLabel("Add a filter").selectOption("period");
+  await user.pick("Add a filter", "Period…");
   await user.page.getByLabel("Last day").fill("2026-03-05");
   expect(await user.barriers()).toEqual([]);
   await picture(user, "records-period");
@@ -118,7 +118,7 @@ test("paths are listed with their start, counted apart from customers, and saved
   await user.open("/w/default/executions");
   await user.click(user.button("In paths"));
   await user.sees(/^250 customers; showing the 100/);
-  await user.page.getByLabel("Data source").selectOption("of sessions");
+  await user.pick("Data source", "sessions");
   await user.sees(/^260 paths of 250 customers/);
   await user.page.getByRole("columnheader", { name: "Started" }).waitFor();
   expect(await user.barriers()).toEqual([]);

@@ -49,7 +49,7 @@ describe("a support person", () => {
     user.begin();
     await find(user, "ada");
     expect(user.clicks).toBe(2);
-    await user.sees(/Waiting until Shop\.Order\.status == "paid"/);
+    await user.sees(/Waiting until Shop\.Order\.status is paid/);
     await user.sees("not met");
     await user.sees("is open, expected paid");
     await user.sees("status set to open; total set to 45");

@@ -2,10 +2,23 @@
 import type { Route } from "../address";
 import { type Alert, AlertKind, Alerts } from "./generated/sojourn/v1/alerts_pb";
 import { useRead } from "./read";
+import type { Titles } from "./titles";
 
 export * from "./generated/sojourn/v1/alerts_pb";
 
 export const useFiringAlerts = (workspace: string) => useRead(Alerts.method.list, { workspace });
+
+/** The server's title, with the titles of the journey and stage in place of their IDs. */
+export function alertTitle({ kind, subject, title }: Alert, titles: Titles): string {
+  const [journey = "", stage = ""] = subject.split("/");
+  if (kind === AlertKind.STALLED)
+    return `${titles.journey(journey)}: customers are stalled in ${titles.stage(journey, stage)}`;
+  return kind === AlertKind.OVERRIDES ? `${titles.journey(journey)}: customers are often moved manually` : title;
+}
+
+/** The journeys whose stage titles `alertTitle` needs. */
+export const stalledJourneys = (alerts: readonly Alert[]) =>
+  alerts.filter(({ kind }) => kind === AlertKind.STALLED).map(({ subject }) => subject.split("/")[0] ?? "");
 
 /** Where to look into an alert. */
 export function placeOf({ kind, subject }: Alert): Route {

@@ -2,6 +2,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { call, stream } from "./client";
 import { Audit, type AuditFilterSchema, type AuditRow } from "./generated/sojourn/v1/audit_pb";
+import { collect } from "./pages";
 
 export type { AuditRow };
 
@@ -14,14 +15,15 @@ const pageSize = 50;
 
 /** A full page, unless it is the last. The server may return short ones. */
 export async function readAuditPage(query: AuditQuery, from: string, signal: AbortSignal) {
-  const rows: AuditRow[] = [];
-  let pageToken = from;
-  do {
-    const page = await call(Audit.method.list, { ...query, pageToken, limit: pageSize - rows.length }, signal);
-    rows.push(...page.rows);
-    pageToken = page.nextPageToken;
-  } while (pageToken !== "" && rows.length < pageSize);
-  return { rows, next: pageToken };
+  const { items, next } = await collect(
+    pageSize,
+    async (pageToken, limit) => {
+      const page = await call(Audit.method.list, { ...query, pageToken, limit }, signal);
+      return { items: page.rows, next: page.nextPageToken };
+    },
+    from,
+  );
+  return { rows: items, next };
 }
 
 /** The file exactly as the server wrote it, so that its checksum holds. */

@@ -11,6 +11,7 @@ import {
   type BatchResult,
   type StartBatchRequestSchema,
 } from "./generated/sojourn/v1/batches_pb";
+import { collect } from "./pages";
 
 export * from "./generated/sojourn/v1/batches_pb";
 
@@ -72,13 +73,10 @@ export async function listResults(
   most = Number.POSITIVE_INFINITY,
   signal?: AbortSignal,
 ): Promise<{ results: BatchResult[]; more: boolean }> {
-  const results: BatchResult[] = [];
-  let pageToken = "";
-  do {
-    const request = { workspace, number, outcome, pageSize: Math.min(1_000, most - results.length), pageToken };
+  const { items, next } = await collect(most, async (pageToken, wanted) => {
+    const request = { workspace, number, outcome, pageSize: Math.min(1_000, wanted), pageToken };
     const page = await call(Batches.method.listResults, request, signal);
-    results.push(...page.results);
-    pageToken = page.nextPageToken;
-  } while (pageToken !== "" && results.length < most);
-  return { results, more: pageToken !== "" };
+    return { items: page.results, next: page.nextPageToken };
+  });
+  return { results: items, more: next !== "" };
 }

@@ -4,6 +4,7 @@ export * from "./customers";
 export * from "./errors";
 export * from "./health";
 export * from "./list";
+export * from "./pages";
 export * from "./read";
 export * from "./reports";
 export * from "./signals";

@@ -1,7 +1,7 @@
 // Linked identifiers: the workspace's settings, and the conflicts between customers.
 import { call } from "./client";
-import type { IdentityConflict } from "./generated/sojourn/v1/customers_pb";
 import { Linking } from "./generated/sojourn/v1/linking_pb";
+import { collect } from "./pages";
 import { useAnswer, useRead } from "./read";
 
 export { type IdentitySettings, Linking, type MergeResponse } from "./generated/sojourn/v1/linking_pb";
@@ -19,16 +19,11 @@ export const useConflicts = (workspace: string) =>
   useAnswer(
     ["identity conflicts", workspace],
     async (signal) => {
-      const conflicts: IdentityConflict[] = [];
-      let pageToken = "";
-      do {
-        // Each page needs the token of the one before.
-        // oxlint-disable-next-line no-await-in-loop
+      const { items, next } = await collect(conflictLimit, async (pageToken) => {
         const page = await call(Linking.method.listConflicts, { workspace, pageToken }, signal);
-        conflicts.push(...page.conflicts);
-        pageToken = page.nextPageToken;
-      } while (pageToken !== "" && conflicts.length < conflictLimit);
-      return { conflicts: conflicts.toSorted((a, b) => Number(b.at - a.at)), more: pageToken !== "" };
+        return { items: page.conflicts, next: page.nextPageToken };
+      });
+      return { conflicts: items.toSorted((a, b) => Number(b.at - a.at)), more: next !== "" };
     },
     { every: false },
   );

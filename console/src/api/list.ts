@@ -12,6 +12,7 @@ import {
   Executions,
 } from "./generated/sojourn/v1/executions_pb";
 import { Status, TimerKind } from "./generated/sojourn/v1/types_pb";
+import { collect } from "./pages";
 import { type Read, useAnswer } from "./read";
 
 export const statusWords = {
@@ -116,24 +117,23 @@ export async function listExecutions(
     filter: requestOf(filter),
     ...(sorting && { order: orders[sorting.order], descending: sorting.newest, partial: true }),
   };
-  const executions: Execution[] = [];
   const missing = new Set<number>();
-  let pageToken = "";
   try {
-    // A short page is not the last one; an empty token marks the end.
-    do {
-      const pageSize = Math.min(page, most - executions.length);
-      const answer = await call(Executions.method.list, { ...request, pageSize, pageToken }, signal);
-      executions.push(...answer.executions);
+    const { items, next } = await collect(most, async (pageToken, wanted) => {
+      const answer = await call(
+        Executions.method.list,
+        { ...request, pageSize: Math.min(page, wanted), pageToken },
+        signal,
+      );
       for (const shard of answer.missingShards) missing.add(shard);
-      pageToken = answer.nextPageToken;
-    } while (pageToken !== "" && executions.length < most);
+      return { items: answer.executions, next: answer.nextPageToken };
+    });
+    return { executions: items, more: next !== "", ordered: sorting !== undefined, missing: [...missing] };
   } catch (error) {
     if (sorting && toApiError(error).cause === "too_many_to_order")
       return listExecutions(workspace, filter, most, undefined, signal);
     throw error;
   }
-  return { executions, more: pageToken !== "", ordered: sorting !== undefined, missing: [...missing] };
 }
 
 /** How many executions pass a filter. */

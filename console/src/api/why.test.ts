@@ -50,7 +50,7 @@ test("a condition says which part does not hold, and what never arrived", () => 
     { source: "Shop.Order.total >= 20", state: State.HOLDS, detail: "is `25`" },
   ];
   const confirmed = why("confirmed", { ways: [{ place: "stage/confirmed/transition/0", to: "customer", conditions }] });
-  expect(summary(confirmed, welcome, today)).toBe('Waiting until Shop.Order.status == "paid".');
+  expect(summary(confirmed, welcome, today)).toBe("Waiting until Shop.Order.status is paid.");
   const [way] = confirmed.ways;
   expect(way && wayRow(way, welcome)).toMatchObject({
     sign: "condition",

@@ -1,4 +1,5 @@
 // Why an execution is where it is, in sentences made from the fields of the answer.
+import { conditionLabel } from "../document/labels";
 import { type Journey, pathOf, within } from "../document/model";
 import { list } from "../words/numbers";
 import { placeOf, titleOf } from "../words/states";
@@ -52,7 +53,7 @@ const conditionRow = ({ source, state, missing, error, detail }: Condition): Con
   source,
   state: conditionStates[state] ?? "not met",
   detail: state === Condition_State.ERROR ? error : missing.join(", "),
-  values: detail,
+  values: detail.replace(/^is `?null`?(?=,|$)/, "has no value"),
 });
 
 /** The same condition is listed once for each signal type of a way. */
@@ -110,7 +111,9 @@ export function wayRow(way: Way, journey: Journey | undefined): WayRow {
       text === ""
         ? conditions.length > 1
           ? "all of these conditions"
-          : (conditions[0]?.source ?? "condition is met")
+          : conditions[0]
+            ? conditionLabel(conditions[0].source)
+            : "condition is met"
         : text,
     to: way.stays ? "Runs actions and stays" : way.to === "" ? "" : titles(journey)(way.to),
     opensAt: way.opensAt,
@@ -161,7 +164,7 @@ function waitsFor(ways: readonly WayRow[]): string {
     .filter((way) => way.sign === "condition")
     .map((way) => {
       const open = way.conditions.filter((condition) => condition.state !== "met");
-      return open.map((condition) => condition.source).join(" and ");
+      return open.map((condition) => conditionLabel(condition.source, true)).join(" and ");
     })
     .filter((text) => text !== "");
   const parts = [...new Set(signals)];

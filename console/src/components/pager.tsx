@@ -11,6 +11,7 @@ export interface Paging {
   page: number;
   forward: (token: string) => void;
   back: () => void;
+  restart: () => void;
 }
 
 /** Remembers the tokens of the pages visited, and returns to the first page when `query` changes. */
@@ -23,6 +24,7 @@ export function usePager(query = ""): Paging {
     page: tokens.length + 1,
     forward: (token) => setState({ query, tokens: [...tokens, token] }),
     back: () => setState({ query, tokens: tokens.slice(0, -1) }),
+    restart: () => setState({ query, tokens: [] }),
   };
 }
 

@@ -1,9 +1,8 @@
-import { useId, useRef, useState } from "react";
+import { useId, useRef } from "react";
 import { Link } from "../address";
 import { toApiError } from "../api";
 import { logOut, useSession } from "../api/session";
-import { Button, Icon, Quiet, ErrorBox } from "../components";
-import type { ApiError } from "../words/api-error";
+import { Button, ErrorBox, Icon, Quiet, useWrite } from "../components";
 import { myName } from "../words/me";
 import style from "./account-menu.module.css";
 
@@ -11,8 +10,13 @@ export function AccountMenu() {
   const { person } = useSession();
   const id = useId();
   const menu = useRef<HTMLDivElement>(null);
-  const [error, setError] = useState<ApiError>();
-  if (!person) return <Link to={{ page: "settings", part: "me" }}>{myName() || "Your name"}</Link>;
+  const { submit, error } = useWrite(() => logOut(), toApiError);
+  if (!person)
+    return (
+      <Link to={{ page: "settings", part: "me" }} className="plain-link">
+        {myName() || "Your name"}
+      </Link>
+    );
   const name = person.settings?.name || person.email;
   const close = () => menu.current?.hidePopover();
   return (
@@ -31,7 +35,7 @@ export function AccountMenu() {
         <Link to={{ page: "settings", part: "security" }} onClick={close}>
           Password and sessions
         </Link>
-        <button type="button" onClick={() => void logOut().catch((thrown: unknown) => setError(toApiError(thrown)))}>
+        <button type="button" onClick={submit}>
           Log out
         </button>
         {error && <ErrorBox error={{ ...error, title: "You are still logged in" }} />}

@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "vitest";
 import { applyFormats, type Formats } from "./formats";
 import { decimal, number } from "./numbers";
 import { readSpan } from "./spans";
-import { dayLabel, exact, hourLabel, micros, moment, parseDay, toDate } from "./times";
+import { exact, hourLabel, micros, moment, parseDay, periodName, toDate, withDates } from "./times";
 
 const none: Formats = { timeZone: "", numberFormat: "", dateFormat: "", timeFormat: "" };
 afterAll(() => applyFormats(none));
@@ -48,6 +48,18 @@ test("date filters start at midnight in the user's time zone, also when the cloc
 
 test("the days and hours of reports follow the chosen formats", () => {
   applyFormats({ ...none, timeZone: "America/Los_Angeles", dateFormat: "DD.MM.YYYY", timeFormat: "12h" });
-  expect(["2026-12-04", "2026-12"].map(dayLabel)).toEqual(["04.12.2026", "2026-12"]);
+  expect(["2026-12-04", "2026-12", "2026-Q4", "2026"].map((key) => periodName(key))).toEqual([
+    "04.12.2026",
+    "Dec 2026",
+    "Q4 2026",
+    "2026",
+  ]);
+  expect(["2026-W40", "2026-W01", "2026-W53", "2027-W01"].map((key) => periodName(key))).toEqual([
+    "Week of 28.09.2026",
+    "Week of 29.12.2025",
+    "Week of 28.12.2026",
+    "Week of 04.01.2027",
+  ]);
+  expect(withDates("started 2026-09-29 to 2026-12-27")).toBe("started 29.09.2026 to 27.12.2026");
   expect(["00", "12", "17"].map(hourLabel)).toEqual(["12 am", "12 pm", "5 pm"]);
 });

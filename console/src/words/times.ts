@@ -24,9 +24,10 @@ function make({ locale, zone, dateFormat = "", twelveHours = false }: Clock) {
   const common = {
     time: format(minutes),
     seconds: format({ ...minutes, second: "2-digit" }),
+    month: format({ month: "short", year: "numeric" }),
     weekday: format({ weekday: "short" }),
     key,
-    chosen: { date: dateFormat !== "", twelveHours },
+    chosen: { twelveHours },
     wall: iso({ dateStyle: "short", timeStyle: "medium" }),
   };
   if (!dateFormat.includes("DD")) {
@@ -79,11 +80,28 @@ export function parseDay(text: string, later = 0): Date | undefined {
   return Number.isNaN(+start) ? undefined : start;
 }
 
-/** A day of a report, such as 2026-12-24, which stays as it is unless the user has chosen a date format. */
-export function dayLabel(key: string): string {
-  const start = formats.chosen.date && parseDay(key);
-  return start ? formats.year.format(start) : key;
+/** The Monday of an ISO week such as 2026-W40. */
+function parseWeek(key: string): Date | undefined {
+  const [, year, week] = /^(\d{4})-W(\d\d)$/.exec(key)?.map(Number) ?? [];
+  if (year === undefined || week === undefined) return undefined;
+  // The first week is the one that contains 4 January.
+  const weekday = (new Date(Date.UTC(year, 0, 4)).getUTCDay() + 6) % 7;
+  return startOfDay(year, 1, 4 - weekday + (week - 1) * 7);
 }
+
+/**
+ * A report's day, week, month or quarter (2026-12-24, 2026-W40, 2026-12, 2026-Q4) in the user's date format.
+ * `short` is for the axis of a chart, where days and weeks are given by their first day, without the year.
+ */
+export function periodName(key: string, short = false): string {
+  const [day, week, month] = [parseDay(key), parseWeek(key), parseDay(`${key}-01`)];
+  if (day) return (short ? formats.date : formats.year).format(day);
+  if (week) return short ? formats.date.format(week) : `Week of ${formats.year.format(week)}`;
+  return month ? formats.month.format(month) : key.replace(/^(\d{4})-(Q\d)$/, "$2 $1");
+}
+
+/** Rewrites the ISO dates in a sentence from the server in the user's date format. */
+export const withDates = (text: string) => text.replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => periodName(day));
 
 /** An hour of a report, from 00 to 23. */
 export function hourLabel(key: string): string {
@@ -167,3 +185,15 @@ export function span(seconds: number, parts = 2): string {
 
 /** How long ago, as a span. */
 export const since = (at: bigint, from: bigint = now()) => span(Math.max(0, Number(from - at) / 1e6));
+
+/** A time as a `datetime-local` input has it, in the user's time zone: 2026-12-24T09:00. */
+export const localTime = (at: Date | number) => formats.wall.format(at).replace(" ", "T").slice(0, 16);
+
+/** The reverse of `localTime`. A time that is skipped when the clocks change counts as the hour after. */
+export function parseLocalTime(text: string): Date | undefined {
+  const wanted = Date.parse(`${text}Z`);
+  if (!/^[1-9]\d{3}-/.test(text) || Number.isNaN(wanted)) return undefined;
+  const withOffsetOf = (near: number) => wanted - (Date.parse(`${localTime(near)}Z`) - near);
+  const [before, after] = [withOffsetOf(wanted - 86_400_000), withOffsetOf(wanted + 86_400_000)];
+  return new Date(localTime(before) !== text && localTime(after) === text ? after : before);
+}

@@ -1,6 +1,6 @@
 // The alerts that are firing or have recently resolved, and their settings.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, useRoute, type WorkspaceRoute } from "../../address";
 import {
   AsCommand,
   Button,
@@ -16,7 +16,8 @@ import {
   Time,
 } from "../../components";
 import { useRead } from "../../api";
-import { type Alert, Alerts, type AlertSettingsResponse, placeOf } from "../../api/alerts";
+import { type Alert, Alerts, type AlertSettingsResponse, alertTitle, placeOf, stalledJourneys } from "../../api/alerts";
+import { useTitles } from "../../api/titles";
 import style from "./alerts.module.css";
 import { NotificationStatus, Recipients } from "./recipients";
 import { RuleDialog, type RuleKey } from "./rule-dialog";
@@ -54,6 +55,7 @@ function AlertTable({
   resolved?: boolean;
   adjust: (key: RuleKey) => void;
 }) {
+  const titles = useTitles(useRoute().workspace, stalledJourneys(alerts));
   const columns: Column<Alert>[] = [
     {
       key: "alert",
@@ -61,7 +63,7 @@ function AlertTable({
       main: true,
       render: (alert) => (
         <span className={style.lines}>
-          <Link to={placeOf(alert)}>{alert.title}</Link>
+          <Link to={placeOf(alert)}>{alertTitle(alert, titles)}</Link>
           <span className={style.description}>{alert.description}</span>
         </span>
       ),
@@ -113,7 +115,7 @@ function List({ workspace, settings, adjust }: ListProps) {
             firing.length > 0 ? (
               <AlertTable alerts={firing} adjust={adjust} />
             ) : (
-              <Empty title="No alerts are firing">
+              <Empty icon="bell" title="No alerts are firing">
                 Sojourn watches for stalled customers, signals that stop arriving, failing actions and frequent manual
                 moves.
               </Empty>

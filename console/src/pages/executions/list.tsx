@@ -18,12 +18,13 @@ import {
   Chip,
   type Column,
   Empty,
+  Menu,
   Page,
   Panel,
+  Picker,
   Quiet,
   SaveTable,
   Shown,
-  Spoken,
   Table,
   Tag,
   Time,
@@ -61,6 +62,13 @@ const orderWords: Record<Order, [oldest: string, newest: string]> = {
   started: ["Oldest first", "Newest first"],
   ended: ["Exited earliest", "Exited most recently"],
   due: ["Earliest deadline", "Latest deadline"],
+};
+
+const filterTitles: Partial<Record<FilterKey, string>> = {
+  visited: "Earlier stage",
+  entered: "Time in stage",
+  ended: "Exited",
+  due: "Deadline",
 };
 
 const flagKeys: readonly FilterKey[] = ["incident", "overdue", "stalled"];
@@ -192,29 +200,24 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
           </i>
         </Chip>
       ))}
-      <select
-        aria-label="Add a filter"
-        className={style.add}
-        value=""
-        onChange={(event) => {
-          const [key, value] = event.target.value.split("\n");
-          if (key === "where" || key === "period") setWriting(key);
-          else if (key && value) show(withValue(filter, key as FilterKey, value));
-        }}
+      <Menu
+        label="Add a filter"
+        icon="plus"
+        small
+        items={[
+          ...offers.flatMap(([key, values]) =>
+            values.map(([value, label]) => ({
+              label,
+              group: filterTitles[key] ?? titleOf(key),
+              run: () => add(key, value),
+            })),
+          ),
+          { label: "Period…", run: () => setWriting("period") },
+          { label: "Condition…", run: () => setWriting("where") },
+        ]}
       >
-        <option value="">+ Filter</option>
-        {offers.map(([key, values]) => (
-          <optgroup key={key} label={titleOf(key)}>
-            {values.map(([value, words]) => (
-              <option key={value} value={`${key}\n${value}`}>
-                {words}
-              </option>
-            ))}
-          </optgroup>
-        ))}
-        <option value="period">Period…</option>
-        <option value="where">Condition…</option>
-      </select>
+        Filter
+      </Menu>
       {writing === "where" && <Condition close={close} add={(text) => add("where", text)} />}
       {writing === "period" && <PeriodForm close={close} add={add} />}
     </div>
@@ -250,6 +253,7 @@ function Nothing({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
   if (chips.length === 0) {
     return (
       <Empty
+        icon="executions"
         title="No records yet"
         action={
           <Link to={{ page: "signals" }} className={buttonClass({ look: "primary" })}>
@@ -451,24 +455,18 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
             </Button>
           )}
           {rows.length > 0 && <SaveTable file="records" cells={() => savedExecutions(workspace, filter)} />}
-          <label>
-            <Spoken>Order</Spoken>
-            <select
-              value={`${order} ${newest}`}
-              onChange={(event) => {
-                const [by, last] = event.target.value.split(" ");
-                go({ ...place, order: by as Order, newest: last === "true" || undefined }, true);
-              }}
-            >
-              {(Object.keys(orderWords) as Order[]).flatMap((key) =>
-                [false, true].map((last) => (
-                  <option key={`${key} ${last}`} value={`${key} ${last}`}>
-                    {orderWords[key][Number(last)]}
-                  </option>
-                )),
-              )}
-            </select>
-          </label>
+          <Picker
+            small
+            label="Order"
+            value={`${order} ${newest}`}
+            options={(Object.keys(orderWords) as Order[]).flatMap((key) =>
+              [false, true].map((last) => ({ value: `${key} ${last}`, label: orderWords[key][last ? 1 : 0] })),
+            )}
+            choose={(value) => {
+              const [by, last] = value.split(" ");
+              go({ ...place, order: by as Order, newest: last === "true" || undefined }, true);
+            }}
+          />
         </div>
         <Shown read={read} lines={8}>
           {() =>

@@ -5,9 +5,8 @@ import { change, refreshAll, toApiError } from "../../api";
 import { useCan } from "../../api/can";
 import { identifierText } from "../../api/linking";
 import { exportCustomer, Privacy } from "../../api/privacy";
-import { Button, Check, Decision, Notice, Panel, Quiet, TextField, ErrorBox, useWho } from "../../components";
+import { Button, Check, Decision, ErrorBox, Notice, Panel, Quiet, TextField, useWho, useWrite } from "../../components";
 import { download } from "../../components/csv";
-import type { ApiError } from "../../words/api-error";
 import { newId } from "../../words/ids";
 import { list } from "../../words/numbers";
 import { dayKey, now } from "../../words/times";
@@ -67,23 +66,17 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
 export function PersonalData(props: Props) {
   const [mayExport, mayErase] = [useCan("customers.export"), useCan("customers.erase")];
   const [erasing, setErasing] = useState(false);
-  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
+  const exporting = useWrite(
+    async () => download(`customer-${dayKey(now())}.jsonl`, await exportCustomer(props.workspace, props.customer)),
+    toApiError,
+  );
   if (!mayExport && !mayErase) return null;
-  const startExport = async () => {
-    setExporting({ busy: true });
-    try {
-      download(`customer-${dayKey(now())}.jsonl`, await exportCustomer(props.workspace, props.customer));
-      setExporting({});
-    } catch (thrown) {
-      setExporting({ error: toApiError(thrown) });
-    }
-  };
   return (
     <Panel title="Personal data">
-      {exporting.error && <ErrorBox error={exporting.error} again={() => void startExport()} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={exporting.submit} />}
       <div className={style.buttons}>
         {mayExport && (
-          <Button small disabled={exporting.busy} onClick={() => void startExport()}>
+          <Button small disabled={exporting.busy} onClick={exporting.submit}>
             {exporting.busy ? "Exporting…" : "Export"}
           </Button>
         )}

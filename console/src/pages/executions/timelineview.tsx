@@ -7,6 +7,7 @@ import { titleOf } from "../../words/states";
 import { day, exact } from "../../words/times";
 import {
   call,
+  collect,
   type ExecutionRef,
   Executions,
   jsonText,
@@ -56,16 +57,16 @@ export function useTimeline(
   const read = useAnswer(
     ["timeline", key, most],
     async (signal): Promise<Timeline> => {
-      const entries: TimelineEntry[] = [];
       const request = { execution, newestFirst: true, kinds: kindsOf[kind] };
-      let pageToken = "";
-      do {
-        const pageSize = Math.min(page, most - entries.length);
-        const answer = await call(Executions.method.timeline, { ...request, pageSize, pageToken }, signal);
-        entries.push(...answer.entries);
-        pageToken = answer.nextPageToken;
-      } while (pageToken !== "" && entries.length < most);
-      return { entries: entries.toReversed(), more: pageToken !== "" };
+      const { items, next } = await collect(most, async (pageToken, wanted) => {
+        const answer = await call(
+          Executions.method.timeline,
+          { ...request, pageSize: Math.min(page, wanted), pageToken },
+          signal,
+        );
+        return { items: answer.entries, next: answer.nextPageToken };
+      });
+      return { entries: items.toReversed(), more: next !== "" };
     },
     { when, keep: 2 },
   );

@@ -2,6 +2,7 @@
 import { useMemo, useState } from "react";
 import { Link } from "../../address";
 import type { Journey } from "../../document";
+import { conditionLabel, fieldLabel } from "../../document/labels";
 import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../components";
 import { many } from "../../words/numbers";
 import { placeWords, titleOf } from "../../words/states";
@@ -34,7 +35,7 @@ export function StatusTag({ execution }: { execution: Execution }) {
   switch (status) {
     case Status.ACTIVE:
       return (
-        <Tag tone="good" icon="play">
+        <Tag tone="accent" icon="play">
           Active
         </Tag>
       );
@@ -105,10 +106,10 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
         const { tone, icon } = conditionLook[state];
         return (
           <li key={source}>
-            {!alone && <code>{source}</code>}
+            {!alone && <span title={source}>{conditionLabel(source)}</span>}
             <Tag tone={tone} icon={icon}>
               {state === "not set" && detail !== ""
-                ? `${detail} is not set`
+                ? `${detail.split(", ").map(fieldLabel).join(", ")} is not set`
                 : state === "each signal"
                   ? "checked on each signal"
                   : state}
@@ -137,7 +138,7 @@ function WayLine({ way }: { way: WayRow }) {
       </span>
       <span className={style.number}>{way.number}</span>
       <span className={style.opens}>
-        {alone ? <code>{way.text}</code> : way.text}
+        {way.text}
         {way.conditions.length > 0 && <Conditions rows={way.conditions} alone={alone} />}
       </span>
       <span className={style.to}>{way.to !== "" && <>→ {way.to}</>}</span>

@@ -1,13 +1,23 @@
 // Exports signals, stage visits, executions or merges as a file.
-import { type FormEvent, useEffect, useRef, useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import type { WorkspaceRoute } from "../../address";
 import { Journeys, useRead } from "../../api";
 import { toApiError } from "../../api/errors";
-import { type ExportedFile, ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/exports";
-import { AsCommand, Button, Command, Notice, Page, Panel, SelectField, TextField, ErrorBox } from "../../components";
+import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/exports";
+import {
+  AsCommand,
+  Button,
+  Command,
+  ErrorBox,
+  Notice,
+  Page,
+  Panel,
+  SelectField,
+  TextField,
+  useWrite,
+} from "../../components";
 import { download } from "../../components/csv";
 import { bind } from "../../components/submit";
-import type { ApiError } from "../../words/api-error";
 import { many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { journeyTitle } from "../../words/states";
@@ -39,12 +49,6 @@ const optionsOf = (all: Record<string, readonly [number, string, string]>) =>
     </option>
   ));
 
-interface State {
-  running?: ExportProgress;
-  done?: Omit<ExportedFile, "content">;
-  error?: ApiError;
-}
-
 export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, { page: "export" }> }) {
   const { workspace } = place;
   const known = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
@@ -55,7 +59,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   const [first, setFirst] = useState("");
   const [last, setLast] = useState("");
   const [after, setAfter] = useState("");
-  const [{ running, done, error }, setState] = useState<State>({});
+  const [reported, setReported] = useState<ExportProgress>();
   const abort = useRef<AbortController>(undefined);
   const cancel = () => abort.current?.abort();
   useEffect(() => () => abort.current?.abort(), []);
@@ -64,26 +68,31 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   const types = table === "signals" ? typeText.split(/[\s,]+/).filter(Boolean) : [];
   const [since, until] = [parseDay(first), parseDay(last, 1)];
   const file = `${table}.${format}`;
-  const submit = async (event: FormEvent) => {
-    event.preventDefault();
-    if (running) return;
+  const {
+    submit,
+    busy,
+    error,
+    data: done,
+  } = useWrite(async () => {
     const { signal } = (abort.current = new AbortController());
-    setState({ running: { rows: 0n, progress: 0 } });
+    setReported({ rows: 0n, progress: 0 });
     const period = { since: since && micros(since), until: until && micros(until) };
     const request = {
       workspace,
       selection: { table: tables[table][0], journeys, types, ...period },
       after: after.trim(),
     };
-    const report = ({ rows, progress }: ExportProgress) => setState({ running: { rows, progress } });
+    const report = ({ rows, progress }: ExportProgress) => setReported({ rows, progress });
     try {
       const { content, ...result } = await exportTable(request, formats[format][0], report, signal);
       download(file, content);
-      setState({ done: result });
+      return result;
     } catch (thrown) {
-      setState(signal.aborted ? {} : { error: toApiError(thrown) });
+      if (signal.aborted) return undefined;
+      throw thrown;
     }
-  };
+  }, toApiError);
+  const running = busy ? reported : undefined;
   const command = [
     `sojourn export ${table}`,
     workspace !== "default" && `--workspace ${workspace}`,
@@ -99,7 +108,7 @@ export default function ExportPage({ place }: { place: Extract<WorkspaceRoute, {
   return (
     <Page title="Export history" named="Export history" beside="Exports are recorded in the audit trail">
       <Panel>
-        <form className={style.form} onSubmit={(event) => void submit(event)}>
+        <form className={style.form} onSubmit={submit}>
           <div className={style.pair}>
             <SelectField label="Table" hint={tables[table][2]} {...bind(table, (key) => setTable(key as typeof table))}>
               {optionsOf(tables)}

@@ -22,7 +22,7 @@ interface BehindProps {
 }
 
 export const Behind = ({ place, of, children }: BehindProps) => (
-  <Link to={customersBehind(place, of)} title="View customers">
+  <Link to={customersBehind(place, of)} className="plain-link" title="View customers">
     {children}
   </Link>
 );

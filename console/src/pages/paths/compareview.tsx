@@ -133,9 +133,9 @@ function Group({
           <Worded text={text} names={names} />
         </Chip>
       ))}
+      {texts.length === 0 && <Chip>{empty}</Chip>}
       <AddCondition
         label={`${label}: add filter`}
-        empty={texts.length > 0 ? "and…" : empty}
         names={names}
         activities={ranked.activities}
         times
@@ -263,7 +263,7 @@ export function CompareView(props: ViewProps) {
       <div className={style.bar}>
         <Group
           label="First group"
-          empty="Customers…"
+          empty="All customers"
           texts={group}
           ranked={ranked}
           names={names}

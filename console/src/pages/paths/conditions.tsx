@@ -1,7 +1,7 @@
 // Whose paths are shown: the conditions, how they are taken away, and how new ones come.
 import type { ReactNode } from "react";
 import { type Condition, conditionOf, type PathsPlace } from "../../address";
-import { Chip, Spoken } from "../../components";
+import { Chip, Menu, Picker, Spoken } from "../../components";
 import { dayKey, now } from "../../words/times";
 import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
 import { END, type Names, START } from "./names";
@@ -147,22 +147,19 @@ export function Begun({ place, change, labels = entryLabels }: BegunProps) {
   const days = known ? undefined : { since, until: until ?? "" };
   return (
     <>
-      <select
-        aria-label={labels.name}
+      <Picker
+        label={labels.name}
         value={known ? since : "days"}
-        onChange={({ target: { value } }) =>
+        options={[
+          ...labels.spans.map(([value, label]) => ({ value, label })),
+          { value: "days", label: "Custom range…" },
+        ]}
+        choose={(value) =>
           change(
             value === "days" ? { since: today(), until: today() } : { since: value || undefined, until: undefined },
           )
         }
-      >
-        {labels.spans.map(([value, text]) => (
-          <option key={value} value={value}>
-            {text}
-          </option>
-        ))}
-        <option value="days">Custom range…</option>
-      </select>
+      />
       {days &&
         (["since", "until"] as const).map((key) => (
           <input
@@ -180,8 +177,6 @@ export function Begun({ place, change, labels = entryLabels }: BegunProps) {
 
 interface ChoosesProps {
   label: string;
-  /** What is shown before anything is chosen. */
-  empty: string;
   names: Names;
   /** Those that can be asked for. */
   activities: readonly string[];
@@ -194,45 +189,32 @@ interface ChoosesProps {
 }
 
 /** Chooses one more condition. */
-export const AddCondition = ({ label, empty, names, activities, times, versions = [], add }: ChoosesProps) => (
-  <select
-    aria-label={label}
-    value=""
-    onChange={({ target: { value } }) => {
-      const [key, ...name] = value.split(" ");
-      if (key === "version") add(JSON.stringify({ version: Number(name[0]) }));
-      else if (key) add(name.length > 0 ? JSON.stringify({ [key]: name.join(" ") }) : key);
-    }}
+export const AddCondition = ({ label, names, activities, times, versions = [], add }: ChoosesProps) => (
+  <Menu
+    label={label}
+    icon="plus"
+    items={[
+      ...(times ? spans.slice(1) : []).map(([value, text]) => ({
+        label: lower(text),
+        group: "Entry date",
+        run: () => add(value),
+      })),
+      ...(versions.length > 1 ? versions : []).map((version) => ({
+        label: `entered in version ${version}`,
+        group: "Journey version",
+        run: () => add(JSON.stringify({ version })),
+      })),
+      ...simple.flatMap((key) =>
+        activities.map((name) => ({
+          label: `${words[key]} ${names.title(name)}`,
+          group: `Paths ${words[key]}`,
+          run: () => add(JSON.stringify({ [key]: name })),
+        })),
+      ),
+    ]}
   >
-    <option value="">{empty}</option>
-    {times && (
-      <optgroup label="Entry date">
-        {spans.slice(1).map(([value, text]) => (
-          <option key={value} value={value}>
-            {lower(text)}
-          </option>
-        ))}
-      </optgroup>
-    )}
-    {versions.length > 1 && (
-      <optgroup label="Journey version">
-        {versions.map((version) => (
-          <option key={version} value={`version ${version}`}>
-            entered in version {version}
-          </option>
-        ))}
-      </optgroup>
-    )}
-    {simple.map((key) => (
-      <optgroup key={key} label={`Paths ${words[key]}`}>
-        {activities.map((name) => (
-          <option key={name} value={`${key} ${name}`}>
-            {words[key]} {names.title(name)}
-          </option>
-        ))}
-      </optgroup>
-    ))}
-  </select>
+    Add filter
+  </Menu>
 );
 
 export function Conditions({
@@ -282,7 +264,6 @@ export function Conditions({
       ))}
       <AddCondition
         label="Add filter"
-        empty="Add filter…"
         names={names}
         activities={activities}
         add={(text) => set("only", [...only, text])}

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Link } from "../../api/path-reports";
-import { flowOf, OTHER, OVER, placed } from "./flow";
+import { flowOf, OPEN, OTHER, OVER, placed } from "./flow";
 import { END } from "./names";
 
 const wide = { columns: 9, rows: 7, share: 0.02 };
@@ -68,4 +68,24 @@ test("boxes of a column do not overlap, and ribbons fill their boxes", () => {
       expect(out.reduce((sum, one) => sum + one.height, 0)).toBeCloseTo(own);
     }
   }
+});
+
+test("entries that wait in a stage are in progress, not ended", () => {
+  const links: Parameters<typeof flowOf>[0] = [
+    [1, "cart", "paid", 5],
+    [1, "cart", "__END__", 3],
+    [2, "paid", "__END__", 5],
+  ];
+  const limits = { columns: 9, rows: 9, share: 0 };
+  expect(flowOf(links, limits, ["cart"]).columns.slice(1)).toEqual([
+    [
+      { name: "paid", count: 5 },
+      { name: OPEN, count: 3 },
+    ],
+    [
+      { name: OPEN, count: 3 },
+      { name: OVER, count: 5 },
+    ],
+  ]);
+  expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: OVER, count: 8 }]);
 });

@@ -6,6 +6,12 @@ import { END, START } from "./names";
 /** What is no activity: those gathered, and those whose path has ended (or, backwards, had not begun). */
 export const OTHER = "\nother";
 export const OVER = "\nover";
+/** Entries that are still in a stage of their journey. Like ended paths, they stay until the last column. */
+export const OPEN = "\nopen";
+
+const resting = [OPEN, OVER];
+const isResting = (name: string) => resting.includes(name);
+export const isActivity = (name: string) => name !== OTHER && !isResting(name);
 
 export interface FlowNode {
   name: string;
@@ -47,8 +53,10 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
   }
   // who has ended stays
   for (const [at, own] of counts.entries()) {
-    const before = counts[at - 1]?.get(OVER) ?? 0;
-    if (before > 0) add(own, OVER, before);
+    for (const name of resting) {
+      const before = counts[at - 1]?.get(name) ?? 0;
+      if (before > 0) add(own, name, before);
+    }
   }
   return counts;
 }
@@ -56,16 +64,23 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
 /** Which activities of a column are drawn as one. One alone is itself. */
 function gathered(counts: ReadonlyMap<string, number>, { rows, share }: Limits): Set<string> {
   const all = [...counts.values()].reduce((sum, count) => sum + count, 0);
-  const sorted = [...counts].filter(([name]) => name !== OVER).toSorted(([, a], [, b]) => b - a);
+  const sorted = [...counts].filter(([name]) => !isResting(name)).toSorted(([, a], [, b]) => b - a);
   const small = sorted.filter(([, count], at) => at >= rows || count < share * all).map(([name]) => name);
   return new Set(small.length > 1 ? small : []);
 }
 
-export function flowOf(links: readonly Link[], limits: Limits): Flow {
+/** A path whose last step is one of `openStages` is in progress, not ended. */
+export function flowOf(steps: readonly Link[], limits: Limits, openStages: readonly string[] = []): Flow {
+  const links = steps.map(([step, from, to, count]): Link => [
+    step,
+    from,
+    to === END && openStages.includes(from) ? OPEN : to,
+    count,
+  ]);
   const known = links.reduce((most, [step]) => Math.max(most, step + 1), 0);
   const counts = countsOf(links, Math.min(limits.columns, known));
   // nothing happens any more where all have ended
-  const last = counts.findIndex((own) => [...own.keys()].every((name) => name === OVER));
+  const last = counts.findIndex((own) => [...own.keys()].every(isResting));
   if (last >= 0) counts.length = last + 1;
   const others = counts.map((own) => gathered(own, limits));
   const nameIn = (column: number, name: string) =>
@@ -82,8 +97,10 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
     if (step < counts.length) band(step - 1, nameIn(step - 1, from), nameIn(step, to), count);
   }
   for (let column = 0; column + 1 < counts.length; column += 1) {
-    const over = counts[column]?.get(OVER) ?? 0;
-    if (over > 0) band(column, OVER, OVER, over);
+    for (const name of resting) {
+      const count = counts[column]?.get(name) ?? 0;
+      if (count > 0) band(column, name, name, count);
+    }
   }
   const columns = counts.map((own, column) => {
     const nodes = new Map<string, FlowNode>();
@@ -99,7 +116,7 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
   return { columns: sorted(columns, [...bands.values()]), bands: [...bands.values()] };
 }
 
-const end = (name: string) => (name === OVER ? 2 : name === OTHER ? 1 : 0);
+const end = (name: string) => (name === OVER ? 3 : name === OPEN ? 2 : name === OTHER ? 1 : 0);
 
 /** Each column in the order of where its customers come from, so that few bands cross; what is no activity is below. */
 function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {

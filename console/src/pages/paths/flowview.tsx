@@ -1,13 +1,13 @@
 // The flow: where customers are after each step, from the beginning, after an activity or before one.
 import { type CSSProperties, useMemo, useRef, useState } from "react";
 import { Link as Way, type WorkspaceRoute } from "../../address";
-import { Check, Choice, type Column, Panel, Shown, Table } from "../../components";
+import { Check, Choice, type Column, Panel, Picker, Shown, Table } from "../../components";
 import { usePane } from "../../components/drawing/pane";
 import { number } from "../../words/numbers";
 import type { Link } from "../../api/path-reports";
 import { usePathReports } from "../../api/paths";
 import { customersBehind } from "./behind";
-import { type Box, type Flow, flowOf, OTHER, OVER, placed, type Ribbon } from "./flow";
+import { type Box, type Flow, flowOf, isActivity, OPEN, OVER, placed, type Ribbon } from "./flow";
 import { END, type Names, portion, START } from "./names";
 import own from "./flow.module.css";
 import style from "./paths.module.css";
@@ -45,7 +45,8 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
   const step = width / count;
   const x = (column: number) => (back ? count - 1 - column : column) * step;
   const all = flow.columns[0]?.reduce((sum, node) => sum + node.count, 0) ?? 0;
-  const colour = (name: string) => (name === OVER || name === OTHER ? "var(--edge)" : names.colour(name));
+  const colour = (name: string) =>
+    isActivity(name) ? names.colour(name) : name === OPEN ? "var(--in-progress)" : "var(--control)";
   const isNear = ({ column, from, to }: Ribbon) =>
     (near?.column === column && near.node.name === from) || (near?.column === column + 1 && near.node.name === to);
   const head = (column: number) =>
@@ -60,7 +61,7 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
             <path
               key={`${one.column}\n${one.from}\n${one.to}`}
               className={isNear(one) ? own.lit : undefined}
-              style={{ "--own": colour(one.from) } as CSSProperties}
+              style={{ "--own": colour(!back && names.outcome(one.to) ? one.to : one.from) } as CSSProperties}
               d={ribbon(turned, left + BAR, right)}
             />
           );
@@ -75,18 +76,13 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
       ))}
       {boxes.map((box) => {
         const { node, column, y, room } = box;
-        const activity = node.name !== OVER && node.name !== OTHER;
-        const title = activity
-          ? names.title(node.name)
-          : node.name === OVER
-            ? back
-              ? "not started"
-              : "ended"
-            : `${node.of?.length ?? 0} others`;
+        const activity = isActivity(node.name);
+        const fixed: Record<string, string> = { [OPEN]: "In progress", [OVER]: back ? "Not started" : "Ended" };
+        const title = activity ? names.title(node.name) : (fixed[node.name] ?? `${node.of?.length ?? 0} others`);
         const props = {
           className: own.box,
           "data-line": room < TWO_LINES,
-          title: `${activity ? node.name : (node.of?.join(", ") ?? title)}: ${number(node.count)}, ${portion(node.count, all)}`,
+          title: `${node.of?.map(names.title).join(", ") ?? title}: ${number(node.count)}, ${portion(node.count, all)}`,
           style: {
             left: x(column),
             top: y + HEAD,
@@ -131,7 +127,11 @@ function FlowTable({
   const columns: Column<Link>[] = [
     { key: "step", title: "Step", number: true, render: ([step]) => number(step) },
     { key: "from", title: "From", main: true, render: ([, from]) => name(from) },
-    { key: "to", title: "To", render: ([, , to]) => name(to) },
+    {
+      key: "to",
+      title: "To",
+      render: ([, from, to]) => (to === END && names.openStages.includes(from) ? "in progress" : name(to)),
+    },
     {
       key: "customers",
       title: names.unit,
@@ -169,8 +169,8 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
   }, [read.data, report]);
   const flow = useMemo(() => {
     const columns = Math.max(3, Math.floor(width / COLUMN));
-    return links && flowOf(links, { columns, rows: 7, share: 0.02 });
-  }, [links, width]);
+    return links && flowOf(links, { columns, rows: 7, share: 0.02 }, names.openStages);
+  }, [links, width, names]);
   const follow = (value: string) => {
     const [way, ...name] = value.split(" ");
     change(
@@ -182,24 +182,21 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
     );
   };
   const options = (way: string) =>
-    ranked.activities.map((name) => (
-      <option key={name} value={`${way} ${name}`}>
-        {way === "from" ? "After" : "Before"} {names.title(name)}
-      </option>
-    ));
+    ranked.activities.map((name) => ({
+      value: `${way} ${name}`,
+      label: `${way === "from" ? "After" : "Before"} ${names.title(name)}`,
+      group: way === "from" ? "After the first" : "Before the first",
+    }));
   return (
     <>
       <div className={style.bar}>
         <div className={style.controls}>
-          <select
-            aria-label="Starting point"
+          <Picker
+            label="Starting point"
             value={to !== undefined ? `to ${to}` : from !== undefined ? `from ${from}` : "begin"}
-            onChange={(event) => follow(event.target.value)}
-          >
-            <option value="begin">From the beginning</option>
-            <optgroup label="After the first">{options("from")}</optgroup>
-            <optgroup label="Before the first">{options("to")}</optgroup>
-          </select>
+            options={[{ value: "begin", label: "From the beginning" }, ...options("from"), ...options("to")]}
+            choose={follow}
+          />
           {from === undefined && to === undefined && (
             <Check
               label="Show repeats separately"

@@ -1,7 +1,7 @@
 // The funnel: who gets from step to step, and how soon.
 import type { CSSProperties } from "react";
 import { type Depth, type FunnelMode, Link, type WorkspaceRoute } from "../../address";
-import { Choice, IconButton, Panel, Quiet, Shown } from "../../components";
+import { Choice, IconButton, Menu, Panel, Picker, Quiet, Shown } from "../../components";
 import { number } from "../../words/numbers";
 import { span } from "../../words/times";
 import type { FunnelStep } from "../../api/path-reports";
@@ -54,7 +54,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
         <span className={own.order}>{at}</span>
         <Step name={name} names={names} />
         <span>
-          <Link to={behind({ reached: at })} title="View customers">
+          <Link to={behind({ reached: at })} className="plain-link" title="View customers">
             <b>{number(reached)}</b>
           </Link>{" "}
           ({portion(reached, first)})
@@ -75,7 +75,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
           {dropped === 0 && "No drop-off."}
           {lost > 0 && (
             <>
-              <Link to={behind({ lost: at })} title="View customers">
+              <Link to={behind({ lost: at })} className="plain-link" title="View customers">
                 {names.count(lost)} dropped off
               </Link>
               , {portion(lost, reached)}.{" "}
@@ -83,7 +83,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
           )}
           {waiting > 0 && (
             <>
-              <Link to={behind({ in_progress: at })} title="View customers">
+              <Link to={behind({ in_progress: at })} className="plain-link" title="View customers">
                 {names.count(waiting)} still within the window
               </Link>
               , {portion(waiting, reached)}.
@@ -113,17 +113,12 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
             choose={(next) => change({ mode: next === "window" ? undefined : next })}
           />
           {mode === "window" && (
-            <select
-              aria-label="Conversion window"
+            <Picker
+              label="Conversion window"
               value={within}
-              onChange={(event) => change({ within: event.target.value === usual ? undefined : event.target.value })}
-            >
-              {[...new Set([...windows, within])].map((one) => (
-                <option key={one} value={one}>
-                  {windowWords(one)}
-                </option>
-              ))}
-            </select>
+              options={[...new Set([...windows, within])].map((one) => ({ value: one, label: windowWords(one) }))}
+              choose={(value) => change({ within: value === usual ? undefined : value })}
+            />
           )}
         </div>
       </div>
@@ -157,18 +152,13 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
           }}
         </Shown>
         <div className={style.controls}>
-          <select
-            aria-label="Add a step"
-            value=""
-            onChange={(event) => event.target.value !== "" && set([...steps, event.target.value])}
+          <Menu
+            label="Add a step"
+            icon="plus"
+            items={ranked.activities.map((name) => ({ label: names.title(name), run: () => set([...steps, name]) }))}
           >
-            <option value="">Add a step…</option>
-            {ranked.activities.map((name) => (
-              <option key={name} value={name}>
-                {names.title(name)}
-              </option>
-            ))}
-          </select>
+            Add a step
+          </Menu>
         </div>
       </Panel>
     </>

@@ -6,12 +6,24 @@ import type { Variant } from "../../api/path-reports";
 export const START = "__START__";
 export const END = "__END__";
 
+/** What the steps of a journey's paths mean. */
+export interface Ends {
+  converted: readonly string[];
+  /** Ends with any other outcome. */
+  lost: readonly string[];
+  /** Stages in which an entry is still in progress. */
+  open: readonly string[];
+}
+
 export interface Names {
   /** What all names begin with, and titles leave out: "bank.". */
   prefix: string;
   title: (name: string) => string;
   /** A colour, as in styles; the same one everywhere. */
   colour: (name: string) => string;
+  outcome: (name: string) => "converted" | "lost" | undefined;
+  /** A path whose last step is one of these is in progress. */
+  openStages: readonly string[];
   /** What is counted: "Customers", "Paths" if some customers have several, or a journey's "Entries". */
   unit: string;
   /** "5 customers", "6 entries". */
@@ -20,28 +32,37 @@ export interface Names {
 
 /** Neighbours in a path differ much. */
 const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
+/** Green and red would suggest an outcome, so other stages do without them. */
+const stageHues = [262, 70, 310, 215, 285, 95, 335, 235];
 
 /** `activities`: in the order in which colours are given. `stages`: their titles, if they are the stages of a journey. */
 export function namesOf(
   activities: readonly string[],
   stages?: ReadonlyMap<string, string>,
   severalPaths = false,
+  ends?: Ends,
 ): Names {
   const [first = "", ...others] = activities;
   const parts = first.split(".").slice(0, -1);
   while (parts.length > 0 && !others.every((name) => name.startsWith(`${parts.join(".")}.`))) parts.pop();
   const prefix = parts.length > 0 && others.length > 0 ? `${parts.join(".")}.` : "";
   const at = new Map(activities.map((name, index) => [name, index]));
+  const outcome: Names["outcome"] = (name) =>
+    ends?.converted.includes(name) ? "converted" : ends?.lost.includes(name) ? "lost" : undefined;
+  const palette = stages ? stageHues : hues;
   return {
     prefix,
+    outcome,
+    openStages: ends?.open ?? [],
     title: (name) => stages?.get(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
     unit: stages ? "Entries" : severalPaths ? "Paths" : "Customers",
     count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, severalPaths ? "path" : "customer")),
     colour: (name) => {
+      if (outcome(name)) return `var(--${outcome(name)})`;
       const index = at.get(name) ?? 0;
-      const hue = hues[index % hues.length];
+      const hue = palette[index % palette.length];
       // a second round is darker
-      return index % (2 * hues.length) < hues.length
+      return index % (2 * palette.length) < palette.length
         ? `light-dark(oklch(0.62 0.15 ${hue}), oklch(0.76 0.12 ${hue}))`
         : `light-dark(oklch(0.42 0.09 ${hue}), oklch(0.55 0.1 ${hue}))`;
     },

@@ -1,5 +1,6 @@
 // The data source of Path Finder and of the paths in Records.
 import { go, type PathsPlace, type WorkspaceRoute } from "../../address";
+import { Picker } from "../../components";
 import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";
 import { usePathDefinitions } from "../../api/paths";
 import { useRead } from "../../api/read";
@@ -20,54 +21,44 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
     go({ page: place.page, workspace, view, since, until, during, ...next });
   return (
     <>
-      <select
-        aria-label="Data source"
+      <Picker
+        label="Data source"
         value={stages ? `stages ${stages}` : of ? `of ${of}` : model ? `model ${model}` : ""}
-        onChange={({ target: { value } }) => {
+        options={[
+          { value: "", label: "All signals" },
+          ...known(definitions, of).map((one) => ({
+            value: `of ${one.name}`,
+            label: ("title" in one && one.title) || one.name,
+            group: "Path definitions",
+          })),
+          ...known(journeys, model).map(({ name, title }) => ({
+            value: `model ${name}`,
+            label: `Signals of ${journeyTitle({ name, title })}`,
+            group: "Journey signals",
+          })),
+          ...known(journeys, stages).map(({ name, title }) => ({
+            value: `stages ${name}`,
+            label: `Stages of ${journeyTitle({ name, title })}`,
+            group: "Journey stages",
+          })),
+        ]}
+        choose={(value) => {
           const [key, name] = value.split(" ");
           show(key ? { [key]: name } : {});
         }}
-      >
-        <option value="">All signals</option>
-        <optgroup label="Path definitions">
-          {known(definitions, of).map((one) => (
-            <option key={one.name} value={`of ${one.name}`}>
-              {("title" in one && one.title) || one.name}
-            </option>
-          ))}
-        </optgroup>
-        <optgroup label="Journey signals">
-          {known(journeys, model).map(({ name, title }) => (
-            <option key={name} value={`model ${name}`}>
-              Signals of {journeyTitle({ name, title })}
-            </option>
-          ))}
-        </optgroup>
-        <optgroup label="Journey stages">
-          {known(journeys, stages).map(({ name, title }) => (
-            <option key={name} value={`stages ${name}`}>
-              Stages of {journeyTitle({ name, title })}
-            </option>
-          ))}
-        </optgroup>
-      </select>
+      />
       {versions.length > 1 && (
-        <select
-          aria-label="Journey version"
-          value={version ?? ""}
-          onChange={({ target: { value } }) =>
-            show({ stages, details, version: value === "" ? undefined : Number(value) })
-          }
-        >
-          <option value="">Any version</option>
-          {versions
-            .toSorted((a, b) => b.version - a.version)
-            .map(({ version: one }) => (
-              <option key={one} value={one}>
-                Entered in version {one}
-              </option>
-            ))}
-        </select>
+        <Picker
+          label="Journey version"
+          value={String(version ?? "")}
+          options={[
+            { value: "", label: "Any version" },
+            ...versions
+              .toSorted((a, b) => b.version - a.version)
+              .map((one) => ({ value: String(one.version), label: `Entered in version ${one.version}` })),
+          ]}
+          choose={(value) => show({ stages, details, version: value === "" ? undefined : Number(value) })}
+        />
       )}
       {stages !== "" && (
         <label title="Failed actions, manual moves, missed deadlines, goals">
@@ -76,7 +67,7 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
             checked={details === true}
             onChange={({ target }) => show({ stages, version, details: target.checked || undefined })}
           />{" "}
-          <small>Include stage events</small>
+          Include stage events
         </label>
       )}
     </>

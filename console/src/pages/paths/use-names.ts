@@ -1,21 +1,40 @@
 import { useMemo } from "react";
+import { conversionSteps, Journeys, type ReportResponse, Status, statusWord, useRead } from "../../api";
 import { useTitles } from "../../api/titles";
-import { type Names, namesOf } from "./names";
+import { type Ends, type Names, namesOf } from "./names";
 import type { ViewProps } from "./view";
+
+function endsOf(report: ReportResponse, isWhole: boolean): Ends {
+  const converted = conversionSteps(report);
+  const ended = report.outcomes.map(({ status, stage, outcome }) =>
+    status === Status.COMPLETED ? stage : `${statusWord(status)}: ${outcome}`,
+  );
+  const open = report.stages.filter(({ stage, end }) => isWhole && !end && !ended.includes(stage));
+  return { converted, lost: ended.filter((step) => !converted.includes(step)), open: open.map(({ stage }) => stage) };
+}
 
 /** Labels for the activities of a report. The stages of a journey go by their titles. */
 export function useNames(
-  { workspace, stages }: ViewProps["place"],
+  { workspace, stages, details, hide, during, config }: ViewProps["place"],
   activities: readonly string[],
   severalPaths = false,
 ): Names {
   const titles = useTitles(workspace, stages === undefined ? [] : [stages]);
+  const report = useRead(
+    Journeys.method.report,
+    { workspace, journey: stages },
+    { when: stages !== undefined, every: 30_000 },
+  ).data;
+  // If steps are added or left out, the last one no longer says where an entry is now.
+  const isWhole = !details && hide === undefined && during === undefined && config === undefined;
+  const endsKey = JSON.stringify(report ? endsOf(report, isWhole) : null);
   // Serialised, so that the map is laid out again only when a label changes.
   const key = JSON.stringify(
     activities.map((name) => [name, stages === undefined ? name : titles.stage(stages, name)]),
   );
   return useMemo(() => {
     const labels = new Map(JSON.parse(key) as [string, string][]);
-    return namesOf([...labels.keys()], stages === undefined ? undefined : labels, severalPaths);
-  }, [key, stages, severalPaths]);
+    const ends = (JSON.parse(endsKey) as Ends | null) ?? undefined;
+    return namesOf([...labels.keys()], stages === undefined ? undefined : labels, severalPaths, ends);
+  }, [key, endsKey, stages, severalPaths]);
 }

@@ -1,6 +1,6 @@
 // Where paths end, and where customers wait.
 import { Link } from "../../address";
-import { type Column, Panel, Shown, Table } from "../../components";
+import { type Column, Panel, Picker, Quiet, Shown, Table } from "../../components";
 import { number } from "../../words/numbers";
 import type { Reports, Wait } from "../../api/path-reports";
 import { usePathReports } from "../../api/paths";
@@ -45,7 +45,7 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
     },
     {
       key: "ends",
-      title: "Ended here",
+      title: names.openStages.length > 0 ? "Entries" : "Ended here",
       number: true,
       render: ({ name, ends }) => (
         <Share of={ends / most}>
@@ -61,7 +61,8 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       key: "rate",
       title: "Drop-off rate",
       number: true,
-      render: ({ ends, lost = ends, cases }) => portion(lost, cases),
+      render: ({ name, ends, lost = ends, cases }) =>
+        names.openStages.includes(name) ? <Quiet>In progress</Quiet> : portion(lost, cases),
       saved: [["Reached", ({ cases }) => cases]],
     },
   ];
@@ -84,18 +85,16 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       flush
       beside={
         <span className={style.controls}>
-          <select
-            aria-label="Goal"
+          <Picker
+            small
+            label="Goal"
             value={goal ?? ""}
-            onChange={(event) => change({ goal: event.target.value || undefined })}
-          >
-            <option value="">Choose a goal…</option>
-            {ranked.activities.map((name) => (
-              <option key={name} value={name}>
-                Goal: {names.title(name)}
-              </option>
-            ))}
-          </select>
+            options={[
+              { value: "", label: "Choose a goal…" },
+              ...ranked.activities.map((name) => ({ value: name, label: `Goal: ${names.title(name)}` })),
+            ]}
+            choose={(value) => change({ goal: value || undefined })}
+          />
         </span>
       }
     >

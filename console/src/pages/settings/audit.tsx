@@ -9,6 +9,8 @@ import {
   type Column,
   Dialog,
   Empty,
+  ErrorBox,
+  Pager,
   Panel,
   Quiet,
   SelectField,
@@ -16,10 +18,10 @@ import {
   Table,
   Tag,
   TextField,
-  ErrorBox,
+  usePager,
+  useWrite,
 } from "../../components";
 import { download } from "../../components/csv";
-import type { ApiError } from "../../words/api-error";
 import { number } from "../../words/numbers";
 import { clockSeconds, date, dayKey, exact, micros, now, parseDay } from "../../words/times";
 import style from "./access.module.css";
@@ -130,21 +132,14 @@ function FilterForm({ applied, apply }: { applied: Filters; apply: (filters: Fil
 }
 
 function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: string; filtered: boolean }) {
-  const [tokens, setTokens] = useState<string[]>([]);
-  const token = tokens.at(-1) ?? "";
+  const pager = usePager(queryKey);
+  const { token } = pager;
   const read = useAnswer(["audit", queryKey, token], (signal) => readAuditPage(query, token, signal), { every: false });
   const [open, setOpen] = useState<AuditRow>();
-  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
-  const startExport = async () => {
-    setExporting({ busy: true });
-    try {
-      const name = query.workspace === "*" ? "cluster" : query.workspace;
-      download(`audit-${name}-${dayKey(now())}.jsonl`, await exportAudit(query));
-      setExporting({});
-    } catch (thrown) {
-      setExporting({ error: toApiError(thrown) });
-    }
-  };
+  const exporting = useWrite(async () => {
+    const name = query.workspace === "*" ? "cluster" : query.workspace;
+    download(`audit-${name}-${dayKey(now())}.jsonl`, await exportAudit(query));
+  }, toApiError);
   const columns: Column<AuditRow>[] = [
     {
       key: "at",
@@ -182,7 +177,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Object",
       render: (row) => (
         <span className={style.cell}>
-          {objectOf(row)} <Quiet>{detailsOf(row)}</Quiet>
+          <span className={style.clamped}>{objectOf(row)}</span> <Quiet>{detailsOf(row)}</Quiet>
         </span>
       ),
     },
@@ -199,16 +194,16 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
   ];
   return (
     <>
-      {exporting.error && <ErrorBox error={exporting.error} again={() => void startExport()} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={exporting.submit} />}
       <Panel
         title="Audit trail"
         flush
         beside={
           <span className={style.buttons}>
-            <Button small onClick={() => (tokens.length > 0 ? setTokens([]) : read.again())}>
+            <Button small onClick={() => (pager.page > 1 ? pager.restart() : read.again())}>
               Refresh
             </Button>
-            <Button small disabled={exporting.busy} onClick={() => void startExport()}>
+            <Button small disabled={exporting.busy} onClick={exporting.submit}>
               {exporting.busy ? "Exporting…" : filtered ? "Export matches" : "Export"}
             </Button>
           </span>
@@ -222,16 +217,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
               ) : (
                 <Table caption="Audit trail" columns={columns} rows={rows} keyOf={({ hash }) => hash} />
               )}
-              {(tokens.length > 0 || next !== "") && (
-                <div className={style.paging}>
-                  <Button small disabled={tokens.length === 0} onClick={() => setTokens(tokens.slice(0, -1))}>
-                    Newer
-                  </Button>
-                  <Button small disabled={next === ""} onClick={() => setTokens([...tokens, next])}>
-                    Older
-                  </Button>
-                </div>
-              )}
+              <Pager pager={pager} next={next} />
             </>
           )}
         </Shown>

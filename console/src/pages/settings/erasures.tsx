@@ -12,12 +12,14 @@ import {
   Dialog,
   Empty,
   Notice,
+  Pager,
   Panel,
   Shown,
   Table,
   Tag,
   Time,
   type Tone,
+  usePager,
   useWho,
 } from "../../components";
 import { list, many } from "../../words/numbers";
@@ -148,8 +150,8 @@ function Receipt({ workspace, id, close }: { workspace: string; id: string; clos
 }
 
 export default function Erasures({ place, workspace }: SectionProps) {
-  const [tokens, setTokens] = useState<string[]>([]);
-  const read = useRead(Privacy.method.listErasures, { workspace, pageSize: 50, pageToken: tokens.at(-1) ?? "" });
+  const pager = usePager(workspace);
+  const read = useRead(Privacy.method.listErasures, { workspace, pageSize: 50, pageToken: pager.token });
   const show = (at?: string) => go({ ...place, at }, true);
   const columns: Column<Erasure>[] = [
     { key: "at", title: "Requested", render: ({ requestedAt }) => <Time at={requestedAt} /> },
@@ -183,16 +185,7 @@ export default function Erasures({ place, workspace }: SectionProps) {
               ) : (
                 <Table caption="Erasures" columns={columns} rows={erasures} keyOf={({ id }) => id} />
               )}
-              {(tokens.length > 0 || nextPageToken !== "") && (
-                <div className={style.paging}>
-                  <Button small disabled={tokens.length === 0} onClick={() => setTokens(tokens.slice(0, -1))}>
-                    Newer
-                  </Button>
-                  <Button small disabled={nextPageToken === ""} onClick={() => setTokens([...tokens, nextPageToken])}>
-                    Older
-                  </Button>
-                </div>
-              )}
+              <Pager pager={pager} next={nextPageToken} />
             </>
           )}
         </Shown>

@@ -1,9 +1,10 @@
 // Frequency caps, quiet hours, and which endpoints and calls contact customers.
-import { type FormEvent, type ReactNode, useId, useState } from "react";
+import { type ReactNode, useId, useState } from "react";
 import {
   announce,
   Button,
   Check,
+  ErrorBox,
   IconButton,
   Notice,
   Panel,
@@ -12,12 +13,12 @@ import {
   Shown,
   TextField,
   Time,
-  ErrorBox,
   useWho,
+  useWrite,
 } from "../../components";
 import { sentence } from "../../words/states";
 import { zoneName } from "../../words/times";
-import { Failed, refusal, type ApiError } from "../../words/api-error";
+import { Failed, refusal } from "../../words/api-error";
 import { call, change, Journeys, keyOf, queries, toApiError, useRead } from "../../api";
 import { type ContactPolicy, Templates } from "../../api/templates";
 import { useCan } from "../../api/can";
@@ -131,7 +132,6 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
   const zones = useId();
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
   const [draft, setDraft] = useState<Draft>();
-  const [result, setResult] = useState<{ busy?: boolean; error?: ApiError; warnings?: string[] }>({});
   const stored = readPolicy(saved?.text ?? "");
   const { policy, base } = draft ?? { policy: stored, base: saved };
   const edit = (part: Partial<Policy>) => setDraft({ policy: { ...policy, ...part }, base });
@@ -145,35 +145,29 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
     .toSorted();
   const names = ["email", ...others];
 
-  const save = async (event: FormEvent) => {
-    event.preventDefault();
-    setResult({ busy: true });
+  const save = useWrite(async () => {
     const key = keyOf(Templates.method.getContactPolicy, { workspace });
-    try {
-      const latest = await call(Templates.method.getContactPolicy, { workspace });
-      const text = writePolicy(base?.text ?? "", policy);
-      if (![base?.text ?? "", text].includes(latest.policy?.text ?? "")) {
-        queries.setQueryData(key, latest);
-        throw new Failed(
-          refusal(
-            `${latest.policy?.actor || "Someone else"} changed these settings while you were editing`,
-            "Nothing was saved. Discard your changes to see theirs.",
-          ),
-        );
-      }
-      const response = await change(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
-      queries.setQueryData(key, { policy: response.policy });
-      setDraft(undefined);
-      setResult({ warnings: response.warnings });
-      announce("Messaging settings saved");
-    } catch (thrown) {
-      setResult({ error: thrown instanceof Failed ? thrown.apiError : toApiError(thrown) });
+    const latest = await call(Templates.method.getContactPolicy, { workspace });
+    const text = writePolicy(base?.text ?? "", policy);
+    if (![base?.text ?? "", text].includes(latest.policy?.text ?? "")) {
+      queries.setQueryData(key, latest);
+      throw new Failed(
+        refusal(
+          `${latest.policy?.actor || "Someone else"} changed these settings while you were editing`,
+          "Nothing was saved. Discard your changes to see theirs.",
+        ),
+      );
     }
-  };
+    const response = await change(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
+    queries.setQueryData(key, { policy: response.policy });
+    setDraft(undefined);
+    announce("Messaging settings saved");
+    return response.warnings;
+  }, toApiError);
 
   const mayEdit = useCan("workspace.write");
   return (
-    <form className={style.sections} onSubmit={(event) => void save(event)}>
+    <form className={style.sections} onSubmit={save.submit}>
       <Panel title="Frequency caps">
         <div className={style.section}>
           <Quiet>
@@ -284,8 +278,8 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
         </div>
       </Panel>
       {mayEdit ? who.fields : <Quiet>Only administrators can change these settings.</Quiet>}
-      {result.error && <ErrorBox error={result.error} />}
-      {result.warnings?.map((warning) => (
+      {save.error && <ErrorBox error={save.error} />}
+      {save.data?.map((warning) => (
         <Notice key={warning} tone="warn">
           {sentence(warning)}
         </Notice>
@@ -297,7 +291,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
           look="primary"
           disabled={
             !draft ||
-            result.busy === true ||
+            save.busy ||
             who.needs.length > 0 ||
             rules.some(({ of }) => of.length === 0) ||
             policy.quiet.some(({ from, to }) => from === to)
@@ -309,7 +303,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
           <Button
             onClick={() => {
               setDraft(undefined);
-              setResult({});
+              save.reset();
             }}
           >
             Discard changes

@@ -1,10 +1,10 @@
 // Sends one signal, and shows its receipt.
-import { type FormEvent, useRef, useState } from "react";
+import { useRef, useState } from "react";
 import { Link } from "../../address";
-import { Button, Icon, Panel, TextArea, TextField, ErrorBox } from "../../components";
+import { Button, ErrorBox, Icon, Panel, TextArea, TextField, useWrite } from "../../components";
 import { newId } from "../../words/ids";
 
-import { Failed, fieldErrors, type ApiError } from "../../words/api-error";
+import { Failed, fieldErrors } from "../../words/api-error";
 import { change, type Fate, identifierOf, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
 import { useTitles } from "../../api/titles";
 import { useCan } from "../../api/can";
@@ -86,10 +86,33 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
   const [customer, setCustomer] = useState("");
   const [data, setData] = useState(example);
   const [attributes, setAttributes] = useState("");
-  const [receipt, setReceipt] = useState<Receipt>();
-  const [error, setError] = useState<ApiError>();
-  const [busy, setBusy] = useState(false);
   const id = useRef<string>(undefined);
+  const {
+    submit,
+    reset,
+    busy,
+    error,
+    data: receipt,
+  } = useWrite(async () => {
+    const signal = {
+      id: (id.current ??= newId()),
+      source: "console",
+      type: type.trim(),
+      identifiers: [identifierOf(customer)],
+      data: new TextEncoder().encode(data || "{}"),
+      attributes: new TextEncoder().encode(attributes),
+    };
+    try {
+      const answer = await change(Signals.method.send, { workspace, signal });
+      id.current = undefined;
+      void refreshAll();
+      return answer.receipt;
+    } catch (thrown) {
+      // A signal that may have arrived is retried with the same ID.
+      if (thrown instanceof Failed && !thrown.apiError.unknown) id.current = undefined;
+      throw thrown;
+    }
+  });
   const invalid = { data: jsonObjectError(data), attributes: jsonObjectError(attributes) };
   const { errors, rest } = fieldErrors(error, {
     type: "signal.type",
@@ -99,41 +122,13 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
   });
 
   const changed = () => {
-    // Another content is another signal.
+    // An edited signal is a new one.
     id.current = undefined;
-    setError(undefined);
-  };
-  const send = async (event: FormEvent) => {
-    event.preventDefault();
-    id.current ??= newId();
-    setBusy(true);
-    setError(undefined);
-    setReceipt(undefined);
-
-    try {
-      const signal = {
-        id: id.current,
-        source: "console",
-        type: type.trim(),
-        identifiers: [identifierOf(customer)],
-        data: new TextEncoder().encode(data || "{}"),
-        attributes: new TextEncoder().encode(attributes),
-      };
-      const answer = await change(Signals.method.send, { workspace, signal });
-      setReceipt(answer.receipt);
-      id.current = undefined;
-      void refreshAll();
-    } catch (thrown) {
-      if (!(thrown instanceof Failed)) throw thrown;
-      setError(thrown.apiError);
-      if (!thrown.apiError.unknown) id.current = undefined;
-    } finally {
-      setBusy(false);
-    }
+    if (error) reset();
   };
   return (
     <Panel title="Send a signal">
-      <form className={style.send} onSubmit={(event) => void send(event)} onChange={changed}>
+      <form className={style.send} onSubmit={submit} onChange={changed}>
         <TextField
           label="Type"
           list="signal-types"

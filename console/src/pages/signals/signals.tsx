@@ -20,6 +20,7 @@ import { number } from "../../words/numbers";
 import {
   byType,
   call,
+  collect,
   isAttributeEdit,
   Journeys,
   meant,
@@ -48,19 +49,18 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
   const read = useAnswer(
     ["unmatched", JSON.stringify(filter)],
     async (signal) => {
-      const signals: UnmatchedSignal[] = [];
       const first = await call(Signals.method.listUnmatched, { ...filter, pageSize: 1_000 }, signal);
-      signals.push(...first.signals);
-      let pageToken = first.nextPageToken;
-      while (pageToken !== "" && signals.length < most) {
-        const next = await call(Signals.method.listUnmatched, { ...filter, pageSize: 1_000, pageToken }, signal);
-        signals.push(...next.signals);
-        pageToken = next.nextPageToken;
-      }
+      const { items: signals, next } = await collect(most, async (pageToken) => {
+        const page =
+          pageToken === ""
+            ? first
+            : await call(Signals.method.listUnmatched, { ...filter, pageSize: 1_000, pageToken }, signal);
+        return { items: page.signals, next: page.nextPageToken };
+      });
       const nobody = first.noMatch.filter(
         (sample) => !isAttributeEdit(sample) && (type === undefined || sample.signal?.type === type),
       );
-      return { signals: signals.toSorted((a, b) => (a.at < b.at ? 1 : -1)), nobody, more: pageToken !== "" };
+      return { signals: signals.toSorted((a, b) => (a.at < b.at ? 1 : -1)), nobody, more: next !== "" };
     },
     { every: 15_000 },
   );

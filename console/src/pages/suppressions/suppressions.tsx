@@ -1,12 +1,26 @@
 // Addresses that the workspace must not contact.
 import { useState } from "react";
 import { go, type WorkspaceRoute } from "../../address";
-import { Button, type Column, Empty, Page, Panel, SearchField, Shown, Table, Time, ErrorBox } from "../../components";
+import {
+  Button,
+  type Column,
+  Empty,
+  ErrorBox,
+  Page,
+  Pager,
+  Panel,
+  Picker,
+  SearchField,
+  Shown,
+  Table,
+  Time,
+  usePager,
+  useWrite,
+} from "../../components";
 import { asTextFormula, csvOf, save } from "../../components/csv";
-import { many, number } from "../../words/numbers";
+import { many } from "../../words/numbers";
 import { toDate } from "../../words/times";
-import type { ApiError } from "../../words/api-error";
-import { call, toApiError, useAnswer, useSettled } from "../../api";
+import { call, collect, toApiError, useAnswer, useSettled } from "../../api";
 import {
   describeReason,
   reasons,
@@ -24,23 +38,29 @@ interface Query {
   reason?: SuppressionReason;
 }
 
-const step = 100;
+const pageSize = 100;
 
-async function list(query: Query, most: number, signal?: AbortSignal) {
-  const entries: Suppression[] = [];
-  let [pageToken, total] = ["", 0n];
-  do {
-    const pageSize = Math.min(1_000, most - entries.length);
-    const page = await call(Suppressions.method.list, { ...query, pageSize, pageToken }, signal);
-    entries.push(...page.suppressions);
-    [pageToken, total] = [page.nextPageToken, page.total];
-  } while (pageToken !== "" && entries.length < most);
-  return { entries, total, more: pageToken !== "" };
+async function list(query: Query, most: number, from: string, signal?: AbortSignal) {
+  let total = 0n;
+  const { items, next } = await collect(
+    most,
+    async (pageToken, wanted) => {
+      const page = await call(
+        Suppressions.method.list,
+        { ...query, pageSize: Math.min(1_000, wanted), pageToken },
+        signal,
+      );
+      total = page.total;
+      return { items: page.suppressions, next: page.nextPageToken };
+    },
+    from,
+  );
+  return { entries: items, total, from, next };
 }
 
 /** Saves every entry that matches the filters, in a format that Import reads. */
 async function exportCsv(query: Query) {
-  const { entries } = await list(query, Number.POSITIVE_INFINITY);
+  const { entries } = await list(query, Number.POSITIVE_INFINITY, "");
   const rows = entries.map(({ address, reason, at, actor, note }) => [
     address,
     describeReason(reason).key,
@@ -55,21 +75,18 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
   const { workspace, search = "" } = place;
   const reason = reasons.find(({ key }) => key === place.reason);
   const query = { workspace, search: useSettled(search.trim()), reason: reason?.reason };
-  const [most, setMost] = useState(step);
-  const read = useAnswer(["suppressions", workspace, query, most], (signal) => list(query, most, signal), {
-    keep: 2,
-    every: 15_000,
-  });
+  const pager = usePager(JSON.stringify(query));
+  const read = useAnswer(
+    ["suppressions", workspace, query, pager.token],
+    (signal) => list(query, pageSize, pager.token, signal),
+    {
+      keep: 2,
+      every: 15_000,
+    },
+  );
   const [dialog, setDialog] = useState<"add" | "import" | Suppression>();
-  const [exporting, setExporting] = useState<{ busy?: boolean; error?: ApiError }>({});
+  const exporting = useWrite(() => exportCsv(query), toApiError);
   const close = () => setDialog(undefined);
-  const startExport = () => {
-    setExporting({ busy: true });
-    exportCsv(query).then(
-      () => setExporting({}),
-      (thrown: unknown) => setExporting({ error: toApiError(thrown) }),
-    );
-  };
   const filtered = query.search !== "" || reason !== undefined;
   const columns: Column<Suppression>[] = [
     { key: "address", title: "Address", main: true, render: ({ address }) => address },
@@ -83,7 +100,13 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
       silent: true,
       render: (entry) => (
         <span className={style.end}>
-          <Button needs="executions.act" small aria-label={`Remove ${entry.address}`} onClick={() => setDialog(entry)}>
+          <Button
+            needs="executions.act"
+            small
+            look="quiet"
+            aria-label={`Remove ${entry.address}`}
+            onClick={() => setDialog(entry)}
+          >
             Remove…
           </Button>
         </span>
@@ -97,7 +120,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
       beside={read.data && many(read.data.total, "entry", "entries")}
       actions={
         <>
-          <Button disabled={exporting.busy === true || !read.data?.entries.length} onClick={startExport}>
+          <Button disabled={exporting.busy || !read.data?.entries.length} onClick={exporting.submit}>
             {exporting.busy ? "Exporting…" : filtered ? "Export matches" : "Export CSV"}
           </Button>
           <Button needs="executions.act" onClick={() => setDialog("import")}>
@@ -115,50 +138,35 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
           value={search}
           set={(next) => go({ ...place, search: next || undefined }, true)}
         />
-        <select
-          aria-label="Filter by reason"
+        <Picker
+          label="Filter by reason"
           value={reason?.key ?? ""}
-          onChange={({ target }) => go({ ...place, reason: target.value || undefined }, true)}
-        >
-          <option value="">All reasons</option>
-          {reasons.map(({ key, label }) => (
-            <option key={key} value={key}>
-              {label}
-            </option>
-          ))}
-        </select>
+          options={[{ value: "", label: "All reasons" }, ...reasons.map(({ key, label }) => ({ value: key, label }))]}
+          choose={(value) => go({ ...place, reason: value || undefined }, true)}
+        />
       </div>
-      {exporting.error && <ErrorBox error={exporting.error} again={startExport} />}
+      {exporting.error && <ErrorBox error={exporting.error} again={exporting.submit} />}
       <Panel flush>
         <Shown read={read} lines={8}>
-          {({ entries, more }) =>
+          {({ entries }) =>
             entries.length > 0 ? (
-              <>
-                <Table
-                  caption="Suppressed addresses"
-                  columns={columns}
-                  rows={entries}
-                  keyOf={(entry) => `${entry.address} ${entry.reason}`}
-                />
-                {more && (
-                  <p className={style.more}>
-                    Showing the first {number(entries.length)}.{" "}
-                    <Button small onClick={() => setMost(most * 5)}>
-                      Show more
-                    </Button>
-                  </p>
-                )}
-              </>
-            ) : filtered ? (
+              <Table
+                caption="Suppressed addresses"
+                columns={columns}
+                rows={entries}
+                keyOf={(entry) => `${entry.address} ${entry.reason}`}
+              />
+            ) : filtered || pager.page > 1 ? (
               <Empty title="No matching addresses" />
             ) : (
-              <Empty title="No suppressed addresses">
+              <Empty icon="blocked" title="No suppressed addresses">
                 Journeys don’t contact addresses on this list. Opt-outs and hard bounces are added automatically. If you
                 are moving from another tool, import its list before you go live.
               </Empty>
             )
           }
         </Shown>
+        {read.data && <Pager pager={pager} next={read.data.next} loading={read.data.from !== pager.token} />}
       </Panel>
       {dialog === "add" && <AddAddresses workspace={workspace} close={close} />}
       {dialog === "import" && <ImportFile workspace={workspace} close={close} />}

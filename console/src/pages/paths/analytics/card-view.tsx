@@ -6,6 +6,7 @@ import { colourOf, Legend } from "../../../components/chart/axes";
 import { Bars } from "../../../components/chart/bars";
 import { Lines } from "../../../components/chart/lines";
 import { decimal, many } from "../../../words/numbers";
+import { withDates } from "../../../words/times";
 import style from "./analytics.module.css";
 import { isTime } from "./cards";
 import { CardTable, type Computed, format, isTotal, labelOf, linkOf, shareStyle, Value } from "./cells";
@@ -33,12 +34,16 @@ function OverTime(of: Computed) {
   const { shown, isCut } = seriesOf(of);
   const unit = rows[0]?.cells[0]?.unit ?? CardUnit.COUNT;
   const isAmount = unit === CardUnit.NUMBER || unit === CardUnit.COUNT;
+  const short = rows.map(({ heading }) => labelOf(heading, card.by, true));
+  // Without the year, a period that spans several would be ambiguous.
+  const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
+  const ticks = isOneYear ? short : rows.map(({ heading }) => labelOf(heading, card.by).replace("Week of ", ""));
   const Chart = card.type === "line" ? Lines : Bars;
   return (
     <>
       <Chart
         label={`${result.metric}, as ${card.type}s`}
-        places={rows.map(({ heading }) => labelOf(heading, card.by))}
+        places={ticks}
         series={shown.map((at) => ({
           name: labelOf(result.columns[at], card.split),
           values: rows.map(({ cells }) => cells[at]?.value ?? null),
@@ -177,7 +182,7 @@ export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bar
     <>
       {!bare && (
         <p className={style.note}>
-          {metric} · {scope}
+          {metric} · {withDates(scope)}
         </p>
       )}
       <Body {...props} />

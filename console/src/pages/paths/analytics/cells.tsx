@@ -13,7 +13,7 @@ import {
 } from "../../../api/dashboards";
 import { type Column, Quiet, Table } from "../../../components";
 import { decimal, number, percent } from "../../../words/numbers";
-import { dayLabel, hourLabel } from "../../../words/times";
+import { hourLabel, periodName, withDates } from "../../../words/times";
 import { short } from "../names";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
@@ -31,9 +31,9 @@ export function format(value: number, unit: CardUnit): string {
 }
 
 /** A heading in the user's date and time formats. */
-export function labelOf(heading: CardHeading | undefined, axis = ""): string {
+export function labelOf(heading: CardHeading | undefined, axis = "", isTick = false): string {
   const label = heading?.label ?? "";
-  if (heading?.kind === CardHeadingKind.TIME) return dayLabel(label);
+  if (heading?.kind === CardHeadingKind.TIME) return periodName(label, isTick);
   return /^(begun_)?hour$/.test(axis) && !isTotal(heading) ? hourLabel(label.slice(0, 2)) : label;
 }
 
@@ -47,14 +47,14 @@ export function linkOf(
   records?: CardRecords,
 ): Route | undefined {
   const headings = [row.heading, card.type === "number" ? undefined : result.columns[column]];
-  const parts = headings.flatMap((heading) => (heading && !isTotal(heading) ? [heading.label] : []));
-  const label = [card.title, ...new Set(parts), result.scope].join(" · ");
+  const parts = headings.flatMap((heading) => (heading && !isTotal(heading) ? [labelOf(heading)] : []));
+  const label = [card.title, ...new Set(parts), withDates(result.scope)].join(" · ");
   return records && recordsBehind(card, result, records, label);
 }
 
 const Opens = ({ to, title, children }: { to: Route | undefined; title: string; children: ReactNode }) =>
   to ? (
-    <Link to={to} title={title}>
+    <Link to={to} className="plain-link" title={title}>
       {children}
     </Link>
   ) : (

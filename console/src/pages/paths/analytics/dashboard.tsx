@@ -2,8 +2,18 @@
 import { useEffect, useState } from "react";
 import { go, type WorkspaceRoute } from "../../../address";
 import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/dashboards";
-import { Button, Decision, Empty, IconButton, Notice, Page, Panel, Shown, ErrorBox } from "../../../components";
-import { type ApiError, Failed } from "../../../words/api-error";
+import {
+  Button,
+  Decision,
+  Empty,
+  ErrorBox,
+  IconButton,
+  Notice,
+  Page,
+  Panel,
+  Shown,
+  useWrite,
+} from "../../../components";
 import style from "./analytics.module.css";
 import { CardEditor } from "./editor";
 import { type Edit, save } from "./edits";
@@ -26,7 +36,6 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   const { cards, ...defaults } = definitionOf(dashboard);
   const [open, setOpen] = useState<Open>();
   const [isEditing, setEditing] = useState(false);
-  const [error, setError] = useState<ApiError>();
   const [warning, setWarning] = useState("");
   const when = { period: place.period ?? defaults.period ?? "all", timeZone: place.zone ?? defaults.time_zone };
   const show = (next: Partial<Place>) => go({ ...place, name: dashboard.name, ...next }, true);
@@ -36,13 +45,8 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   // A colleague's change to another card is no conflict.
   const saveCard = ({ card, at, from }: Extract<Open, { at: number }>, edit: Edit) =>
     save(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
-  const move = (at: number, to: number) => {
-    setError(undefined);
-    save(workspace, dashboard, { move: at, to }).catch((thrown: unknown) => {
-      if (!(thrown instanceof Failed)) throw thrown;
-      setError(thrown.apiError);
-    });
-  };
+  const { run, error } = useWrite((edit: Edit) => save(workspace, dashboard, edit));
+  const move = (at: number, to: number) => run({ move: at, to });
   const addCard = (
     <Button
       look="primary"

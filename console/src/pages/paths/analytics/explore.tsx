@@ -1,16 +1,16 @@
 // Explore: any metric of Path Finder's paths, as a table or as lines over time.
-import { lazy, type ReactNode, Suspense, useState } from "react";
+import { lazy, Suspense, useState } from "react";
 import { pathFigures, type PathsPlace } from "../../../address";
 import { useCards } from "../../../api/dashboards";
 import { usePathDefinitions } from "../../../api/paths";
-import { Button, Choice, Notice, Panel, Shown } from "../../../components";
+import { Button, Choice, Notice, Panel, Picker, type PickerOption, Shown } from "../../../components";
 import { zoneName } from "../../../words/times";
 import shared from "../paths.module.css";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
 import { CardView } from "./card-view";
 import { isMeasured, metricsOf, missing } from "./cards";
-import { AxisOptions, optionsOf } from "./fields";
+import { allowedAxes } from "./fields";
 import { axesOf, cardOf, figureMetrics } from "./places";
 
 const AddToDashboard = lazy(() => import("./add-to-dashboard"));
@@ -27,16 +27,14 @@ interface SelectProps {
   label: string;
   value: string | undefined;
   set: (value: string | undefined) => void;
-  children: ReactNode;
+  options: readonly PickerOption[];
 }
 
-const Select = ({ label, value = "", set, children }: SelectProps) => (
-  <label>
-    {label}{" "}
-    <select aria-label={label} value={value} onChange={({ target }) => set(target.value || undefined)}>
-      {children}
-    </select>
-  </label>
+const Select = ({ label, value = "", set, options }: SelectProps) => (
+  <span className={style.labelled}>
+    <span aria-hidden="true">{label}</span>
+    <Picker label={label} value={value} options={options} choose={(next) => set(next || undefined)} />
+  </span>
 );
 
 export function ExploreView({ place, ranked, names, change }: ViewProps) {
@@ -49,8 +47,8 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const defined = definitions.find(({ name }) => name === place.of)?.variables ?? [];
   const variables = defined.map((name) => ({ name, label: name }));
-  const axes = (
-    <AxisOptions variables={variables} allows={(axis) => axis !== "version" || place.stages !== undefined} />
+  const axes = allowedAxes(variables, (axis) => axis !== "version" || place.stages !== undefined).flatMap(
+    ([group, allowed]) => allowed.map(([value, label]) => ({ value, label, group })),
   );
   const labels = new Map(metricsOf(card));
   const figures = pathFigures.filter(
@@ -70,28 +68,41 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
       </div>
       <div className={shared.bar}>
         <span className={shared.controls}>
-          <Select label="Metric" value={figure} set={(to) => change({ figure: pathFigures.find((one) => one === to) })}>
-            {optionsOf(figures.map((one) => [one, labels.get(figureMetrics[one]) ?? one]))}
-          </Select>
+          <Select
+            label="Metric"
+            value={figure}
+            set={(to) => change({ figure: pathFigures.find((one) => one === to) })}
+            options={figures.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
+          />
           {isMeasured(card) && (
-            <Select label="Variable" value={place.variable} set={(variable) => change({ variable })}>
-              <option value="">Choose a variable…</option>
-              {optionsOf(defined.map((name) => [name, name]))}
-            </Select>
+            <Select
+              label="Variable"
+              value={place.variable}
+              set={(variable) => change({ variable })}
+              options={[
+                { value: "", label: "Choose a variable…" },
+                ...defined.map((name) => ({ value: name, label: name })),
+              ]}
+            />
           )}
           {figure === "goal" && (
-            <Select label="Goal" value={place.goal} set={(goal) => change({ goal })}>
-              <option value="">{place.stages || place.of ? "Default goal" : "Choose a goal…"}</option>
-              {optionsOf(ranked.activities.map((name) => [name, names.title(name)]))}
-            </Select>
+            <Select
+              label="Goal"
+              value={place.goal}
+              set={(goal) => change({ goal })}
+              options={[
+                { value: "", label: place.stages || place.of ? "Default goal" : "Choose a goal…" },
+                ...ranked.activities.map((name) => ({ value: name, label: names.title(name) })),
+              ]}
+            />
           )}
-          <Select label="Rows" value={rows} set={(to) => change({ rows: to })}>
-            {axes}
-          </Select>
-          <Select label="Columns" value={columns} set={(to) => change({ columns: to ?? "none" })}>
-            <option value="">None</option>
-            {axes}
-          </Select>
+          <Select label="Rows" value={rows} set={(to) => change({ rows: to })} options={axes} />
+          <Select
+            label="Columns"
+            value={columns}
+            set={(to) => change({ columns: to ?? "none" })}
+            options={[{ value: "", label: "None" }, ...axes]}
+          />
         </span>
         <span className={shared.controls}>
           {canDraw && (

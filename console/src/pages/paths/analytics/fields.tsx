@@ -115,7 +115,14 @@ export function Activities({ none, value = [], set, ...field }: ActivitiesProps)
   );
 }
 
-/** The options for grouping, as far as `allows` accepts them. */
+/** The groups of axes that `allows` accepts. */
+export function allowedAxes(variables: readonly Variable[], allows: (axis: string) => boolean) {
+  const own = variables.map(({ name, label }) => [`vars.${name}`, label] as const);
+  return [...axisGroups, ["Variables", own] as const]
+    .map(([group, axes]) => [group, axes.filter(([axis]) => allows(axis))] as const)
+    .filter(([, axes]) => axes.length > 0);
+}
+
 export function AxisOptions({
   variables,
   allows,
@@ -123,15 +130,9 @@ export function AxisOptions({
   variables: readonly Variable[];
   allows: (axis: string) => boolean;
 }) {
-  const own = variables.map(({ name, label }) => [`vars.${name}`, label] as const);
-  return [...axisGroups, ["Variables", own] as const].map(([group, axes]) => {
-    const allowed = axes.filter(([axis]) => allows(axis));
-    return (
-      allowed.length > 0 && (
-        <optgroup key={group} label={group}>
-          {optionsOf(allowed)}
-        </optgroup>
-      )
-    );
-  });
+  return allowedAxes(variables, allows).map(([group, axes]) => (
+    <optgroup key={group} label={group}>
+      {optionsOf(axes)}
+    </optgroup>
+  ));
 }
