@@ -90,7 +90,7 @@ export class User {
     await this.page.keyboard.type(text);
   }
 
-  /** Chooses an option of a picker, or an item of a menu. It counts as one click, as with a native select. */
+  /** Chooses an option of a picker, or an item of a menu. Like `selectOption`, it is not counted as a click. */
   async pick(control: string | RegExp | Locator, name: string | RegExp) {
     const { page } = this;
     const named = (label: string | RegExp) => ({ name: label, exact: true });
@@ -101,7 +101,7 @@ export class User {
     await trigger.click();
     const popup = page.getByRole("listbox").or(page.getByRole("menu"));
     const item = (role: "option" | "menuitem" | "menuitemcheckbox") => popup.getByRole(role, named(name));
-    await this.click(item("option").or(item("menuitem")).or(item("menuitemcheckbox")));
+    await item("option").or(item("menuitem")).or(item("menuitemcheckbox")).click();
   }
 
   link = (name: string | RegExp) => this.page.getByRole("link", { name });
@@ -121,7 +121,9 @@ export class User {
       await this.page.emulateMedia({ colorScheme });
       const results = await this.page.evaluate(async (runOnly) => {
         const { run } = (globalThis as unknown as { axe: typeof axe }).axe;
-        const { violations } = await run(document, { runOnly, resultTypes: ["violations"] });
+        // An open popup has invisible guards that pass the focus on at once. Axe mistakes them for hidden controls.
+const context = { exclude: ["[data-base-ui-focus-guard]"] };
+const { violations } = await run(context, { runOnly, resultTypes: ["violations"] });
         return violations.map(({ id, nodes }) => ({
           id,
           nodes: nodes.slice(0, 3).map((node) => `${node.target.join(" ")} ${node.failureSummary}`),

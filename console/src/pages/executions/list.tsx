@@ -205,6 +205,8 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
         icon="plus"
         small
         items={[
+          { label: "Period…", run: () => setWriting("period") },
+          { label: "Condition…", run: () => setWriting("where") },
           ...offers.flatMap(([key, values]) =>
             values.map(([value, label]) => ({
               label,
@@ -212,8 +214,6 @@ function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]
               run: () => add(key, value),
             })),
           ),
-          { label: "Period…", run: () => setWriting("period") },
-          { label: "Condition…", run: () => setWriting("where") },
         ]}
       >
         Filter

@@ -2,6 +2,7 @@
 import { useMemo, useState } from "react";
 import { Link } from "../../address";
 import type { Journey } from "../../document";
+import { durationWords } from "../../document/duration";
 import { conditionLabel, fieldLabel } from "../../document/labels";
 import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../components";
 import { many } from "../../words/numbers";
@@ -99,6 +100,10 @@ function WithCode({ text }: { text: string }) {
   return text.split("`").map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part));
 }
 
+/** "after 30d" as "after 30 days". */
+const withDurations = (text: string) =>
+  text.replace(/(?<=\b(?:after|within) )(?:\d+[smhdw])+\b/g, (wait) => durationWords(wait));
+
 function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
   return (
     <ul className={style.conditions}>
@@ -138,7 +143,7 @@ function WayLine({ way }: { way: WayRow }) {
       </span>
       <span className={style.number}>{way.number}</span>
       <span className={style.opens}>
-        {way.text}
+        {withDurations(way.text)}
         {way.conditions.length > 0 && <Conditions rows={way.conditions} alone={alone} />}
       </span>
       <span className={style.to}>{way.to !== "" && <>→ {way.to}</>}</span>
@@ -173,7 +178,7 @@ function Ways({ why, journey }: { why: WhyResponse; journey: Journey | undefined
                 <Icon name="clock" size={14} />
               </span>
               <span className={style.number} />
-              <span className={style.opens}>{deadline.text}</span>
+              <span className={style.opens}>{withDurations(deadline.text)}</span>
               <span className={style.to}>
                 {deadline.moves && "→ "}
                 {deadline.does}

@@ -83,8 +83,8 @@ test("entries that wait in a stage are in progress, not ended", () => {
       { name: OPEN, count: 3 },
     ],
     [
-      { name: OPEN, count: 3 },
       { name: OVER, count: 5 },
+      { name: OPEN, count: 3 },
     ],
   ]);
   expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: OVER, count: 8 }]);

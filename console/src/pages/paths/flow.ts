@@ -116,7 +116,7 @@ export function flowOf(steps: readonly Link[], limits: Limits, openStages: reado
   return { columns: sorted(columns, [...bands.values()]), bands: [...bands.values()] };
 }
 
-const end = (name: string) => (name === OVER ? 3 : name === OPEN ? 2 : name === OTHER ? 1 : 0);
+const end = (name: string) => (name === OPEN ? 3 : name === OVER ? 2 : name === OTHER ? 1 : 0);
 
 /** Each column in the order of where its customers come from, so that few bands cross; what is no activity is below. */
 function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {

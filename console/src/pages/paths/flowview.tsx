@@ -61,7 +61,11 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
             <path
               key={`${one.column}\n${one.from}\n${one.to}`}
               className={isNear(one) ? own.lit : undefined}
-              style={{ "--own": colour(!back && names.outcome(one.to) ? one.to : one.from) } as CSSProperties}
+              style={
+                {
+                  "--own": colour(!back && (one.to === OPEN || names.outcome(one.to)) ? one.to : one.from),
+                } as CSSProperties
+              }
               d={ribbon(turned, left + BAR, right)}
             />
           );

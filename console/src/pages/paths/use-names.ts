@@ -7,7 +7,7 @@ import type { ViewProps } from "./view";
 function endsOf(report: ReportResponse, isWhole: boolean): Ends {
   const converted = conversionSteps(report);
   const ended = report.outcomes.map(({ status, stage, outcome }) =>
-    status === Status.COMPLETED ? stage : `${statusWord(status)}: ${outcome}`,
+    status === Status.COMPLETED ? stage : [statusWord(status), outcome].filter(Boolean).join(": "),
   );
   const open = report.stages.filter(({ stage, end }) => isWhole && !end && !ended.includes(stage));
   return { converted, lost: ended.filter((step) => !converted.includes(step)), open: open.map(({ stage }) => stage) };
