@@ -69,7 +69,7 @@ describe("the builder", () => {
     expect(user.clicks).toBeLessThanOrEqual(3);
     user.begin();
     await user.click(user.button("Publish…"));
-    await user.sees("no email.opened within 5d (was: no email.opened within 3d)");
+    await user.sees("no email.opened within 5 days (was: no email.opened within 3 days)");
     await user.click(user.button("Publish version 2"));
     expect(user.clicks).toBe(2);
     await user.sees("Version 2 is live");
@@ -82,7 +82,7 @@ describe("the builder", () => {
   });
 
   test("transitions are added and redirected by dragging", async () => {
-    const user = await User.with(browser, inject("console"), { width: 1900, height: 1000 });
+    const user = await User.with(browser, inject("console"), { width: 1900, height: 1400 });
     await user.open(`${await published("arrows")}/edit`);
     const { page } = user;
     await settled(page);
@@ -208,7 +208,7 @@ describe("the builder", () => {
     await user.sees("Version 1 is live again");
     expect(await live("restore")).toBe(colour);
 
-    await user.click(user.button("Duplicate…"));
+    await user.pick("More actions", "Duplicate…");
     // The ID derived from this name is the original's.
     await dialog.getByLabel("Name").fill("Loan");
     await user.click(dialog.getByRole("button", { name: "Duplicate" }));
@@ -231,6 +231,10 @@ describe("the builder", () => {
     await steps.getByText("Started in Applied").waitFor();
     await user.click(user.button("Skip ahead 3 days"));
     await steps.getByText(/Applied → Nudged/).waitFor();
+    const visited = page.locator("[data-stage][data-visited]");
+    await card(page, "nudged").getByText("Test customer").waitFor();
+    expect(await visited.count()).toBe(2);
+    expect(await row(page, "applied", 2).getAttribute("data-taken")).toBe("true");
     await user.click(user.button("Save as test"));
     await page.getByText("1 test passes").waitFor();
     expect(await user.barriers()).toEqual([]);

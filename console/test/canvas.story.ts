@@ -252,7 +252,11 @@ test("a webinar: a confirmation, reminders that follow the date, and a sales tas
     .poll(() => card("registered").locator("[data-count=sent]").allTextContents())
     .toEqual(["1 sent", "0 sent", "0 sent"]);
   await select("registered");
-  await page.getByRole("row", { name: /^Email: You are registered 1 0 0 0 0$/ }).waitFor();
+  await expect
+    .poll(async () =>
+      (await group(page, "Email: You are registered").getByRole("definition").allTextContents()).map(Number),
+    )
+    .toEqual([1, 0, 0, 0, 0]);
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 }, 240_000);
@@ -348,7 +352,7 @@ test("a loan: entry options, filtered documents, earlier signals and typed value
     ],
   });
   await user.open(`/w/${workspace}/journeys/loan`);
-  await user.sees("until 2040-12-31, 0 of 500");
+  await user.sees("until 31 Dec 2040, 0 of 500");
   expect(user.errors).toEqual([]);
 }, 240_000);
 

@@ -31,6 +31,12 @@ export async function blankCanvas(workspace: string) {
     block: (name: string) => button(page.getByRole("region", { name: "Palette" }), name),
     select: async (stage: string) => {
       await page.locator('[data-settled="true"]').waitFor();
+      // A long journey does not fit, so the canvas is scrolled until the card's title is in the middle.
+      const [pane, box] = await Promise.all([page.locator(".react-flow").boundingBox(), card(stage).boundingBox()]);
+      if (pane && box && (box.y < pane.y || box.y > pane.y + pane.height - 80)) {
+        await page.mouse.move(pane.x + 10, pane.y + 10);
+        await page.mouse.wheel(0, 2 * (box.y - pane.y - pane.height / 2));
+      }
       await card(stage).click({ position: { x: 60, y: 14 } });
     },
     publish: async () => {

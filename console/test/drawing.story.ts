@@ -80,7 +80,13 @@ test("an end that many ways lead to is named in rows, and drawn when it is chose
   await page.locator('[data-stage="a"]').waitFor();
   expect(await page.locator('[data-stage="lost"]').count()).toBe(0);
   await page.locator('[data-stage="a"] [data-way="2"]').getByText("Lost").waitFor();
+  // It opens at full size, with a minimap for as long as it does not fit.
+  await page.setViewportSize({ width: 1500, height: 700 });
+  await page.locator("[data-minimap]").waitFor();
+  expect((await page.locator('[data-stage="a"]').boundingBox())?.width).toBe(288);
   const drawing = page.getByRole("tree");
+  await drawing.press("0");
+  await page.locator("[data-minimap]").waitFor({ state: "detached" });
   await drawing.focus();
   await page.keyboard.press("End");
   await page.locator('[data-stage="lost"]').waitFor();

@@ -145,7 +145,7 @@ test("a sandbox shows what it captured, and its journey is copied to another wor
   expect(await user.barriers()).toEqual([]);
 
   await user.open(`/w/${sandbox}/journeys/order`);
-  await button(page, "Copy to workspace…").click();
+  await user.pick("More actions", "Copy to workspace…");
   await choose(dialog, "Workspace", real);
   await button(dialog, "Copy as draft").click();
   await user.sees("Missing templates: thanks.");

@@ -1,4 +1,5 @@
 // The workspaces that the user has access to, and their quotas.
+import { call } from "./client";
 import { type Workspace, Workspaces } from "./generated/sojourn/v1/workspaces_pb";
 import { useRead } from "./read";
 
@@ -9,6 +10,12 @@ export const useWorkspaces = () => useRead(Workspaces.method.list, { includeDele
 
 export const useWorkspace = (workspace: string, every?: number) =>
   useRead(Workspaces.method.get, { workspace }, { every });
+
+/** The `zone` for a new journey: the workspace's, unless that is the default, UTC, or cannot be read. */
+export async function zoneForNewJourney(workspace: string): Promise<string | undefined> {
+  const zone = (await call(Workspaces.method.get, { workspace }).catch(() => undefined))?.workspace?.timeZone;
+  return zone === "" || zone === "UTC" ? undefined : zone;
+}
 
 export const titleOf = ({ title, name }: Pick<Workspace, "title" | "name">) => title || name;
 

@@ -120,7 +120,8 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
       </Notice>
       {plan.refusals.map(({ reason, executions }) => (
         <Notice key={reason} tone="warn">
-          {many(executions, "customer")} would stay on version {from}: {inPlainWords(reason, (name) => title(name, from))}.
+          {many(executions, "customer")} would stay on version {from}:{" "}
+          {inPlainWords(reason, (name) => title(name, from))}.
         </Notice>
       ))}
     </>

@@ -1,8 +1,10 @@
 /** Short plain-English labels for the parts of a journey, as shown on cards and in the side panel. */
 import { actionKinds, kindOf } from "./actions";
-import { type Condition, operandOf, operators, parseCondition } from "./condition";
+import { type Condition, isField, operandOf, operators, parseCondition, symbols } from "./condition";
 import { durationWords } from "./duration";
 import type { Value } from "./nodes";
+import { type Completion, completionIn, completionOf } from "./results";
+import { withSamples } from "./samples";
 import { isMap, listOf, stepSignal, textOf, valueAt } from "./values";
 
 /** Stands in for a value that has not been entered yet. */
@@ -14,10 +16,44 @@ export function titleOf(name: string): string {
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 
-const fieldLabel = (field: string) => field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK;
+/** `customer.plan` as "plan", `action.review.result` as "Review outcome". */
+export function fieldLabel(field: string): string {
+  const [, action, part] = /^action\.(\w+)\.([\w.]+)$/.exec(field) ?? [];
+  if (action && part) return `${titleOf(action)} ${part === "result" ? "outcome" : part.replace(/^result\./, "")}`;
+  return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK;
+}
 
-function describe(condition: Condition, nested: boolean): string {
-  if (condition.kind === "expression") return condition.source;
+const dates = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
+
+/** `2026-12-24T09:00` as "24 Dec 2026 at 09:00". Undefined for anything but a local date or time. */
+function dateLabel(text: string): string | undefined {
+  const [, day = "", time] = /^(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d))?$/.exec(text) ?? [];
+  const at = Date.parse(day);
+  if (Number.isNaN(at) || !new Date(at).toISOString().startsWith(day)) return undefined;
+  return dates.format(at) + (time ? ` at ${time}` : "");
+}
+
+function completionLabel(subject: string, completion: Completion, clause = false): string {
+  if ("status" in completion && completion.status === "failed") return `${subject} ${clause ? "fails" : "failed"}`;
+  return `${subject} ${clause ? "is " : ""}completed${"outcome" in completion ? ` as ${completion.outcome}` : ""}`;
+}
+
+/** Two fields that are compared with each other: "product is the same as item". */
+function comparisonLabel(source: string): string | undefined {
+  const [, left = "", symbol, right = ""] = /^(\S+?)\s*([=!]=|[<>]=?)\s*(\S+)$/.exec(source) ?? [];
+  const operator = (Object.keys(symbols) as (keyof typeof symbols)[]).find((key) => symbols[key] === symbol);
+  if (!operator || !isField(left) || !isField(right)) return undefined;
+  const [one, other] = fieldLabel(left) === fieldLabel(right) ? [left, right] : [fieldLabel(left), fieldLabel(right)];
+  return `${one} ${operators[operator]}${operandOf(operator) === "value" ? " the same as" : ""} ${other}`;
+}
+
+function describe(condition: Condition, nested: boolean, clause: boolean): string {
+  const completion = completionIn(condition);
+  if (completion) {
+    const subject = completion.name !== "task" ? titleOf(completion.name) : clause ? "the task" : "task";
+    return completionLabel(subject, completion, clause);
+  }
+  if (condition.kind === "expression") return comparisonLabel(condition.source) ?? condition.source;
   if (condition.kind === "history") {
     const { signal, happened, within } = condition;
     const period = within && ` in the last ${durationWords(within).replace(/^1 (?=[a-z]+$)/, "")}`;
@@ -27,11 +63,15 @@ function describe(condition: Condition, nested: boolean): string {
     const { field, operator, value } = condition;
     return `${fieldLabel(field)} ${operators[operator]}${operandOf(operator) === "none" ? "" : ` ${value || BLANK}`}`;
   }
-  const text = condition.items.map((item) => describe(item, true)).join(condition.match === "all" ? " and " : " or ");
+  const text = condition.items
+    .map((item) => describe(item, true, clause))
+    .join(condition.match === "all" ? " and " : " or ");
   return nested ? `(${text})` : text || BLANK;
 }
 
-export const conditionLabel = (source: Value | undefined) => describe(parseCondition(textOf(source)), false);
+/** A condition in plain words. With `clause`, it is worded to follow "until". */
+export const conditionLabel = (source: Value | undefined, clause = false) =>
+  describe(parseCondition(textOf(source)), false, clause);
 
 /** The length of a wait: "3 days", "1 month at 09:00", "1 day before starts". */
 export function waitLabel(wait: Value | undefined): string {
@@ -44,12 +84,12 @@ export function waitLabel(wait: Value | undefined): string {
   if (text("offset") !== "")
     parts.push(durationWords(text("offset").replace(/^[+-]/, "")), text("offset").startsWith("-") ? "before" : "after");
   if ("field" in wait) parts.push(fieldLabel(text("field")));
-  if (text("date") !== "") parts.push(text("date"));
+  if (text("date") !== "") parts.push(dateLabel(text("date")) ?? text("date"));
   if (text("at") !== "") parts.push(`at ${text("at")}`);
   return parts.join(" ") || BLANK;
 }
 
-/** When a wait ends: "after 3 days", "1 day before starts", "on 2026-12-24". */
+/** When a wait ends: "after 3 days", "1 day before starts", "on 24 Dec 2026". */
 export function dueLabel(wait: Value | undefined): string {
   const label = waitLabel(wait);
   if (isMap(wait) && "field" in wait) return textOf(wait["offset"]) === "" ? `at ${label}` : label;
@@ -68,12 +108,13 @@ export function reminderLabel(reminder: Value | undefined): string {
   return `${all} before ${fieldLabel(textOf(valueAt(reminder, ["before"])))}${ifLabel(reminder)}`;
 }
 
-/** When an entry trigger applies: "from 2027-03-01 until 2027-03-31". */
+/** When an entry trigger applies: "from 1 Mar 2027 until 31 Mar 2027". */
 export const periodLabel = (entry: Value | undefined) =>
   ["from", "until"]
-    .flatMap((key) =>
-      valueAt(entry, [key]) === undefined ? [] : `${key} ${textOf(valueAt(entry, [key])).replace("T", " ")}`,
-    )
+    .flatMap((key) => {
+      const text = textOf(valueAt(entry, [key]));
+      return text === "" ? [] : `${key} ${dateLabel(text) ?? text}`;
+    })
     .join(" ");
 
 function stepLabel(step: Value): string {
@@ -88,14 +129,17 @@ export function repeatLabel(repeat: Value | undefined): string {
   return every + limit + ifLabel(repeat);
 }
 
-/** What fires a transition, an entry trigger or an exit rule. */
-export function triggerLabel(rule: Value | undefined): string {
+/** What fires a transition, an entry trigger or an exit rule. `tasks` are the result names of its stage's tasks. */
+export function triggerLabel(rule: Value | undefined, tasks: readonly string[] = []): string {
   const at = (key: string) => valueAt(rule, [key]);
   const has = (key: string) => at(key) !== undefined;
   const signals = (key: string, separator: string) =>
     listOf(at(key)).map(stepLabel).filter(Boolean).join(separator) || "Choose a signal";
   const tests = ["where", "when"].filter(has).map((key) => conditionLabel(at(key)));
   const within = has("within") ? ` within ${waitLabel(at("within"))}` : "";
+  if (at("otherwise") === true) return "Otherwise";
+  const completion = completionOf(at("when"));
+  const date = dateLabel(textOf(at("at")));
   let trigger: string;
   if (has("on")) trigger = signals("on", " or ");
   else if (has("all")) trigger = signals("all", " and ") + within;
@@ -103,7 +147,9 @@ export function triggerLabel(rule: Value | undefined): string {
   else if (has("absent"))
     trigger = `No ${textOf(at("absent")) || BLANK}${within}${has("after") ? ` of ${textOf(at("after"))}` : ""}`;
   else if (has("after")) trigger = dueLabel(at("after")).replace(/^./, (first) => first.toUpperCase());
-  else if (has("at")) trigger = `At ${fieldLabel(textOf(at("at")))}`;
+  else if (has("at")) trigger = date ? `On ${date}` : `At ${fieldLabel(textOf(at("at")))}`;
+  else if (completion && tasks.includes(completion.name))
+    return completionLabel(tasks.length === 1 ? "Task" : titleOf(completion.name), completion);
   else return tests.length > 0 ? `If ${tests.join(" and ")}` : "Manual";
   return tests.length > 0 ? `${trigger}, if ${tests.join(" and ")}` : trigger;
 }
@@ -123,5 +169,5 @@ export function actionLabel(action: Value | undefined): string {
   else if (kind === "webhook" && text("operation") !== "") return `${titleOf(detail)}: ${titleOf(text("operation"))}`;
   else if (kind !== "call" && text("record") !== "" && detail !== "") detail = `${text("record")} in ${detail}`;
   const { noun, verb } = actionKinds[kind];
-  return detail === "" ? verb : `${noun}: ${detail}`;
+  return detail === "" ? verb : `${noun}: ${withSamples(detail)}`;
 }

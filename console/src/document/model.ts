@@ -3,6 +3,7 @@ import { type ActionKind, actionPaths, kindOf } from "./actions";
 import { actionLabel, dueLabel, periodLabel, reminderLabel, repeatLabel, titleOf, triggerLabel } from "./labels";
 import { find, nodeOf, valueOf } from "./nodes";
 import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
+import { awaitedName } from "./results";
 import { signalsOf, textOf, textsOf, valueAt } from "./values";
 
 export { titleOf };
@@ -22,6 +23,8 @@ export interface Way {
   to: string;
   /** The transition has no `to`: it runs its actions, and the customer stays in the stage. */
   stays?: true;
+  /** It is taken on arrival if none of the stage's conditions is met. */
+  otherwise?: true;
   /** What opens it, in words: *docs.file.uploaded or desk.ticket.closed*. */
   text: string;
   /** The same in plain English, for cards: *After 3 days, if country is NL*. */
@@ -44,6 +47,8 @@ export interface Action {
   reportedAs: string;
   /** The choices of a task. */
   outcomes: string[];
+  /** The name of its result in conditions. */
+  awaited?: string;
 }
 
 export interface Stage {
@@ -73,7 +78,7 @@ export interface Rule {
 export interface Entry extends Rule {
   /** The stage to start in, if it is not the first. */
   stage?: string;
-  /** *from 2027-03-01*. */
+  /** *from 1 Mar 2027*. */
   period?: string;
   atMost?: number;
 }
@@ -128,6 +133,8 @@ function stageOf(item: Item, path: Path): Stage | undefined {
   const name = word(child(item.value, "stage"));
   if (name === undefined) return undefined;
   const end = word(child(item.value, "end"));
+  const actions = actionsOf(valueOf(item.value), path);
+  const tasks = actions.flatMap(({ kind, awaited }) => (kind === "task" && awaited) || []);
   const ways: Way[] = [];
   for (const { item: way, index } of list(child(item.value, "transitions"))) {
     const to = word(child(way.value, "to"));
@@ -138,7 +145,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
         number: index + 1,
         ...(to === undefined ? { to: "", stays: true } : { to }),
         deadline: false,
-        label: triggerLabel(valueOf(way.value)),
+        label: triggerLabel(valueOf(way.value), tasks),
         ...triggerOf(way.value),
       });
   }
@@ -168,7 +175,7 @@ function stageOf(item: Item, path: Path): Stage | undefined {
     path,
     name,
     title: word(child(item.value, "title")) ?? titleOf(name),
-    actions: actionsOf(valueOf(item.value), path),
+    actions,
     ways,
     ...(end === undefined ? {} : { end }),
     ...(split?.kind === "map" && { split: word(child(split, "name")) ?? "" }),
@@ -208,6 +215,7 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
       leave: () => "on exit",
     };
     const timing = timings[String(path[0])]?.();
+    const awaited = awaitedName(action);
     const text = (key: string) => textOf(valueAt(action, [kind, key]));
     return [
       {
@@ -215,6 +223,7 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
         kind,
         label: actionLabel(action),
         ...(timing && { timing }),
+        ...(awaited && { awaited }),
         reportedAs: (kind === "email" && (text("template") || text("subject"))) || text("to"),
         outcomes: kind === "task" ? textsOf(valueAt(action, [kind, "outcomes"])) : [],
       },
@@ -222,8 +231,10 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
   });
 }
 
-function triggerOf(way: Node): { trigger: Trigger; text: string; signals: string[] } {
+function triggerOf(way: Node): Pick<Way, "trigger" | "text" | "signals" | "otherwise"> {
   const at = (key: string) => child(way, key);
+  if (word(at("otherwise")) === "true")
+    return { trigger: "condition", signals: [], text: "otherwise", otherwise: true };
   const within = wait(at("within"));
   const limit = within === undefined ? "" : ` within ${within}`;
   const where = word(at("where"));

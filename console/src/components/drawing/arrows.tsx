@@ -1,9 +1,9 @@
 // The arrows, in one drawing below the cards.
 import { memo } from "react";
 import style from "./drawing.module.css";
-import { type Card, type Graph, WIDTH, inlet } from "./graph";
+import { type Card, type Graph, type Row, WIDTH, inlet } from "./graph";
 import type { Layout, Point } from "./layout";
-import type { Chosen } from "./types";
+import type { Chosen, Route } from "./types";
 
 const CORNER = 6;
 
@@ -42,31 +42,34 @@ interface Drawn {
   id: string;
   path: string;
   tip: Point;
-  main: boolean;
   lit: boolean;
   /** Leads to an end that is only drawn while it is chosen. */
   guest: boolean;
   width: number;
+  /** An arrow that leaves the bottom of a card is labelled with the number of its row. */
+  label?: Point & { number: number };
 }
 
 interface ArrowsProps {
   graph: Graph;
   layout: Layout;
   chosen?: Chosen;
+  /** Highlighted in place of the selection's arrows. */
+  route?: Route;
   /** How wide an arrow is, by its id; else the main path is a little wider. */
   widths?: ReadonlyMap<string, number>;
   /** An end without a card that was chosen, and where it is drawn now. */
   guest?: { card: Card; at: Point };
 }
 
-function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
+function drawn({ graph, layout, chosen, route, widths, guest }: ArrowsProps): Drawn[] {
   const cards = new Map(graph.cards.map((card) => [card.stage.name, card]));
   const list: Drawn[] = [];
-  const inletOf = ({ x, y }: Point) => ({ x: x + inlet(graph).x, y: y + inlet(graph).y });
+  const inletOf = ({ x, y }: Point) => ({ x: x + inlet(layout).x, y: y + inlet(layout).y });
   const add = (
     id: string,
     source: Card,
-    y: number,
+    { y, way }: Row,
     target: Point,
     corners: readonly Point[] | undefined,
     main: boolean,
@@ -75,15 +78,16 @@ function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
   ) => {
     const from = layout.cards.get(source.stage.name);
     if (!from) return;
-    const path = corners ? line(corners) : direct({ x: from.x + WIDTH, y: from.y + y }, target, graph.vertical);
+    const path = corners ? line(corners) : direct({ x: from.x + WIDTH, y: from.y + y }, target, layout.vertical);
+    const start = layout.vertical && source.rows.length > 1 ? corners?.[0] : undefined;
     list.push({
+      label: start && { x: start.x, y: start.y + 13, number: way.number },
       id,
       path,
       tip: corners?.at(-1) ?? target,
-      main,
       lit,
       guest,
-      width: widths?.get(id) ?? (main ? 2 : 1.25),
+      width: widths?.get(id) ?? (main ? 1.5 : 1.25),
     });
   };
   for (const arrow of graph.arrows) {
@@ -91,17 +95,18 @@ function drawn({ graph, layout, chosen, widths, guest }: ArrowsProps): Drawn[] {
     const place = layout.cards.get(arrow.to);
     const row = source?.rows.find((r) => r.way === arrow.way);
     if (!source || !place || !row) continue;
-    const lit =
-      chosen?.way === undefined
+    const lit = route
+      ? route.ways.some(({ stage, way }) => stage === arrow.from && way === arrow.way.number)
+      : chosen?.way === undefined
         ? chosen?.stage === arrow.from || chosen?.stage === arrow.to
         : chosen.stage === arrow.from && chosen.way === arrow.way.number;
-    add(arrow.id, source, row.y, inletOf(place), layout.arrows.get(arrow.id), arrow.main, lit);
+    add(arrow.id, source, row, inletOf(place), layout.arrows.get(arrow.id), arrow.main, lit);
   }
   if (guest) {
     for (const source of graph.cards) {
       for (const row of source.rows) {
         if (row.way.to !== guest.card.stage.name) continue;
-        add(`${source.stage.name} ${row.way.number}`, source, row.y, inletOf(guest.at), undefined, false, true, true);
+        add(`${source.stage.name} ${row.way.number}`, source, row, inletOf(guest.at), undefined, false, true, true);
       }
     }
   }
@@ -127,21 +132,22 @@ export const Arrows = memo((props: ArrowsProps) => (
       const at = props.layout.cards.get(name);
       return at && <Begin key={name} at={at} />;
     })}
-    {drawn(props).map(({ id, path, tip, main, lit, width, guest }) => {
+    {drawn(props).map(({ id, path, tip, lit, width, guest, label }) => {
       const size = 4 + Math.min(5, width);
       return (
-        <g
-          key={id}
-          className={[style.arrow, main && style.main, lit && style.lit, guest && style.guest]
-            .filter(Boolean)
-            .join(" ")}
-        >
+        <g key={id} className={[style.arrow, lit && style.lit, guest && style.guest].filter(Boolean).join(" ")}>
           <path d={path} strokeWidth={lit && !guest ? Math.max(2.5, width) : width} />
           <path
             className={style.tip}
-            transform={props.graph.vertical ? `rotate(90 ${tip.x} ${tip.y})` : undefined}
+            transform={props.layout.vertical ? `rotate(90 ${tip.x} ${tip.y})` : undefined}
             d={`M${tip.x} ${tip.y}l${-size * 1.4} ${-size * 0.75}v${size * 1.5}z`}
           />
+          {label && (
+            <g className={style.number} transform={`translate(${label.x} ${label.y})`}>
+              <circle r={9} />
+              <text y={4}>{label.number}</text>
+            </g>
+          )}
         </g>
       );
     })}

@@ -20,24 +20,19 @@ import { Arrows } from "./arrows";
 import { Acts, type CardNode, CardView, triggers } from "./card";
 import style from "./drawing.module.css";
 import { type Card, END_HEIGHT, type Graph, ROW, WIDTH, bareCard, graphOf } from "./graph";
-import { type Layout, type Pane, READABLE } from "./layout";
-import { SmallMap } from "./map";
-import { into, OneStop, usePane, type Zoom, ZoomButtons } from "./pane";
+import { type Layout, MARGIN, type Pane } from "./layout";
+import { Minimap } from "./map";
+import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
 import type { Chosen, DrawingProps, Figures } from "./types";
 import { useLayout } from "./use-layout";
 import { step } from "./walk";
 import { actionWords } from "./words";
 
-const MARGIN = 28;
 /** For the buttons in the corner. */
 const BELOW = 44;
-/** As in the styles. */
-const LEAST = 240;
+/** Below this zoom, cards show only their titles, and below `FAR` only their numbers. */
+const READABLE = 0.6;
 const FAR = 0.3;
-/** The builder never zooms out further than this by itself. */
-const COMFORTABLE = 0.85;
-/** From how many stages on there is a small map. */
-const MANY = 25;
 const types = { card: CardView };
 const none: never[] = [];
 
@@ -59,18 +54,16 @@ function whole(layout: Layout, pane: Pane) {
   return { x: MARGIN + (width - layout.width * zoom) / 2, y: MARGIN + Math.min(28, space / 2), zoom };
 }
 
-/** The initial view shows everything. In the builder it stays large enough to read, and includes the selected card. */
-function first(graph: Graph, layout: Layout, pane: Pane, editable: boolean, chosen: string | undefined) {
-  const all = whole(layout, pane);
-  if (!editable || all.zoom >= COMFORTABLE) return all;
-  const zoom = COMFORTABLE;
+/** The initial view is at full size, so that it can be read, and includes the given card or else the first. */
+function first(graph: Graph, layout: Layout, pane: Pane, chosen: string | undefined) {
   const card = graph.cards.find(({ stage }) => stage.name === chosen) ?? graph.cards[0];
   const at = layout.cards.get(card?.stage.name ?? "") ?? { x: 0, y: 0 };
-  const x = Math.max(MARGIN, (pane.width - layout.width * zoom) / 2);
+  const x = Math.max(MARGIN, (pane.width - layout.width) / 2);
+  const y = MARGIN + Math.max(0, (pane.height - MARGIN - BELOW - layout.height) / (layout.vertical ? 8 : 3));
   return {
-    x: x + into(x + at.x * zoom, WIDTH * zoom, pane.width, MARGIN),
-    y: MARGIN + into(MARGIN + at.y * zoom, (card?.height ?? 0) * zoom, pane.height, MARGIN),
-    zoom,
+    x: Math.round(x + into(x + at.x, WIDTH, pane.width, MARGIN)),
+    y: Math.round(y + into(y + at.y, card?.height ?? 0, pane.height, MARGIN)),
+    zoom: 1,
   };
 }
 
@@ -97,7 +90,7 @@ function Inner({
   choose,
   onOpen,
   href,
-  onFit,
+  route,
   marks = none,
   edits,
   old,
@@ -113,17 +106,15 @@ function Inner({
   const [drawing, setDrawing] = useState(false);
   const { layout, settled } = useLayout(graph, pane, drawing);
 
-  useEffect(() => {
-    const element = frame.current;
-    if (!layout || !pane || !element || !onFit) return;
-    const around = (element.parentElement?.clientHeight ?? 0) - element.clientHeight;
-    const zoom = Math.min(1, (pane.width - 2 * MARGIN) / layout.width);
-    onFit(around + Math.max(LEAST, Math.ceil(layout.height * zoom) + MARGIN + BELOW + 12));
-  }, [layout, pane, onFit]);
+  useScrollThrough(frame, editable ? undefined : layout?.height);
+  // An end stage may have no card, so the test customer is followed to the last stage that has one.
+  const followed = route?.stages.findLast((name) => layout?.cards.has(name));
 
   // another size of the pane shows the same again, until somebody has moved the view
   const moved = useRef(false);
-  const initialView = useEffectEvent((laid: Layout, size: Pane) => first(graph, laid, size, editable, selected?.stage));
+  const initialView = useEffectEvent((laid: Layout, size: Pane) =>
+    first(graph, laid, size, selected?.stage ?? followed),
+  );
   useEffect(() => {
     if (!moved.current && layout && pane) void flow.setViewport(initialView(layout, pane));
   }, [flow, layout, pane]);
@@ -164,10 +155,14 @@ function Inner({
           marks: marks.filter((m) => m.stage === name),
           chosen: false,
           href: own && href?.(name),
+          ...(route?.stages.includes(name) && {
+            taken: route.ways.flatMap(({ stage, way }) => (stage === name && way) || []),
+            visitor: route.stages.at(-1) === name ? route.badge : undefined,
+          }),
         },
       };
     },
-    [figures, graph, heats, href, journey, marks, show],
+    [figures, graph, heats, href, journey, marks, route, show],
   );
 
   // an end that has no card is drawn while it is chosen, in the corner of what is seen
@@ -187,6 +182,10 @@ function Inner({
       return at ? [cardNode(card, at)] : [];
     });
   }, [graph, layout, cardNode]);
+  const boxes = useMemo(
+    () => cards.map(({ position, height = 0 }) => ({ ...position, width: WIDTH, height })),
+    [cards],
+  );
   // only the card that is chosen is drawn again
   const nodes = useMemo(
     () =>
@@ -230,14 +229,22 @@ function Inner({
     if (dx !== 0 || dy !== 0) void flow.setViewport({ x: x + dx, y: y + dy, zoom });
   };
 
-  // A stage that was just added may be out of view.
+  // A stage that was just added, or that a side panel has covered, may be out of view.
   const revealSelected = useEffectEvent(() => moved.current && selected && reveal(selected.stage));
   useEffect(() => {
-    if (editable && settled) revealSelected();
-  }, [editable, settled]);
+    if (settled && pane?.width) revealSelected();
+  }, [settled, pane?.width]);
+
+  const follow = useEffectEvent((name: string) => {
+    moved.current = true;
+    reveal(name);
+  });
+  useEffect(() => {
+    if (followed !== undefined) follow(followed);
+  }, [followed]);
 
   const zoom = (how: Zoom) => {
-    moved.current = how !== "all" || editable;
+    moved.current = true;
     if (how === "all" && layout && pane) void flow.setViewport(whole(layout, pane), { duration: 200 });
     else if (how === "full") void flow.zoomTo(1, { duration: 200 });
     else void (how === "in" ? flow.zoomIn({ duration: 120 }) : flow.zoomOut({ duration: 120 }));
@@ -279,7 +286,7 @@ function Inner({
     <div
       ref={frame}
       data-settled={settled}
-      className={`${style.frame} ${editable ? style.editable : ""} ${old ? style.old : ""}`}
+      className={`${style.frame} ${old ? style.old : ""}`}
       // In the capture phase, so that a click which opens a form can move the focus there.
       onClickCapture={() => tree.current?.focus({ preventScroll: true })}
     >
@@ -309,8 +316,7 @@ function Inner({
           <div className={style.seen} aria-hidden="true">
             {layout && pane ? (
               <ReactFlow
-                // at first everything is in sight; later the picture stays where it is
-                defaultViewport={first(graph, layout, pane, editable, selected?.stage)}
+                defaultViewport={first(graph, layout, pane, selected?.stage ?? followed)}
                 nodes={nodes}
                 nodeTypes={types}
                 nodesDraggable={false}
@@ -347,7 +353,7 @@ function Inner({
               >
                 <OneStop />
                 <ViewportPortal>
-                  <Arrows graph={graph} layout={layout} chosen={selected} widths={widths} guest={guest} />
+                  <Arrows graph={graph} layout={layout} chosen={selected} route={route} widths={widths} guest={guest} />
                 </ViewportPortal>
               </ReactFlow>
             ) : (
@@ -356,11 +362,7 @@ function Inner({
           </div>
         </Level>
       </Acts>
-      {layout && graph.cards.length > MANY && (
-        <div className={style.corner} aria-hidden="true">
-          <SmallMap graph={graph} layout={layout} />
-        </div>
-      )}
+      {layout && <Minimap cards={boxes} size={layout} onMove={() => (moved.current = true)} />}
       <ZoomButtons zoom={zoom} />
     </div>
   );
@@ -411,7 +413,7 @@ function SpokenStage({
 }
 
 /** Ends, each once, with who reached them. */
-function Ends({ journey, figures, selected, choose }: CanvasProps) {
+function Ends({ journey, figures, selected, choose, route }: CanvasProps) {
   const ends = journey.stages.filter((s) => s.end !== undefined);
   if (ends.length === 0) return null;
   return (
@@ -425,6 +427,7 @@ function Ends({ journey, figures, selected, choose }: CanvasProps) {
             type="button"
             tabIndex={-1}
             className={`${stage.end === "converted" ? style.wonEnd : ""} ${selected?.stage === stage.name ? style.chosenEnd : ""}`}
+            data-visited={route?.stages.at(-1) === stage.name || undefined}
             title={`Outcome: ${stage.end}`}
             onClick={() => choose(selected?.stage === stage.name ? undefined : { stage: stage.name })}
           >

@@ -7,7 +7,7 @@ import { compact, number, percent } from "../../words/numbers";
 import { Icon, type IconName } from "../icon";
 import counting from "./counts.module.css";
 import style from "./drawing.module.css";
-import { type Card, type Row, WIDTH, actionHeight, isMessage } from "./graph";
+import { type Card, type Row, ROW, WIDTH, actionHeight, isMessage, wraps } from "./graph";
 import type { Chosen, Mark, MessageCounts, Show, StageFigures } from "./types";
 import { actionWords, countNames, days } from "./words";
 
@@ -110,6 +110,7 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
       data-way={way.number}
       data-taken={data.taken?.includes(way.number) || undefined}
       className={`${style.row} ${data.way === way.number ? style.chosenRow : ""}`}
+      style={{ height: row.height }}
       title={way.label}
       onClick={(event) => {
         event.stopPropagation();
@@ -124,9 +125,13 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
         <Icon name={triggers[way.trigger].icon} size={12} />
       </span>
       <span className={style.order}>{way.number}</span>
-      <span className={style.words}>{way.label}</span>
+      <span className={row.height > ROW ? style.twoLines : style.words}>{way.label}</span>
       <Sign marks={data.marks.filter((m) => m.way === way.number)} />
-      {flag && <span className={style.flag} data-kind={flag.kind}>{flag.title}</span>}
+      {flag && (
+        <span className={style.flag} data-kind={flag.kind}>
+          {flag.title}
+        </span>
+      )}
       {count !== undefined && (
         <span className={style.count} title={total ? `${percent(count, total)} of entries` : undefined}>
           {number(count)}
@@ -177,7 +182,7 @@ function ActionRow({
       }}
     >
       <Icon name={actionIcons[action.kind]} size={13} />
-      <span className={style.words}>{action.label}</span>
+      <span className={wraps(action) ? style.twoLines : style.words}>{action.label}</span>
       {action.timing !== undefined && <span className={`${style.words} ${style.timing}`}>{action.timing}</span>}
       {counted && isMessage(action) && <Counts kind={action.kind} counts={counts} />}
     </div>

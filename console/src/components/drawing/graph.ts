@@ -1,16 +1,19 @@
 // What is drawn of a journey: cards with rows, and the arrows between them. Sizes are here, so that nothing is measured.
 import { type Action, type Journey, type Stage, type Way, startsOf } from "../../document/model";
 
-export const WIDTH = 248;
-export const HEAD = 46;
-export const ROW = 22;
-/** The second line of an action, which says when it runs. */
-const TIMING = 14;
+export const WIDTH = 288;
+export const HEAD = 52;
+export const ROW = 24;
+/** A further line: of a long label, or the one that says when an action runs. */
+const LINE = 16;
+/** About how many characters fit on a line of an action, and of a transition beside its number and count. */
+const ACTION_LENGTH = 40;
+const WAY_LENGTH = 32;
 /** The counts below a message. */
-const COUNTS = 30;
+const COUNTS = 38;
 /** Further actions are only counted. */
 const MOST_ACTIONS = 6;
-export const END_HEIGHT = 46;
+export const END_HEIGHT = 52;
 /** An end with more ways in than this is no card: rows name it. */
 const MOST_WAYS_IN = 3;
 
@@ -18,6 +21,7 @@ export interface Row {
   way: Way;
   /** The middle of the row, from the top of the card. */
   y: number;
+  height: number;
   /** Where it leads is written in the row, not drawn: an end without a card, the stage itself, or one that is missing. */
   flag?: { title: string; kind: "end" | "again" | "stay" | "missing" };
 }
@@ -47,7 +51,7 @@ export interface Graph {
   /** The stages in which customers can start. */
   starts: string[];
   ends: { stage: Stage; card: boolean; waysIn: number }[];
-  /** Stages flow from top to bottom, which suits the builder's tall canvas. Otherwise from left to right. */
+  /** Stages flow from top to bottom, as they always do in the builder. Otherwise the layout chooses. */
   vertical: boolean;
   /** Two journeys with the same key have the same layout. */
   key: string;
@@ -55,8 +59,13 @@ export interface Graph {
 
 export const isMessage = ({ kind }: Action) => kind === "email" || kind === "webhook" || kind === "call";
 
+export const wraps = ({ label }: Action) => label.length > ACTION_LENGTH;
+
 export const actionHeight = (action: Action, counted: boolean) =>
-  ROW + (action.timing === undefined ? 0 : TIMING) + (counted && isMessage(action) ? COUNTS : 0);
+  ROW +
+  (wraps(action) ? LINE : 0) +
+  (action.timing === undefined ? 0 : LINE) +
+  (counted && isMessage(action) ? COUNTS : 0);
 
 /** A card without transitions. */
 export function bareCard(stage: Stage, counted = false): Card {
@@ -95,14 +104,16 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
     let y = bare.actions.length === 0 ? HEAD : bare.height - 2;
     for (const way of stage.ways) {
       const target = stages.get(way.to);
-      const row: Row = { way, y: y + ROW / 2 };
+      const row: Row = { way, y, height: ROW };
       if (way.stays) row.flag = { title: "stay", kind: "stay" };
       else if (!target) row.flag = { title: way.to || "not set", kind: "missing" };
       else if (target === stage) row.flag = { title: "restart", kind: "again" };
       else if (!asCard(target)) row.flag = { title: target.title, kind: "end" };
       else arrows.push({ id: `${stage.name} ${way.number}`, from: stage.name, to: way.to, way, main: false });
+      if (way.label.length + (row.flag ? row.flag.title.length + 4 : 0) > WAY_LENGTH) row.height += LINE;
+      row.y += row.height / 2;
       rows.push(row);
-      y += ROW;
+      y += row.height;
     }
     const own = arrows.filter((a) => a.from === stage.name);
     const main = own.reduce<Arrow | undefined>(
@@ -124,7 +135,8 @@ export function graphOf(journey: Journey, editing = false, counted = false): Gra
 }
 
 /** Where arrows meet a card, from its top left corner. */
-export const inlet = ({ vertical }: Graph) => (vertical ? { x: WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 });
+export const inlet = ({ vertical }: { vertical: boolean }) =>
+  vertical ? { x: WIDTH / 2, y: 0 } : { x: 0, y: END_HEIGHT / 2 };
 
 export const rowOf = (cards: readonly Card[], arrow: Arrow): Row | undefined =>
   cards.find((c) => c.stage.name === arrow.from)?.rows.find((r) => r.way === arrow.way);

@@ -11,7 +11,8 @@ import type { Chosen, DrawingProps } from "./types";
 
 export { actionIcons, triggers } from "./card";
 export { figuresOf } from "./figures";
-export type { Chosen, DrawingProps, Edits, Figures, Mark, Show, StageFigures } from "./types";
+export { FullHeight } from "./full-height";
+export type { Chosen, DrawingProps, Edits, Figures, Mark, Route, Show, StageFigures } from "./types";
 
 /** The rules that apply to the whole journey and so have no arrow: entry triggers, exit rules and deadlines. */
 function JourneyRules({ journey, edits, figures }: DrawingProps) {

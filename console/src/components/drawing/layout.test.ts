@@ -54,7 +54,8 @@ test("ends that many ways lead to are named in rows", () => {
 
 test("the main path of the colour example is straight, and nothing overlaps", patient, async () => {
   const graph = graphOf(example("colour"));
-  const layout = await lay(graph);
+  const wide = { width: 2000, height: 640 };
+  const layout = await lay(graph, wide);
   expect(overlaps(graph, layout)).toEqual([]);
   for (const arrow of graph.arrows) {
     const corners = layout.arrows.get(arrow.id) ?? [];
@@ -66,10 +67,10 @@ test("the main path of the colour example is straight, and nothing overlaps", pa
     (id) => new Set(layout.arrows.get(id)?.map((p) => p.y)).size,
   );
   expect(straight).toEqual([1, 1, 1]);
-  expect(await lay(graph)).toEqual(layout);
+  expect(await lay(graph, wide)).toEqual(layout);
 });
 
-test("a long journey is broken into lines", patient, async () => {
+test("a journey that is too long for a row becomes a column", patient, async () => {
   const stages = Array.from(
     { length: 20 },
     (_, i) => `  - { stage: s${i}, transitions: [{ to: s${i + 1}, on: a.b }, { to: lost, after: 3d }] }`,
@@ -80,7 +81,7 @@ test("a long journey is broken into lines", patient, async () => {
     ),
   );
   const layout = await lay(graph);
-  expect(layout.width / layout.height).toBeLessThan(4.8);
+  expect([layout.vertical, layout.width < 1100]).toEqual([true, true]);
   expect(overlaps(graph, layout)).toEqual([]);
   const rows = inRows(graph, { width: 1100, height: 640 });
   expect(overlaps(graph, rows)).toEqual([]);

@@ -15,6 +15,8 @@ export interface Layout {
   arrows: ReadonlyMap<string, readonly Point[]>;
   width: number;
   height: number;
+  /** Stages flow from top to bottom, and not from left to right. */
+  vertical: boolean;
 }
 
 export interface Pane {
@@ -22,10 +24,8 @@ export interface Pane {
   height: number;
 }
 
-/** A drawing is broken into lines, as text is, once it is this much wider than its pane, and too small to read in it. */
-const TOO_WIDE = 3;
-/** Below this zoom the rows of the cards are not shown. */
-export const READABLE = 0.6;
+/** The space between the drawing and the edges of its pane. */
+export const MARGIN = 28;
 const GAP = 56;
 
 const options = {
@@ -45,36 +45,31 @@ const options = {
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 
-const vertical = { "elk.direction": "DOWN", "elk.layered.spacing.nodeNodeBetweenLayers": "36" };
+const downwards = {
+  "elk.direction": "DOWN",
+  "elk.layered.spacing.nodeNodeBetweenLayers": "44",
+  // Room for the transition's number.
+  "elk.layered.spacing.edgeNodeBetweenLayers": "28",
+};
 
 const straight = { "elk.layered.priority.straightness": "10", "elk.layered.priority.direction": "10" };
 
-/** How a drawing is broken into lines: towards which shape, and whether more than one arrow may cross a break. */
-interface Wrapping {
-  aspect: number;
-  cut: "MULTI_EDGE" | "SINGLE_EDGE";
-}
-
-export function toElk(graph: Graph, wrapping?: Wrapping): ElkNode {
+function toElk(graph: Graph, vertical: boolean, more: Record<string, string> = {}): ElkNode {
   return {
     id: "journey",
-    layoutOptions: {
-      ...options,
-      ...(graph.vertical && vertical),
-      ...(wrapping && { "elk.layered.wrapping.strategy": wrapping.cut, "elk.aspectRatio": String(wrapping.aspect) }),
-    },
+    layoutOptions: { ...options, ...(vertical && downwards), ...more },
     children: graph.cards.map(({ stage, rows, height }) => ({
       id: stage.name,
       width: WIDTH,
       height,
-      layoutOptions: { "elk.portConstraints": "FIXED_POS" },
+      layoutOptions: { "elk.portConstraints": vertical ? "FIXED_SIDE" : "FIXED_POS" },
       ports: [
         {
           id: `${stage.name} in`,
-          ...inlet(graph),
+          ...inlet({ vertical }),
           width: 0,
           height: 0,
-          layoutOptions: { "elk.port.side": graph.vertical ? "NORTH" : "WEST" },
+          layoutOptions: { "elk.port.side": vertical ? "NORTH" : "WEST" },
         },
         ...rows
           .filter((row) => !row.flag)
@@ -84,7 +79,7 @@ export function toElk(graph: Graph, wrapping?: Wrapping): ElkNode {
             y: row.y,
             width: 0,
             height: 0,
-            layoutOptions: { "elk.port.side": "EAST" },
+            layoutOptions: { "elk.port.side": vertical ? "SOUTH" : "EAST" },
           })),
       ],
     })),
@@ -100,9 +95,10 @@ export function toElk(graph: Graph, wrapping?: Wrapping): ElkNode {
 const corners = ({ sections = [] }: ElkExtendedEdge): Point[] =>
   sections.flatMap(({ startPoint, bendPoints = [], endPoint }) => [startPoint, ...bendPoints, endPoint]);
 
-export function fromElk(key: string, result: ElkNode): Layout {
+function fromElk(key: string, vertical: boolean, result: ElkNode): Layout {
   return {
     key,
+    vertical,
     cards: new Map((result.children ?? []).map(({ id, x = 0, y = 0 }) => [id, { x, y }])),
     arrows: new Map((result.edges ?? []).map((edge) => [edge.id.slice("way ".length), corners(edge)])),
     width: result.width ?? 0,
@@ -110,46 +106,18 @@ export function fromElk(key: string, result: ElkNode): Layout {
   };
 }
 
-/** Up to how many cards several ways of breaking are tried; for more, one takes long enough. */
-const FEW = 16;
-
-const length = (layout: Layout) => {
-  let sum = 1;
-  for (const corners of layout.arrows.values()) {
-    for (const [index, { x, y }] of corners.entries()) {
-      const before = corners[index - 1];
-      if (before) sum += Math.abs(x - before.x) + Math.abs(y - before.y);
-    }
-  }
-  return sum;
-};
-
-/** Lays a graph out with ELK, for a pane of this size. */
+/** Lays a graph out so that it needs no sideways scrolling at full size, if it can. */
 export async function arrange(elk: (graph: ElkNode) => Promise<ElkNode>, graph: Graph, pane: Pane): Promise<Layout> {
-  const aspect = pane.width / pane.height;
-  const line = fromElk(graph.key, await elk(toElk(graph)));
-  if (graph.vertical) {
-    // Straight arrows make each stage drift to the right. If that is too wide, the stages are centred in a column instead.
-    if (line.width <= 1.25 * pane.width) return line;
-    const column = toElk(graph);
-    column.layoutOptions = { ...column.layoutOptions, "elk.layered.nodePlacement.strategy": "SIMPLE" };
-    return fromElk(graph.key, await elk(column));
+  const attempt = async (vertical: boolean, more?: Record<string, string>) =>
+    fromElk(graph.key, vertical, await elk(toElk(graph, vertical, more)));
+  const fits = ({ width }: Layout) => width <= pane.width - 2 * MARGIN;
+  if (!graph.vertical) {
+    const row = await attempt(false);
+    if (fits(row)) return row;
   }
-  const zoom = (layout: Layout) => Math.min(1, pane.width / layout.width, pane.height / layout.height);
-  if (line.width / Math.max(1, line.height) <= TOO_WIDE * aspect || zoom(line) >= READABLE) return line;
-  // as large as possible, and readable; long arrows have to be worth it
-  const worth = (layout: Layout) =>
-    (zoom(layout) * (zoom(layout) >= READABLE ? 1.15 : 1)) / (length(layout) / length(line)) ** 0.15;
-  const ways: Wrapping[] = [{ aspect, cut: "MULTI_EDGE" }];
-  if (graph.cards.length <= FEW) ways.push({ aspect: 1.6 * aspect, cut: "MULTI_EDGE" }, { aspect, cut: "SINGLE_EDGE" });
-  let best = line;
-  for (const way of ways) {
-    // one after the other: there is one worker
-    // oxlint-disable-next-line no-await-in-loop
-    const layout = fromElk(graph.key, await elk(toElk(graph, way)));
-    if (worth(layout) > worth(best)) best = layout;
-  }
-  return best;
+  const spread = await attempt(true);
+  // Straight arrows spread the stages out. If that is too wide, they are centred in a column instead.
+  return fits(spread) ? spread : attempt(true, { "elk.layered.nodePlacement.strategy": "SIMPLE" });
 }
 
 /** Without ELK: the stages in rows, in the order of the text; arrows go the direct way. */
@@ -164,7 +132,14 @@ export function inRows(graph: Graph, pane: Pane): Layout {
     for (const [column, card] of line.entries()) cards.set(card.stage.name, { x: column * stepX, y });
     y += Math.max(...line.map((c) => c.height)) + space;
   }
-  return { key: graph.key, cards, arrows: new Map(), width: columns * stepX - GAP, height: Math.max(0, y - space) };
+  return {
+    key: graph.key,
+    vertical: false,
+    cards,
+    arrows: new Map(),
+    width: columns * stepX - GAP,
+    height: Math.max(0, y - space),
+  };
 }
 
 /** The layout before, for a text that has changed since: what is new is beside where one comes from. */
@@ -195,7 +170,9 @@ export function adapted(graph: Graph, before: Layout): Layout {
     const corners = before.arrows.get(arrow.id);
     const from = cards.get(arrow.from);
     const to = cards.get(arrow.to);
-    const row = rowOf(graph.cards, arrow);
+    const outlet = before.vertical
+      ? graph.cards.find(({ stage }) => stage.name === arrow.from)?.height
+      : rowOf(graph.cards, arrow)?.y;
     const [start, end] = [corners?.[0], corners?.at(-1)];
     // an arrow stays if both its ends are where they were
     if (
@@ -204,16 +181,17 @@ export function adapted(graph: Graph, before: Layout): Layout {
       end &&
       from &&
       to &&
-      row &&
-      start.y === from.y + row.y &&
-      end.x === to.x + inlet(graph).x &&
-      end.y === to.y + inlet(graph).y
+      outlet !== undefined &&
+      start.y === from.y + outlet &&
+      end.x === to.x + inlet(before).x &&
+      end.y === to.y + inlet(before).y
     ) {
       arrows.set(arrow.id, corners);
     }
   }
   return {
     key: before.key,
+    vertical: before.vertical,
     cards,
     arrows,
     width: Math.max(before.width, ...[...cards.values()].map((p) => p.x + WIDTH)),

@@ -1,52 +1,61 @@
-// The whole drawing, small, with the part that is seen. All cards are one shape, so that moving costs nothing.
+// The minimap: the whole drawing, with the visible part outlined. All cards are one shape, so panning costs nothing.
 import { useReactFlow, useViewportStore } from "@xyflow/react";
 import { type PointerEvent, useMemo } from "react";
-import style from "./drawing.module.css";
-import { type Graph, WIDTH } from "./graph";
-import type { Layout } from "./layout";
+import style from "./controls.module.css";
+import type { Pane, Point } from "./layout";
 
-const WIDE = 180;
-const HIGH = 120;
+const MAX_WIDTH = 140;
+const MAX_HEIGHT = 128;
 
-function Seen() {
+function Viewport() {
   const { transform, width, height } = useViewportStore();
   const [x, y, zoom] = transform;
   return <rect x={-x / zoom} y={-y / zoom} width={width / zoom} height={height / zoom} />;
 }
 
-export function SmallMap({ graph, layout }: { graph: Graph; layout: Layout }) {
+interface MinimapProps {
+  cards: readonly (Point & Pane)[];
+  /** The size of the whole drawing. */
+  size: Pane;
+  onMove?: () => void;
+}
+
+/** Shown only while part of the drawing is out of view. */
+export function Minimap({ cards, size, onMove }: MinimapProps) {
   const flow = useReactFlow();
-  const cards = useMemo(
-    () =>
-      graph.cards
-        .map(({ stage, height }) => {
-          const at = layout.cards.get(stage.name);
-          return at ? `M${at.x} ${at.y}h${WIDTH}v${height}h${-WIDTH}z` : "";
-        })
-        .join(""),
-    [graph, layout],
+  const allInView = useViewportStore(
+    ({ transform: [x, y, zoom], width, height }) =>
+      x > -1 && y > -1 && x + size.width * zoom < width + 1 && y + size.height * zoom < height + 1,
   );
-  const scale = Math.max(layout.width / WIDE, layout.height / HIGH, 1);
+  const shape = useMemo(
+    () => cards.map(({ x, y, width, height }) => `M${x} ${y}h${width}v${height}h${-width}z`).join(""),
+    [cards],
+  );
+  if (allInView) return null;
+  const scale = Math.max(size.width / MAX_WIDTH, size.height / MAX_HEIGHT, 8);
   const go = (event: PointerEvent<SVGSVGElement>) => {
     if (event.buttons !== 1) return;
+    onMove?.();
     const box = event.currentTarget.getBoundingClientRect();
     const { zoom } = flow.getViewport();
     void flow.setCenter((event.clientX - box.left) * scale, (event.clientY - box.top) * scale, { zoom });
   };
   return (
-    <svg
-      className={style.map}
-      width={layout.width / scale}
-      height={layout.height / scale}
-      viewBox={`0 0 ${layout.width} ${layout.height}`}
-      onPointerDown={(event) => {
-        event.currentTarget.setPointerCapture(event.pointerId);
-        go(event);
-      }}
-      onPointerMove={go}
-    >
-      <path d={cards} />
-      <Seen />
-    </svg>
+    <div className={style.corner} aria-hidden="true" data-minimap>
+      <svg
+        className={style.map}
+        width={size.width / scale}
+        height={size.height / scale}
+        viewBox={`0 0 ${size.width} ${size.height}`}
+        onPointerDown={(event) => {
+          event.currentTarget.setPointerCapture(event.pointerId);
+          go(event);
+        }}
+        onPointerMove={go}
+      >
+        <path d={shape} />
+        <Viewport />
+      </svg>
+    </div>
   );
 }

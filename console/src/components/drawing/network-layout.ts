@@ -4,7 +4,7 @@ import { useEffect, useState } from "react";
 import type { Point } from "./layout";
 import { inTurn } from "./worker";
 
-export const CARD = { width: 176, height: 48 };
+export const CARD = { width: 192, height: 48 };
 export const FIGURE = { width: 56, height: 16 };
 
 /** Names only: other figures move nothing. */
@@ -36,7 +36,10 @@ const options = {
   "elk.spacing.nodeNode": "28",
   "elk.spacing.edgeNode": "14",
   "elk.spacing.edgeEdge": "10",
-  "elk.separateConnectedComponents": "false",
+  // Unconnected parts are packed into rows, so that the map stays about as wide as its pane.
+  "elk.separateConnectedComponents": "true",
+  "elk.spacing.componentComponent": "28",
+  "elk.aspectRatio": "2.2",
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 

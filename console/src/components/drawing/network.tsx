@@ -1,14 +1,15 @@
 // Places and how often, or how slowly, one gets from one to another: cards, and arrows with a figure at each.
 import { ReactFlow, ReactFlowProvider, ViewportPortal, useReactFlow } from "@xyflow/react";
 import "@xyflow/react/dist/base.css";
-import { type CSSProperties, type KeyboardEvent, useEffect, useId, useRef, useState } from "react";
+import { type CSSProperties, type KeyboardEvent, useEffect, useId, useMemo, useRef, useState } from "react";
 import { Waiting } from "../text";
 import { line } from "./arrows";
 import drawing from "./drawing.module.css";
 import type { Pane, Point } from "./layout";
+import { Minimap } from "./map";
 import style from "./network.module.css";
 import { CARD, type LaidNetwork, type NetworkLayout, type Shape, useNetworkLayout } from "./network-layout";
-import { into, OneStop, usePane, type Zoom, ZoomButtons } from "./pane";
+import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
 import { step } from "./walk";
 
 export interface NetworkNode {
@@ -46,12 +47,8 @@ interface NetworkProps {
   /** The steps of a path, in order: the rest is pale. */
   path?: readonly string[];
   onSelect: (chosen: Chosen | undefined) => void;
-  /** How high the drawing has to be to show everything. */
-  onFit?: (height: number) => void;
 }
 
-/** Smaller words cannot be read. */
-const READABLE = 0.75;
 const MARGIN = 16;
 const BELOW = 40;
 /** The head of the page stays while the rest is scrolled. */
@@ -75,15 +72,12 @@ function whole({ width, height }: NetworkLayout, pane: Pane) {
   return { x: (pane.width - width * zoom) / 2, y: MARGIN, zoom };
 }
 
-/** What is seen at first: everything, or as much around the first card as can be read. */
-function first({ shape, layout }: LaidNetwork, pane: Pane) {
-  const all = whole(layout, pane);
-  const begin = layout.cards.get(shape.nodes[0] ?? "");
-  if (all.zoom >= READABLE || !begin) return all;
-  const middle = pane.width / 2 - (begin.x + CARD.width / 2) * READABLE;
-  // nothing is empty beside the drawing
-  const x = Math.max(pane.width - MARGIN - layout.width * READABLE, Math.min(MARGIN, middle));
-  return { x, y: MARGIN, zoom: READABLE };
+/** The initial view is at full size, so that it can be read, and starts at the first card. */
+function first({ shape, layout }: LaidNetwork, width: number) {
+  const spare = width - layout.width;
+  const middle = width / 2 - (layout.cards.get(shape.nodes[0] ?? "")?.x ?? 0) - CARD.width / 2;
+  const x = spare >= 0 ? spare / 2 : Math.max(spare - MARGIN, Math.min(MARGIN, middle));
+  return { x: Math.round(x), y: MARGIN, zoom: 1 };
 }
 
 /** A line along the corners that ends in a tip. */
@@ -108,7 +102,7 @@ function Arrow({ corners, width }: { corners: readonly Point[]; width: number })
   );
 }
 
-type PictureProps = Omit<NetworkProps, "label" | "onFit"> & { laid: LaidNetwork };
+type PictureProps = Omit<NetworkProps, "label"> & { laid: LaidNetwork };
 
 function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelect }: PictureProps) {
   const known = new Map(arrows.map((arrow) => [idOf(arrow.from, arrow.to), arrow]));
@@ -188,7 +182,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
   );
 }
 
-function Inner({ label, onFit, ...props }: NetworkProps) {
+function Inner({ label, ...props }: NetworkProps) {
   const { nodes, arrows, chosen, onSelect } = props;
   const flow = useReactFlow();
   const frame = useRef<HTMLDivElement>(null);
@@ -203,16 +197,14 @@ function Inner({ label, onFit, ...props }: NetworkProps) {
   const laid = useNetworkLayout(shape);
   const layout = laid?.layout;
 
-  useEffect(() => {
-    if (!layout || !pane) return;
-    const zoom = Math.max(READABLE, Math.min(1, (pane.width - 2 * MARGIN) / layout.width));
-    onFit?.(Math.ceil(layout.height * zoom) + MARGIN + BELOW);
-  }, [layout, pane, onFit]);
+  const boxes = useMemo(() => [...(layout?.cards.values() ?? [])].map((at) => ({ ...at, ...CARD })), [layout]);
+  useScrollThrough(frame, layout?.height);
 
-  // another picture, or another size of the pane, is shown from its beginning
+  // A new picture, or a new width, is shown from its start. The height changes with the filters above, and moves nothing.
+  const paneWidth = pane?.width;
   useEffect(() => {
-    if (laid && pane) void flow.setViewport(first(laid, pane));
-  }, [flow, laid, pane]);
+    if (laid && paneWidth) void flow.setViewport(first(laid, paneWidth));
+  }, [flow, laid, paneWidth]);
 
   const zoom = (how: Zoom) => {
     if (how === "all" && layout && pane) void flow.setViewport(whole(layout, pane), { duration: 200 });
@@ -306,7 +298,7 @@ function Inner({ label, onFit, ...props }: NetworkProps) {
       <div className={drawing.seen} aria-hidden="true">
         {laid && pane ? (
           <ReactFlow
-            defaultViewport={first(laid, pane)}
+            defaultViewport={first(laid, pane.width)}
             nodes={none}
             disableKeyboardA11y
             deleteKeyCode={null}
@@ -315,8 +307,7 @@ function Inner({ label, onFit, ...props }: NetworkProps) {
             panActivationKeyCode={null}
             zoomActivationKeyCode={["Meta", "Control"]}
             zoomOnDoubleClick={false}
-            zoomOnScroll={false}
-            preventScrolling={false}
+            panOnScroll
             minZoom={0.05}
             maxZoom={1.5}
             onPaneClick={() => onSelect(undefined)}
@@ -330,6 +321,7 @@ function Inner({ label, onFit, ...props }: NetworkProps) {
           <Waiting />
         )}
       </div>
+      {layout && <Minimap cards={boxes} size={layout} />}
       <ZoomButtons zoom={zoom} />
     </div>
   );

@@ -1,6 +1,7 @@
 // What a drawing that can be moved needs, whatever it shows.
-import { type RefObject, useLayoutEffect, useRef, useState } from "react";
-import style from "./drawing.module.css";
+import { useReactFlow } from "@xyflow/react";
+import { type RefObject, useEffect, useLayoutEffect, useRef, useState } from "react";
+import style from "./controls.module.css";
 import type { Pane } from "./layout";
 
 /** The size of an element, once it is known. */
@@ -19,6 +20,24 @@ export function usePane(frame: RefObject<HTMLElement | null>): Pane | undefined 
     return () => observer.disconnect();
   }, [frame]);
   return pane;
+}
+
+/** The wheel pans the drawing until its top or bottom is in view, and then scrolls the page. */
+export function useScrollThrough(frame: RefObject<HTMLElement | null>, height: number | undefined) {
+  const flow = useReactFlow();
+  useEffect(() => {
+    const element = frame.current;
+    if (!element || height === undefined) return undefined;
+    const onWheel = (event: WheelEvent) => {
+      if (event.ctrlKey || event.metaKey || event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) return;
+      const { y, zoom } = flow.getViewport();
+      const atEnd = event.deltaY < 0 ? y >= 16 : y + height * zoom <= element.clientHeight - 40;
+      // React Flow, which would cancel the scrolling, never sees the event.
+      if (atEnd) event.stopPropagation();
+    };
+    element.addEventListener("wheel", onWheel, { capture: true, passive: true });
+    return () => element.removeEventListener("wheel", onWheel, { capture: true });
+  }, [frame, flow, height]);
 }
 
 /** The drawing is one stop for Tab: the links of React Flow, which come when they like, are none. */

@@ -7,6 +7,7 @@ import { type Column, Table } from "../table";
 import { Tag } from "../text";
 import { triggers } from "./card";
 import style from "./drawing.module.css";
+import table from "./table.module.css";
 import type { DrawingProps } from "./types";
 import { actionWords, days } from "./words";
 
@@ -35,19 +36,19 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
       render: (line) => {
         const found = marks?.filter((m) => m.stage === line.stage.name && m.way === line.way?.number) ?? [];
         return (
-          <span className={line.way ? style.tableWay : style.tableStage}>
-            <button type="button" className={style.plain} onClick={() => open(line)}>
+          <span className={line.way ? table.tableWay : table.tableStage}>
+            <button type="button" className={table.plain} onClick={() => open(line)}>
               {line.way && <b>{line.way.number}</b>}
               {line.way ? line.way.label : line.stage.title}
             </button>
             {!line.way &&
               line.stage.actions.map((action) => (
-                <span key={action.path.join(".")} className={style.tableAction}>
+                <span key={action.path.join(".")} className={table.tableAction}>
                   {actionWords(action, figures?.messages?.(line.stage.name, action))}
                 </span>
               ))}
             {found.map((m, index) => (
-              <span key={`${index} ${m.text}`} className={`${style.mark} ${m.warning ? style.warn : style.bad}`}>
+              <span key={`${index} ${m.text}`} className={`${table.mark} ${m.warning ? style.warn : style.bad}`}>
                 <Icon name="warning" size={14} />
                 {m.text}
               </span>

@@ -43,6 +43,16 @@ export interface Mark extends Chosen {
   warning: boolean;
 }
 
+/** Where a test customer has been. */
+export interface Route {
+  /** The badge on the customer's current stage. */
+  badge: string;
+  /** In order; the customer is in the last one. */
+  stages: readonly string[];
+  /** The transitions that were taken. */
+  ways: readonly Chosen[];
+}
+
 /** What can be changed in the drawing. Without it, it is only to look at. */
 export interface Edits {
   /** A way was drawn, or an existing one was led elsewhere; without `to`, to a new stage. */
@@ -67,8 +77,8 @@ export interface DrawingProps {
   onOpen?: (chosen: Chosen) => void;
   /** Where the number of a stage leads: to the customers that it counts. */
   href?: (stage: string) => string;
-  /** How high the drawing has to be to show everything, once that is known. */
-  onFit?: (height: number) => void;
+  /** Highlighted, and followed as it grows. */
+  route?: Route;
   marks?: readonly Mark[];
   edits?: Edits;
   /** The text cannot be read, and this is what it was before: drawn in grey. */

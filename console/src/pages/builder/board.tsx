@@ -2,7 +2,7 @@
 import { type DragEvent, type ReactNode, useMemo, useState } from "react";
 import type { Journey, Unreadable } from "../../document";
 import { Button, Empty, Icon, announce } from "../../components";
-import { type Chosen, Drawing, type Edits, figuresOf } from "../../components/drawing";
+import { type Chosen, Drawing, type Edits, type Route, figuresOf } from "../../components/drawing";
 import { Journeys, useRead } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
@@ -20,12 +20,23 @@ interface BoardProps {
   unreadable: Unreadable | undefined;
   problems: readonly Problem[];
   selection: ReturnType<typeof useSelection>;
+  route: Route | undefined;
   act: (edit: Edit) => void;
   /** Shown on a blank canvas, below the button that adds the first stage. */
   children?: ReactNode;
 }
 
-export function Board({ workspace, counted, journey, unreadable, problems, selection, act, children }: BoardProps) {
+export function Board({
+  workspace,
+  counted,
+  journey,
+  unreadable,
+  problems,
+  selection,
+  route,
+  act,
+  children,
+}: BoardProps) {
   const { chosen, stage, way, select, reveal } = selection;
   const [narrow] = useState(() => globalThis.matchMedia?.("(max-width: 640px)").matches);
   const marks = useMemo(() => problems.flatMap(({ mark }) => mark ?? []), [problems]);
@@ -103,6 +114,7 @@ export function Board({ workspace, counted, journey, unreadable, problems, selec
           onSelect={select}
           onOpen={openForm}
           marks={marks}
+          route={route}
           edits={edits}
           old={unreadable !== undefined}
         />

@@ -5,6 +5,7 @@ import { isId } from "../../document/ids";
 import { myName } from "../../words/me";
 import { type Draft, Journeys, call, change } from "../../api";
 import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journey-ids";
+import { zoneForNewJourney } from "../../api/workspaces";
 import { blankJourney } from "./gestures";
 
 /** A journey and its tests. */
@@ -80,8 +81,10 @@ export async function openDraft(
     local: false,
   });
   // If the server is down, the ID is checked again when the draft is saved.
-  if (name === undefined)
-    return unchanged({ text: blankJourney(await journeyIds(workspace).catch(() => [])), tests: "" }, 0);
+  if (name === undefined) {
+    const [taken, zone] = await Promise.all([journeyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
+    return unchanged({ text: blankJourney(taken, zone), tests: "" }, 0);
+  }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);
   const [live, drafts] = await Promise.allSettled([

@@ -136,6 +136,17 @@ test("a new transition of any kind is reported until it is filled in", () => {
       .map(({ path }) => path.at(-1))
       .join(),
   );
-  expect(findings).toEqual(["on", "all", "sequence", "absent,within", "after", "at", "when", "transitions"]);
+  expect(findings).toEqual([
+    "on",
+    "all",
+    "sequence",
+    "absent,within",
+    "after",
+    "at",
+    "when",
+    "when",
+    "",
+    "transitions",
+  ]);
   expect(check(plain(colour) ?? null).filter(({ warning }) => !warning)).toEqual([]);
 });

@@ -9,6 +9,7 @@ import {
   type Way,
   add,
   isMap,
+  itemPaths,
   move,
   plain,
   read,
@@ -18,6 +19,7 @@ import {
   textOf,
   unfold,
   valueAt,
+  wrapping,
 } from "../../document";
 import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
@@ -35,14 +37,14 @@ function journeyOf(text: string): Journey | undefined {
 }
 
 const stagesOf = (text: string) => journeyOf(text)?.stages ?? [];
-const stageOf = (text: string, name: string): Stage | undefined => stagesOf(text).find((s) => s.name === name);
+export const stageOf = (text: string, name: string): Stage | undefined => stagesOf(text).find((s) => s.name === name);
 const idsOf = (text: string) => stagesOf(text).map(({ name }) => name);
 
 export const BLANK_TITLE = "New journey";
 
 /** A blank journey. It contains no sample values, so nothing can be published by accident. */
-export const blankJourney = (taken: readonly string[]) =>
-  `journey: ${freeId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\nentry:\n  - on: []\nstages: []\n`;
+export const blankJourney = (taken: readonly string[], zone?: string) =>
+  `journey: ${freeId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\n${zone ? `zone: ${zone}\n` : ""}entry:\n  - on: []\nstages: []\n`;
 
 /** Adds a stage after the given one, or else before the first end stage. With an outcome, adds an end stage last. */
 export function newStage(text: string, after?: string, outcome?: string): Gesture {
@@ -66,11 +68,26 @@ export function newWay(text: string, from: string, to: string | null = "", trigg
   const stage = stageOf(text, from);
   if (!stage || stage.end !== undefined) return nothing;
   if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
-  const { changes, reveal } = append(
-    [...stage.path, "transitions"],
-    withTrigger(to === null ? {} : { to }, trigger),
+  const list = [...stage.path, "transitions"];
+  // Otherwise stays last.
+  const index = Number(stage.ways.find((way) => way.otherwise)?.path.at(-1) ?? itemPaths(plain(text), list).length);
+  const transition = withTrigger(to === null ? {} : { to }, trigger);
+  return {
+    changes: wrapping(text, list, (now) => add(now, list, index, transition)),
+    reveal: [...list, index],
+    chosen: { stage: from, way: index + 1 },
+  };
+}
+
+/** Adds a condition. In a stage that waits for nothing else, it comes with Otherwise, so that nobody is left behind. */
+export function newBranch(text: string, stage: Stage): Gesture {
+  const waits =
+    stage.ways.length > 0 || ["repeat", "remind", "deadline"].some((key) => valueAt(plain(text), [...stage.path, key]));
+  const awaits = stage.actions.some(({ awaited }) => awaited !== undefined);
+  return together(
+    (now) => (waits || awaits ? nothing : newWay(now, stage.name, "", "otherwise")),
+    (now) => newWay(now, stage.name, "", "when"),
   )(text);
-  return { changes, reveal, chosen: { stage: from, way: Number(reveal?.at(-1)) + 1 } };
 }
 
 /** Adds a group without a share, so that the others still add up to 100. */
@@ -213,19 +230,35 @@ export const triggerKinds = {
   after: "Time delay",
   at: "Wait until date",
   when: "Condition is met",
+  task: "Task completed as…",
+  otherwise: "Otherwise",
   manual: "Manual",
 } as const;
 
 export type TriggerKind = keyof typeof triggerKinds;
 
+/** A task trigger is written as a condition, and counts as one here. */
 export const triggerKindOf = (transition: Value | undefined): TriggerKind =>
-  (["on", "all", "sequence", "absent", "after", "at", "when"] as const).find(
-    (key) => valueAt(transition, [key]) !== undefined,
+  (["on", "all", "sequence", "absent", "after", "at", "when", "otherwise"] as const).find(
+    (key) => (valueAt(transition, [key]) ?? false) !== false,
   ) ?? "manual";
 
 /** The same transition with another trigger. Values that still apply are kept, and the others start blank. */
 export function withTrigger(transition: Value | undefined, kind: TriggerKind): ValueMap {
-  const { on, all, sequence, absent, after, at, within, when, where, ...rest } = isMap(transition) ? transition : {};
+  const {
+    on,
+    all,
+    sequence,
+    absent,
+    after,
+    at,
+    if_past,
+    otherwise: _,
+    within,
+    when,
+    where,
+    ...rest
+  } = isMap(transition) ? transition : {};
   const signals = [on, all, sequence, absent].flatMap(signalsOf);
   // Beside `absent`, `after` is a signal type.
   const wait = within ?? (absent === undefined ? after : undefined) ?? "";
@@ -242,7 +275,10 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
     case "after":
       return { ...rest, after: wait, ...kept({ when }) };
     case "at":
-      return { ...rest, at: at ?? "", ...kept({ when }) };
+      return { ...rest, at: at ?? "", ...kept({ if_past, when }) };
+    case "otherwise":
+      return { ...rest, otherwise: true };
+    case "task":
     case "when":
       return { ...rest, when: when ?? printCondition(blankRow) };
     case "manual":

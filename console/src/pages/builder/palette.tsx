@@ -3,9 +3,19 @@ import { type Stage, read } from "../../document";
 import { type ActionKind, actionKinds } from "../../document/actions";
 import { Button, Check, Icon, type IconName } from "../../components";
 import { actionIcons } from "../../components/drawing";
+import { newTaskWay } from "./awaited";
 import style from "./builder.module.css";
 import { type Edit, append, together } from "./edits";
-import { type TriggerKind, makeSplit, newAction, newReminder, newStage, newWay, triggerKinds } from "./gestures";
+import {
+  type TriggerKind,
+  makeSplit,
+  newAction,
+  newBranch,
+  newReminder,
+  newStage,
+  newWay,
+  triggerKinds,
+} from "./gestures";
 
 interface Block {
   label: string;
@@ -72,7 +82,8 @@ const groups: Record<string, Block[]> = {
     transitionBlock("on", "signal"),
     transitionBlock("after", "clock"),
     transitionBlock("at", "calendar"),
-    transitionBlock("when", "condition"),
+    { ...transitionBlock("when", "condition"), add: inStage((stage) => (text) => newBranch(text, stage)) },
+    { ...transitionBlock("task", "tasks"), add: inStage(newTaskWay) },
     {
       label: "Act and stay",
       icon: "undo",

@@ -337,7 +337,8 @@ export default function Publish({
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
-                <Icon name="warning" size={14} /> {locationOf(w, journey)}: <InlineCode>{words.warning(w.message)}</InlineCode>
+                <Icon name="warning" size={14} /> {locationOf(w, journey)}:{" "}
+                <InlineCode>{words.warning(w.message)}</InlineCode>
               </li>
             ))}
           </ul>

@@ -2,6 +2,7 @@
 import { useEffect, useEffectEvent } from "react";
 import type { Stage, Way } from "../../document";
 import { Dialog } from "../../components";
+import { duplicateStage } from "./copy-stage";
 import style from "./dialogs.module.css";
 import type { Edit } from "./edits";
 import { newStage, newWay, removeStage, removeWay, reorder } from "./gestures";
@@ -39,6 +40,7 @@ export function canvasEdit(event: KeyboardEvent, stage: Stage | undefined, way: 
   if (letter === "n") return (text) => newStage(text, stage?.name);
   if (!stage) return undefined;
   if (letter === "t") return (text) => newWay(text, stage.name);
+  if (letter === "d") return (text) => duplicateStage(text, stage);
   if (event.key === "F2") return () => ({ changes: [], reveal: [...stage.path, "title"] });
   if (event.key === "Delete" || event.key === "Backspace")
     return (text) => (way ? removeWay(text, stage, way) : removeStage(text, stage.name));
@@ -54,6 +56,7 @@ const shortcuts: readonly (readonly [string, string])[] = [
   ["Enter", "Edit the selection"],
   ["N", "Add a stage"],
   ["T", "Add a transition"],
+  ["D", "Duplicate the stage"],
   ["Alt ↑ ↓", "Move the transition up or down"],
   ["F2", "Rename the stage"],
   ["Del", "Delete the selection"],

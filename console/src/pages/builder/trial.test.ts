@@ -5,6 +5,7 @@ import {
   expecting,
   trialsOf,
   withStageRenamed,
+  withStart,
   withStep,
   withTrial,
   withoutStep,
@@ -17,18 +18,24 @@ const colour = example("colour.test.yaml");
 const journey = plain(example("journey.yaml")) ?? null;
 
 test("a test file is written step by step", () => {
-  let text = withTrial("", journey);
+  let text = withTrial("", journey, new Date("2026-12-27T10:15:42Z"));
   text = withStep(text, 0, { signal: "web.form.submitted", data: { form: "loan" } });
   text = withStep(text, 0, { after: "3d" });
-  text = withTrial(text, journey);
+  text = withStart(withTrial(text, journey), 1, new Date("2027-01-02T08:00Z"));
   text = withStep(text, 1, { after: "1d" });
   expect(trialsOf(text)).toEqual([
     {
       name: "ada",
+      start: "2026-12-27T10:15:00Z",
       customer: { application_id: "test-1", email: "ada@example.com" },
       steps: [{ signal: "web.form.submitted", data: { form: "loan" } }, { after: "3d" }],
     },
-    { name: "bo", customer: { application_id: "test-2", email: "bo@example.com" }, steps: [{ after: "1d" }] },
+    {
+      name: "bo",
+      start: "2027-01-02T08:00:00Z",
+      customer: { application_id: "test-2", email: "bo@example.com" },
+      steps: [{ after: "1d" }],
+    },
   ]);
   expect(trialsOf(withoutStep(withoutStep(text, 0, 1), 0, 0))?.[0]?.steps).toEqual([]);
   expect(trialsOf(withoutTrial(text, 0))?.map(({ name }) => name)).toEqual(["bo"]);

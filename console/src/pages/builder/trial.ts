@@ -6,6 +6,7 @@ export type Step = { [key: string]: Value };
 export interface Trial {
   name: string;
   customer: { [name: string]: string };
+  start?: string;
   /** The chosen group in each split. */
   groups?: { [split: string]: string };
   steps: Step[];
@@ -20,8 +21,9 @@ export function trialsOf(text: string): Trial[] | undefined {
   const value = plain(text);
   const tests = isMap(value) ? value["tests"] : undefined;
   if (!Array.isArray(tests)) return undefined;
-  return tests.filter(isMap).map(({ test, customer, groups, steps }) => ({
+  return tests.filter(isMap).map(({ test, start, customer, groups, steps }) => ({
     name: String(test ?? ""),
+    ...(typeof start === "string" && { start }),
     customer: texts(customer),
     ...(groups !== undefined && { groups: texts(groups) }),
     steps: Array.isArray(steps) ? steps.filter(isMap) : [],
@@ -30,8 +32,14 @@ export function trialsOf(text: string): Trial[] | undefined {
 
 const names = ["ada", "bo", "cleo", "dan", "eve", "finn", "gro", "hal", "ines", "jo"] as const;
 
-/** Adds a test customer with the identifier that the journey prefers. */
-export function withTrial(text: string, journey: Value): string {
+/** A time as test files have it, to the minute. */
+const startAt = (at: Date) => `${at.toISOString().slice(0, 16)}:00Z`;
+
+export const withStart = (text: string, trial: number, start: Date): string =>
+  apply(text, set(text, ["tests", trial, "start"], startAt(start)));
+
+/** Adds a test customer with the identifier that the journey prefers. The start is saved, so the test gives the same result later. */
+export function withTrial(text: string, journey: Value, start = new Date()): string {
   const trials = trialsOf(text) ?? [];
   const taken = new Set(trials.map(({ name }) => name));
   const name = names.find((one) => !taken.has(one)) ?? `customer ${trials.length + 1}`;
@@ -42,9 +50,9 @@ export function withTrial(text: string, journey: Value): string {
   const customer = key === "email" ? { email } : { [key]: `test-${number}`, email };
   if (trials.length === 0) {
     const written = Object.entries(customer).map(([id, value]) => `${id}: ${value}`);
-    return `tests:\n  - test: ${name}\n    customer: { ${written.join(", ")} }\n    steps: []\n`;
+    return `tests:\n  - test: ${name}\n    start: ${startAt(start)}\n    customer: { ${written.join(", ")} }\n    steps: []\n`;
   }
-  return apply(text, add(text, ["tests"], trials.length, { test: name, customer, steps: [] }));
+  return apply(text, add(text, ["tests"], trials.length, { test: name, start: startAt(start), customer, steps: [] }));
 }
 
 export const withoutTrial = (text: string, trial: number): string =>

@@ -21,7 +21,7 @@ function causesOf(step: Step, journey: Journey): { icon: IconName; words: string
     ["after", "clock", `Skip ahead ${durationWords(text("after"))}`],
     ["at", "clock", `Skip to ${text("at")}`],
     ["signal", "signal", text("signal")],
-    ["result", "action", `${titleOf(text("result", "action"))} ${text("result", "is")}`],
+    ["result", "action", `${titleOf(text("result", "action"))} ${text("result", "is")}`.trim()],
     ["override", "hand", `Move to ${stageTitle(journey, text("override"))}`],
     ["hold", "pause", `Pause: ${text("hold")}`],
     ["resume", "play", `Resume: ${text("resume")}`],
@@ -108,6 +108,12 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
       }),
     ];
   });
+  for (const { fate } of tried.parts) {
+    if (fate?.fate.case !== "refused") continue;
+    const { reason } = fate.fate.value;
+    if (!results.some(({ text }) => text.includes(reason)))
+      results.push({ at: tried.at, icon: "blocked", text: `Entry refused: ${reason}`, tone: "warn" });
+  }
   if (results.length === 0) {
     const text = tried.receipt === "no_match" ? "No entry trigger matches this signal" : "Nothing happens";
     results.push({ at: tried.at, text, tone: "quiet" });

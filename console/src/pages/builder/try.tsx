@@ -4,10 +4,20 @@ import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
 import { summary } from "../../api/why";
 import { InlineCode } from "./inline-code";
-import { expecting, trialsOf, withGroup, withStep, withStepValue, withTrial, withoutStep, withoutTrial } from "./trial";
+import {
+  expecting,
+  trialsOf,
+  withGroup,
+  withStart,
+  withStep,
+  withStepValue,
+  withTrial,
+  withoutStep,
+  withoutTrial,
+} from "./trial";
 import { type Tried, failuresOf } from "./tried";
-import { TryGroups } from "./try-groups";
 import { NextSteps } from "./try-next";
+import { TrySetup } from "./try-setup";
 import { StepLine } from "./try-step";
 import style from "./try.module.css";
 
@@ -112,7 +122,10 @@ export default function Try({ journey, value, known, tests, tried, change, at, s
       <div ref={scroll} className={style.scroll}>
         {trial ? (
           <>
-            <TryGroups
+            <TrySetup
+              key={index}
+              start={found?.start}
+              setStart={(start) => change(withStart(tests, index, start))}
               journey={journey}
               trial={trial}
               choose={(split, group) => change(withGroup(tests, index, split, group))}

@@ -1,5 +1,5 @@
 // The builder's layout: palette, canvas or code, and side panel. All of them are views of one text.
-import { Suspense, lazy, useRef, useState } from "react";
+import { Suspense, lazy, useMemo, useRef, useState } from "react";
 import { go } from "../../address";
 import { at as placeIn, read } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
@@ -16,6 +16,7 @@ import { Shortcuts, usePageShortcuts } from "./shortcuts";
 import { Toolbar } from "./toolbar";
 import { withTrial } from "./trial";
 import { useTried } from "./tried";
+import { routeOf } from "./try-route";
 import { useAct } from "./use-act";
 import { useDraft } from "./use-draft";
 import { useKnown, useTakenIds } from "./use-known";
@@ -75,8 +76,14 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   });
 
   // Without any tests, the test panel starts with a customer who is saved from the first step on.
-  const trials = place.try !== undefined && tests.trim() === "" ? withTrial("", value) : tests;
+  const testing = place.try !== undefined;
+  const [testStart, setTestStart] = useState(() => new Date());
+  const trials = testing && tests.trim() === "" ? withTrial("", value, testStart) : tests;
   const tried = useTried(workspace, text, trials);
+  const results = tried?.response?.tests;
+  const shownTest =
+    place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];
+  const route = useMemo(() => journey && routeOf(shownTest, journey), [shownTest, journey]);
 
   const form: Omit<Form, "journey"> = {
     value,
@@ -115,8 +122,11 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           selection.setPanelOpen(true);
         }}
         tried={tried}
-        testing={place.try !== undefined}
-        toggleTesting={() => updatePlace({ try: place.try === undefined ? 1 : undefined })}
+        testing={testing}
+        toggleTesting={() => {
+          setTestStart(new Date());
+          updatePlace({ try: testing ? undefined : 1 });
+        }}
         publish={
           journey && !source.unreadable && problems.errors === 0 && isChanged ? () => setDialog("publish") : undefined
         }
@@ -159,6 +169,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
               unreadable={source.unreadable}
               problems={problems.list}
               selection={selection}
+              route={route}
               act={act}
             >
               {takenIds && (

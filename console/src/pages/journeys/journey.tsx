@@ -124,7 +124,8 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
             <Menu
               label="More actions"
               items={[
-                info.state === JourneyState.ACTIVE && !info.deleted && { label: "Enrol from CSV", to: { page: "enrol", journey: name } },
+                info.state === JourneyState.ACTIVE &&
+                  !info.deleted && { label: "Enrol from CSV", to: { page: "enrol", journey: name } },
                 { label: "Duplicate…", needs: "journeys.draft", run: () => setDialog("duplicate") },
                 canCopy === true && { label: "Copy to workspace…", run: () => setDialog("copy") },
               ]}

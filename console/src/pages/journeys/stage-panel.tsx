@@ -2,7 +2,7 @@
 import { Fragment } from "react";
 import { type Filter, Link, type WorkspaceRoute } from "../../address";
 import type { Journey } from "../../document/model";
-import { Button, buttonClass, Panel } from "../../components";
+import { buttonClass, IconButton, Panel } from "../../components";
 import { number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { span } from "../../words/times";
@@ -66,12 +66,10 @@ export default function StagePanel({
       title={stage.title}
       beside={
         <>
-          <Link to={{ page: "executions", filter }} className={buttonClass({ small: true, look: "primary" })}>
+          <Link to={{ page: "executions", filter }} className={buttonClass({ small: true })}>
             View records
           </Link>
-          <Button small look="quiet" onClick={close}>
-            Close
-          </Button>
+          <IconButton small icon="close" label="Close" onClick={close} />
         </>
       }
     >
@@ -84,7 +82,9 @@ export default function StagePanel({
               <Fragment key={key}>
                 <dt>{words}</dt>
                 <dd>
-                  <Link to={{ page: "executions", filter: { ...filter, ...flagged[key] } }}>{number(count)}</Link>
+                  <Link className="plain-link" to={{ page: "executions", filter: { ...filter, ...flagged[key] } }}>
+                    {number(count)}
+                  </Link>
                 </dd>
               </Fragment>
             ))}
@@ -126,6 +126,7 @@ export default function StagePanel({
                         ) : (
                           <Link
                             to={{ page: "executions", filter: { journey: [place.name], moved: [moved] } }}
+                            className="plain-link"
                             title="View these records"
                           >
                             {number(count)}
@@ -138,8 +139,8 @@ export default function StagePanel({
               </div>
             ),
         )}
+        <Messages stage={stage} report={report} />
       </div>
-      <Messages stage={stage} report={report} />
     </Panel>
   );
 }

@@ -7,6 +7,7 @@ import { many, number } from "../../words/numbers";
 import { Failed, refusal } from "../../words/api-error";
 import { change, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/paths";
+import { zoneForNewJourney } from "../../api/workspaces";
 import { portion } from "./names";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";
@@ -26,7 +27,9 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
   const right = /^[a-z][a-z0-9_]{0,31}$/.test(name);
   const taken = journeys.some((journey) => journey.name === name);
   const act = async () => {
-    const text = (read.data?.text ?? "").replace(/^journey: .*$/m, `journey: ${name}`);
+    const draft = read.data?.text ?? "";
+    const zone = /^zone:/m.test(draft) ? undefined : await zoneForNewJourney(workspace);
+    const text = draft.replace(/^journey: .*$/m, `journey: ${name}${zone ? `\nzone: ${zone}` : ""}`);
     const { saved } = await change(Journeys.method.putDraft, {
       workspace,
       journey: name,

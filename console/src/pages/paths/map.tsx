@@ -1,6 +1,7 @@
 // The map: which activity follows which, how often, and how long it takes.
 import { useMemo, useState } from "react";
 import { Choice, Panel } from "../../components";
+import { FullHeight } from "../../components/drawing/full-height";
 import { Network } from "../../components/drawing/network";
 import { number } from "../../words/numbers";
 import type { Edge } from "../../api/path-reports";
@@ -16,7 +17,6 @@ import type { ViewProps } from "./view";
 export function MapView({ place, ranked, names, change }: ViewProps) {
   const { measure = "times", points, arrows, at, next } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
-  const [fit, setFit] = useState<number>();
   const { log } = ranked;
   const sorted = (all: readonly Edge[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
   const variant = pathOf(log.variants.top, place.path);
@@ -88,7 +88,7 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
               place={place}
             />
           ) : (
-            <div className={style.map} style={{ height: fit }}>
+            <FullHeight className={style.map}>
               <Network
                 label="Activities, and what follows them"
                 nodes={nodes}
@@ -96,14 +96,13 @@ export function MapView({ place, ranked, names, change }: ViewProps) {
                 chosen={chosen}
                 path={variant?.path}
                 onSelect={select}
-                onFit={setFit}
               />
               <p className={style.legend} aria-hidden="true">
                 <span>Cards show {measure === "times" ? "events" : names.unit.toLowerCase()}</span>
                 <span>● start here</span>
                 <span>■ end here</span>
               </p>
-            </div>
+            </FullHeight>
           )}
         </Panel>
         <div className={style.beside}>

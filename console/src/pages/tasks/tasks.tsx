@@ -167,7 +167,10 @@ export default function TasksPage({ place }: { place: TasksPlace }) {
             <Picker
               label="Queue"
               value={queue ?? ""}
-              options={[{ value: "", label: "All queues" }, ...queues.map((name) => ({ value: name, label: titleOf(name) }))]}
+              options={[
+                { value: "", label: "All queues" },
+                ...queues.map((name) => ({ value: name, label: titleOf(name) })),
+              ]}
               choose={(next) => go({ ...place, queue: next || undefined })}
             />
           )}

@@ -4,7 +4,10 @@ import { Link } from "../../../address";
 import { type Path, isMap, itemPaths, textOf, titleOf, valueAt } from "../../../document";
 import { type ActionKind, actionKinds, isActionKind, kindOf } from "../../../document/actions";
 import { actionLabel } from "../../../document/labels";
+import { awaitedNames, freeResultName } from "../../../document/results";
+import { withSamples } from "../../../document/samples";
 import { actionIcons } from "../../../components/drawing";
+import { renameResult } from "../awaited";
 import { append, put, together } from "../edits";
 import { newAction } from "../gestures";
 import { useForm, useValue } from "./context";
@@ -76,12 +79,13 @@ function Delivery({ path }: Body) {
 }
 
 function Result({ path, kind }: Body & { kind: ActionKind }) {
-  const [awaited, setAwaited] = useValue([...path, "await"]);
+  const { value, act } = useForm();
+  const [awaited] = useValue([...path, "await"]);
   const name = awaited === true ? kind : textOf(awaited);
   const result = ["email", "signal", "log"].includes(kind) ? "" : ` and action.${name}.result`;
   return (
     <>
-      <Flag path={[...path, "await"]} label="Use the result in conditions" />
+      <Flag path={[...path, "await"]} label="Use the result in conditions" on={freeResultName(value, kind)} />
       {awaited !== undefined && awaited !== false && (
         <div className={style.inset}>
           <Field
@@ -91,7 +95,16 @@ function Result({ path, kind }: Body & { kind: ActionKind }) {
             hint={`Conditions can test action.${name}.status${result}.`}
           >
             {(control) => (
-              <Input {...control} code whole value={name} validate={checkId} commit={(next) => setAwaited(next)} />
+              <Input
+                {...control}
+                code
+                whole
+                value={name}
+                validate={(next) =>
+                  awaitedNames(value).includes(next) ? "Another action has this result name." : checkId(next)
+                }
+                commit={(next) => act(renameResult(path, name, next))}
+              />
             )}
           </Field>
         </div>
@@ -133,7 +146,7 @@ function Email({ path }: Body) {
             <Link to={{ page: "templates" }}>Manage templates</Link>
           ) : (
             <>
-              Subject: {subject} · <Link to={{ page: "template", name: template }}>Edit template</Link>
+              Subject: {withSamples(subject)} · <Link to={{ page: "template", name: template }}>Edit template</Link>
             </>
           )
         }

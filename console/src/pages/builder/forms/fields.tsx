@@ -175,7 +175,13 @@ export function Pick({ options, fallback = "", choose, ...field }: PickProps) {
 }
 
 /** A checkbox. The key is only written while it differs from its default. `on` is its value when ticked. */
-export function Flag({ path, label, hint, fallback = false, on = true }: FieldProps & { fallback?: boolean; on?: string | true }) {
+export function Flag({
+  path,
+  label,
+  hint,
+  fallback = false,
+  on = true,
+}: FieldProps & { fallback?: boolean; on?: string | true }) {
   const [value, setValue] = useValue(path);
   return (
     <div className={style.flag} data-path={path.join(".")}>

@@ -27,6 +27,7 @@ stages:
       - { to: done, sequence: [a] }
       - { to: done, absent: a }
       - { to: done, at: vars.x }
+      - { to: done, otherwise: true }
   - { stage: choose, split: { name: offer, groups: [{ group: a, share: 100, to: done }] } }
   - { stage: done, end: converted }
 `;

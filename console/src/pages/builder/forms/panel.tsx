@@ -2,6 +2,7 @@
 import type { Ref } from "react";
 import type { Stage, Way } from "../../../document";
 import { IconButton } from "../../../components";
+import { duplicateStage } from "../copy-stage";
 import { removeStage, removeWay } from "../gestures";
 import { useForm } from "./context";
 import { Messages, useProblemsAt } from "./fields";
@@ -35,6 +36,14 @@ export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
           />
         )}
         <h2>{stage ? (way ? `${stage.title}: ${noun}` : stage.title) : "Journey settings"}</h2>
+        {stage && !way && (
+          <IconButton
+            small
+            icon="copy"
+            label="Duplicate stage"
+            onClick={() => act((text) => duplicateStage(text, stage))}
+          />
+        )}
         {stage && (
           <IconButton
             small

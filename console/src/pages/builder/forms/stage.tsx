@@ -1,5 +1,7 @@
 // The forms of a stage and of a transition.
-import { type Stage, type Way, titleOf } from "../../../document";
+import { useState } from "react";
+import { type Stage, type Way, titleOf, valueAt } from "../../../document";
+import { completionOf } from "../../../document/results";
 import { Button } from "../../../components";
 import { triggers } from "../../../components/drawing";
 import {
@@ -14,12 +16,13 @@ import {
   triggerKinds,
   withTrigger,
 } from "../gestures";
-import { put } from "../edits";
+import { tasksOf, waitForFirstTask } from "../awaited";
+import { put, together } from "../edits";
 import { Actions } from "./actions";
 import { Tests } from "./conditions";
 import { useForm, useValue } from "./context";
+import { DateTrigger } from "./date-trigger";
 import {
-  Expression,
   Field,
   Messages,
   More,
@@ -39,6 +42,7 @@ import { leadTo, newStages } from "./next-stage";
 import { Pairs } from "./pairs";
 import { SplitFields } from "./split";
 import { Steps } from "./steps";
+import { TaskTrigger } from "./task-trigger";
 import { Deadlines, Reminders, Repeats } from "./timers";
 import { Wait } from "./wait";
 
@@ -161,25 +165,43 @@ export function StageForm({ stage }: { stage: Stage }) {
 /** The entry of "Next stage" that removes `to`. */
 const STAY = "=";
 
+const triggerHints: Partial<Record<TriggerKind, string>> = {
+  manual: "Customers only take this transition when somebody moves them.",
+  otherwise:
+    "Taken as soon as a customer arrives, if none of this stage’s conditions is met or a value is missing. It does not wait for signals, tasks or delays.",
+};
+
 export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
   const { act } = useForm();
-  const [transition, setTransition] = useValue(way.path);
-  const kind = triggerKindOf(transition);
+  const [transition] = useValue(way.path);
+  const written = triggerKindOf(transition);
+  const completion = completionOf(valueAt(transition, ["when"]));
+  const waitsForTask =
+    written === "when" && completion !== undefined && tasksOf(stage).some(({ awaited }) => awaited === completion.name);
+  // A condition that is being edited as rows must not turn into a task trigger halfway.
+  const [asRows, setAsRows] = useState(written === "when" && !waitsForTask);
+  const kind = waitsForTask && !asRows ? "task" : written;
+  const hasOtherwise = stage.ways.some((other) => other.otherwise && other.number !== way.number);
+  const setKind = (next: TriggerKind) => {
+    setAsRows(next === "when");
+    // The task's condition is the old trigger, and must not stay behind as a condition on the new one.
+    const base = kind === "task" && next !== "when" ? withTrigger(transition, "manual") : transition;
+    const changed = put(way.path, { ...(next === "otherwise" && way.stays && { to: "" }), ...withTrigger(base, next) });
+    act(next === "task" && !waitsForTask ? together(changed, waitForFirstTask(stage.name, way.path)) : changed);
+  };
   const key = (name: string) => [...way.path, name];
   return (
     <>
       <div className={style.fields}>
-        <Field
-          path={key("trigger")}
-          label="Trigger"
-          hint={kind === "manual" && "Customers only take this transition when somebody moves them."}
-        >
+        <Field path={key(kind === "otherwise" ? "otherwise" : "trigger")} label="Trigger" hint={triggerHints[kind]}>
           {(control) => (
             <Select
               {...control}
               value={kind}
-              options={Object.entries(triggerKinds)}
-              choose={(next) => setTransition(withTrigger(transition, next as TriggerKind))}
+              options={Object.entries(triggerKinds).filter(
+                ([one]) => one !== "otherwise" || !hasOtherwise || one === kind,
+              )}
+              choose={(next) => setKind(next as TriggerKind)}
             />
           )}
         </Field>
@@ -196,27 +218,27 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
           <Signal path={key("after")} label="Start counting at" hint="Leave blank to count from entering the stage." />
         )}
         {kind === "after" && <Wait path={key("after")} label="Wait" hint="Counted from entering the stage." />}
-        {kind === "at" && (
-          <Expression
-            keep
-            path={key("at")}
-            label="Date"
-            hint="A field such as vars.starts, or a date such as 2027-03-01T09:00."
-          />
-        )}
+        {kind === "at" && <DateTrigger transition={way.path} />}
+        {kind === "task" && completion && <TaskTrigger stage={stage} way={way} completion={completion} />}
         {kind === "when" && <Tests path={way.path} signal={false} required />}
         <Pick
           path={key("to")}
           label="Next stage"
           fallback={way.stays ? STAY : ""}
-          options={[...useStageOptions(), [STAY, "None: act and stay"], ...newStages]}
+          options={[
+            ...useStageOptions(),
+            ...(kind === "otherwise" ? [] : [[STAY, "None: act and stay"] as const]),
+            ...newStages,
+          ]}
           choose={(choice) => act(choice === STAY ? put(key("to"), undefined) : leadTo(stage, way, choice))}
           hint={
             way.stays &&
             `The actions run ${kind === "on" ? "for every matching signal" : "once"}. Waits and repeats continue.`
           }
         />
-        {kind !== "when" && kind !== "manual" && <Tests path={way.path} signal={kind !== "after" && kind !== "at"} />}
+        {!["when", "task", "otherwise", "manual"].includes(kind) && (
+          <Tests path={way.path} signal={kind !== "after" && kind !== "at"} />
+        )}
       </div>
       <Actions path={key("do")} title="Actions on transition" />
       <More path={way.path} keys={["keep"]}>

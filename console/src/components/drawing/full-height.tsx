@@ -1,0 +1,34 @@
+// A box that reaches to the bottom of the window, wherever on the page it starts.
+import { type ReactNode, useLayoutEffect, useRef } from "react";
+
+const MIN_HEIGHT = 420;
+const BELOW = 24;
+
+export function FullHeight({ className, children }: { className?: string; children: ReactNode }) {
+  const box = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const element = box.current;
+    if (!element) return undefined;
+    let frame = 0;
+    const resize = () => {
+      const above = Math.round(element.getBoundingClientRect().top + window.scrollY);
+      element.style.height = `max(${MIN_HEIGHT}px, 100dvh - ${above + BELOW}px)`;
+    };
+    resize();
+    // Content above may load later. Resizing within the observer's callback would be reported as a loop.
+    const observer = new ResizeObserver(() => {
+      cancelAnimationFrame(frame);
+      frame = requestAnimationFrame(resize);
+    });
+    observer.observe(document.body);
+    return () => {
+      observer.disconnect();
+      cancelAnimationFrame(frame);
+    };
+  }, []);
+  return (
+    <div ref={box} className={className}>
+      {children}
+    </div>
+  );
+}

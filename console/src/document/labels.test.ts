@@ -1,0 +1,42 @@
+import { expect, test } from "vitest";
+import { conditionLabel, titleOf, triggerLabel } from "./labels";
+import { withSamples } from "./samples";
+import { inPlainWords } from "./sentences";
+
+test.each([
+  ["signal.data.product == vars.item", "product is the same as item", "product is the same as item"],
+  ['action.task.result == "Approved"', "task completed as Approved", "the task is completed as Approved"],
+  ['action.review.status == "done"', "Review completed", "Review is completed"],
+  [
+    'action.crm.status == "failed" || vars.n > 2',
+    "Crm failed or n is greater than 2",
+    "Crm fails or n is greater than 2",
+  ],
+  ['action.review.result != "no"', "Review outcome is not no", "Review outcome is not no"],
+])("%s is put in words", (source, label, clause) => {
+  expect([conditionLabel(source), conditionLabel(source, true)]).toEqual([label, clause]);
+});
+
+test("triggers name tasks and dates", () => {
+  const when = 'action.review.result == "approve"';
+  expect(triggerLabel({ when }, ["review"])).toBe("Task completed as approve");
+  expect(triggerLabel({ when }, ["review", "call"])).toBe("Review completed as approve");
+  expect(triggerLabel({ on: "a", when }, ["review"])).toBe("a, if Review completed as approve");
+  expect(triggerLabel({ at: "2026-12-24T09:00" })).toBe("On 24 Dec 2026 at 09:00");
+  expect(triggerLabel({ at: "2026-02-31T09:00" })).toBe("At 2026-02-31T09:00");
+  expect(triggerLabel({ otherwise: true })).toBe("Otherwise");
+});
+
+test("placeholders become samples", () => {
+  expect(withSamples('Hi {{ customer.name | default: "there" }}, order {{vars.order_id}}')).toBe(
+    "Hi Alex, order [order id]",
+  );
+  expect(withSamples('{{ vars.item | default: "your item" }}: {{ vars.a + 1 }}')).toBe("your item: …");
+});
+
+test("the server's sentences get titles", () => {
+  const title = (stage: string) => (stage === "lost" ? "Gone" : titleOf(stage));
+  expect(inPlainWords("group `lost`: to `lost`, after 3d, when vars.n == 1", title, ["vars.n == 1"])).toBe(
+    "group Lost: to Gone, after 3 days, when n is 1",
+  );
+});

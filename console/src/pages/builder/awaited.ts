@@ -1,0 +1,78 @@
+// Edits that concern awaited actions: their result names, and transitions that wait for a task.
+import { type Action, type Path, type Stage, type Value, isMap, plain, valueAt } from "../../document";
+import {
+  awaitedNames,
+  completionOf,
+  freeResultName,
+  printCompletion,
+  withResultsRenamed,
+} from "../../document/results";
+import { type Edit, append, put, together } from "./edits";
+import { newWay, stageOf } from "./gestures";
+
+/** Renames the result of the action whose map is at a path. Conditions follow, unless another action has the old name too. */
+export const renameResult =
+  (path: Path, from: string, to: string): Edit =>
+  (text) => {
+    const root = plain(text) ?? null;
+    const shared = awaitedNames(root).filter((name) => name === from).length > 1;
+    const edits = (value: Value, at: Path): Edit[] => {
+      if (Array.isArray(value)) return value.flatMap((item, index) => edits(item, [...at, index]));
+      if (isMap(value)) return Object.entries(value).flatMap(([key, item]) => edits(item, [...at, key]));
+      const renamed = withResultsRenamed(value, new Map([[from, to]]));
+      return renamed === value ? [] : [put(at, renamed)];
+    };
+    return together(...(shared ? [] : edits(root, [])), put([...path, "await"], to))(text);
+  };
+
+/** The tasks that are created while the customer is in a stage. */
+export const tasksOf = ({ actions, ways }: Stage): Action[] =>
+  actions.filter(
+    ({ kind, path }) =>
+      kind === "task" &&
+      path[2] !== "leave" &&
+      (path[2] !== "transitions" || ways.some((way) => way.stays && way.path[3] === path[3])),
+  );
+
+/** Makes a transition wait for a task, and for the first of its outcomes that no other transition takes. */
+export const waitForTask =
+  (stage: Stage, transition: Path, task: Action): Edit =>
+  (text) => {
+    const root = plain(text) ?? null;
+    const name = task.awaited ?? freeResultName(root, "task");
+    const used = stage.ways.flatMap(({ path }) => {
+      const other = completionOf(valueAt(root, [...path, "when"]));
+      return other?.name === name && "outcome" in other ? other.outcome : [];
+    });
+    const outcome = task.outcomes.find((one) => !used.includes(one));
+    return together(
+      ...(task.awaited === undefined ? [put([...task.path, "task", "await"], name)] : []),
+      put(
+        [...transition, "when"],
+        printCompletion(outcome === undefined ? { name, status: "done" } : { name, outcome }),
+      ),
+    )(text);
+  };
+
+/** Makes a transition wait for the stage's first task, which is added if there is none. */
+export const waitForFirstTask = (stageName: string, transition: Path): Edit =>
+  together(
+    (text) => {
+      const stage = stageOf(text, stageName);
+      if (!stage || tasksOf(stage).length > 0) return { changes: [] };
+      const { changes } = append([...stage.path, "enter"], { task: {} })(text);
+      return { changes, notice: `Added a task to ${stage.title}. Give it a title, a queue and its outcomes.` };
+    },
+    (text) => {
+      const stage = stageOf(text, stageName);
+      const task = stage && tasksOf(stage)[0];
+      return stage && task ? waitForTask(stage, transition, task)(text) : { changes: [] };
+    },
+  );
+
+export const newTaskWay =
+  (stage: Stage): Edit =>
+  (text) => {
+    const added = newWay(text, stage.name, "", "task");
+    return added.reveal ? together(() => added, waitForFirstTask(stage.name, added.reveal))(text) : added;
+  };

@@ -1,0 +1,32 @@
+// Describes the changes between two versions with titles and plain words, in place of IDs and expressions.
+import { read, titleOf } from "../../document";
+import { actionKey } from "../../document/actions";
+import { conditionsIn, inPlainWords } from "../../document/sentences";
+import { ChangeKind, type JourneyChange } from "../../api";
+
+export function wordsFor(before: string, after: string) {
+  const [old, now] = [read(before), read(after)].map((reading) => ("journey" in reading ? reading : undefined));
+  const stages = [now, old].flatMap((version) => version?.journey.stages ?? []);
+  const conditions = [now, old].flatMap((version) => conditionsIn(version?.value));
+  /** As in the new version, or else as in the old one. */
+  const title = (stage: string) => stages.find(({ name }) => name === stage)?.title ?? titleOf(stage);
+
+  const change = ({ kind, place, text }: Pick<JourneyChange, "kind" | "place" | "text">): string => {
+    const [, name, list] = /^stage\/([^/]+)\/(enter|leave)\//.exec(place) ?? [];
+    const stage = (kind === ChangeKind.REMOVED ? old : now)?.journey.stages.find((one) => one.name === name);
+    const action = stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
+    if (!action) return inPlainWords(text, title, conditions).replace(/^./, (first) => first.toUpperCase());
+    const verb = kind === ChangeKind.ADDED ? "New" : kind === ChangeKind.REMOVED ? "Removed" : "Changed";
+    return `${verb} on ${list === "enter" ? "entry" : "exit"}: ${action.label}`;
+  };
+
+  /** A warning may also quote keys of the language, which stay as they are. */
+  const warning = (message: string) =>
+    message.replace(/`(\w+)`/g, (quoted, id: string) => {
+      if (stages.some(({ name }) => name === id)) return `“${title(id)}”`;
+      return stages.some(({ split }) => split === id) ? `“${titleOf(id)}”` : quoted;
+    });
+  return { title, change, warning };
+}
+
+export type Words = ReturnType<typeof wordsFor>;

@@ -1,0 +1,64 @@
+import { expect, test } from "vitest";
+import { apply, plain, valueAt } from "../../document";
+import { newTaskWay, renameResult } from "./awaited";
+import { duplicateStage } from "./copy-stage";
+import type { Edit } from "./edits";
+import { newBranch, stageOf } from "./gestures";
+
+const text = `journey: loan
+stages:
+  - stage: review
+    enter: [{ task: { to: desk, await: true, outcomes: [good, bad] } }]
+    transitions:
+      - { to: done, when: action.task.result == "good" && action.score.status == "done" }
+      - { to: review, after: 1d, do: [{ log: "{{ action.task.notes }} {{ signal.data.action.task.x }}" }] }
+  - { stage: other, enter: [{ task: { to: desk, await: task_2 } }] }
+  - { stage: empty }
+  - { stage: done, end: converted }
+`;
+
+function stage(name: string) {
+  const found = stageOf(text, name);
+  if (!found) throw new Error(`no stage ${name}`);
+  return found;
+}
+const after = (edit: Edit, ...path: (string | number)[]) =>
+  valueAt(plain(apply(text, edit(text).changes)), ["stages", ...path]);
+
+test("a copy waits for its own task, and leaves the original alone", () => {
+  const edit: Edit = (now) => duplicateStage(now, stage("review"));
+  expect(after(edit, 0)).toEqual(valueAt(plain(text), ["stages", 0]));
+  expect(after(edit, 1)).toEqual({
+    stage: "review_copy",
+    title: "Review copy",
+    enter: [{ task: { to: "desk", await: "task_3", outcomes: ["good", "bad"] } }],
+    transitions: [
+      { to: "done", when: 'action.task_3.result == "good" && action.score.status == "done"' },
+      { to: "review_copy", after: "1d", do: [{ log: "{{ action.task_3.notes }} {{ signal.data.action.task.x }}" }] },
+    ],
+  });
+});
+
+test("a task trigger adds a task with an unused result name", () => {
+  expect(after(newTaskWay(stage("empty")), 2)).toEqual({
+    stage: "empty",
+    enter: [{ task: { await: "task_3" } }],
+    transitions: [{ to: "", when: 'action.task_3.status == "done"' }],
+  });
+});
+
+test("conditions follow a renamed result", () => {
+  const edit = renameResult(["stages", 0, "enter", 0, "task"], "task", "check");
+  expect(after(edit, 0, "transitions", 0, "when")).toBe(
+    'action.check.result == "good" && action.score.status == "done"',
+  );
+});
+
+test("a condition comes with Otherwise, unless that would cut a wait short", () => {
+  const branches = (name: string, index: number) => after((now) => newBranch(now, stage(name)), index, "transitions");
+  expect(branches("empty", 2)).toEqual([
+    { to: "", when: "==" },
+    { to: "", otherwise: true },
+  ]);
+  expect(branches("other", 1)).toEqual([{ to: "", when: "==" }]);
+});

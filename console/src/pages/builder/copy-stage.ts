@@ -1,0 +1,60 @@
+// Duplicate stage.
+import { type Stage, Steps, type Value, add, isMap, itemPaths, plain, read, unfold, valueAt } from "../../document";
+import { actionPaths, kindOf } from "../../document/actions";
+import { freeId, slug } from "../../document/ids";
+import { awaitedName, awaitedNames, withResultsRenamed } from "../../document/results";
+import type { Gesture } from "./edits";
+
+function replaceIn(owner: Value | undefined, key: string, next: Value) {
+  if (isMap(owner)) owner[key] = next;
+}
+
+/** Adds a copy after a stage. The copy has its own result names and experiment, and nothing leads to it yet. */
+export function duplicateStage(text: string, stage: Stage): Gesture {
+  const reading = read(text);
+  if (!("journey" in reading)) return { changes: [] };
+  const { stages } = reading.journey;
+
+  const taken = awaitedNames(reading.value);
+  const results = new Map<string, string>();
+  for (const name of new Set(awaitedNames(reading.value, stage.path)))
+    results.set(name, freeId(name.replace(/_\d+$/, ""), [...taken, ...results.values()]));
+  const copy = withResultsRenamed(valueAt(plain(text), stage.path) ?? null, results);
+  if (!isMap(copy)) return { changes: [] };
+  for (const path of actionPaths(copy, [])) {
+    const action = valueAt(copy, path);
+    const name = results.get(awaitedName(action) ?? "");
+    if (name !== undefined) replaceIn(valueAt(action, [kindOf(action) ?? ""]), "await", name);
+  }
+
+  let title = `${stage.title} copy`;
+  for (let count = 2; stages.some((other) => other.title === title); count += 1) title = `${stage.title} copy ${count}`;
+  const id = freeId(
+    slug(title, "stage"),
+    stages.map(({ name }) => name),
+  );
+  // A transition that restarts the stage restarts the copy.
+  for (const [list, key] of [
+    ["transitions", "to"],
+    ["deadline", "move"],
+  ] as const) {
+    for (const path of itemPaths(copy, [list]))
+      if (valueAt(copy, [...path, key]) === stage.name) replaceIn(valueAt(copy, path), key, id);
+  }
+  if (stage.split)
+    replaceIn(
+      copy["split"],
+      "name",
+      freeId(
+        stage.split,
+        stages.flatMap(({ split }) => split ?? []),
+      ),
+    );
+
+  const { stage: _id, title: _title, ...rest } = copy;
+  const index = Number(stage.path[1]) + 1;
+  const steps = new Steps(text)
+    .do((now) => add(now, ["stages"], index, { stage: id, title, ...rest }))
+    .do((now) => unfold(now, ["stages", index]));
+  return { changes: steps.changes(), chosen: { stage: id }, notice: `Added ${title}.` };
+}

@@ -1,0 +1,70 @@
+// The fields of the trigger "Wait until date".
+import { useState } from "react";
+import { type Path, textOf } from "../../../document";
+import { useValue } from "./context";
+import { Expression, Pick, Text } from "./fields";
+import style from "./forms.module.css";
+import { Select } from "./input";
+
+const isLocalTime = (text: string) => /^\d{4,6}-\d\d-\d\dT\d\d:\d\d$/.test(text);
+
+export function DateTrigger({ transition }: { transition: Path }) {
+  const path = [...transition, "at"];
+  const ifPast = [...transition, "if_past"];
+  const [value, setValue] = useValue(path);
+  const [, setIfPast] = useValue(ifPast);
+  const zone = textOf(useValue(["zone"])[0]) || "UTC";
+  const text = textOf(value);
+  // A blank date does not say which type it is, and an expression stays one while it is typed.
+  const [chosen, setChosen] = useState(text === "" || isLocalTime(text) ? "date" : "field");
+  const type = text === "" || isLocalTime(text) ? chosen : "field";
+  const picker = (
+    <Select
+      data-secondary
+      className={style.picker}
+      aria-label="Date: type"
+      value={type}
+      options={[
+        ["date", "Specific date"],
+        ["field", "Date from a field"],
+      ]}
+      choose={(next) => {
+        setChosen(next);
+        setValue("");
+      }}
+    />
+  );
+  return (
+    <>
+      {type === "date" ? (
+        <Text
+          keep
+          type="datetime-local"
+          path={path}
+          label="Date and time"
+          beside={picker}
+          hint={`In the journey’s time zone, ${zone}.`}
+        />
+      ) : (
+        <Expression
+          keep
+          path={path}
+          label="Date field"
+          beside={picker}
+          placeholder="Attribute or variable"
+          hint={`A time without a zone is read in ${zone}.`}
+        />
+      )}
+      <Pick
+        path={ifPast}
+        label="If the date has already passed"
+        fallback="fire"
+        options={[
+          ["fire", "Take this transition at once"],
+          ["skip", "Skip this transition"],
+        ]}
+        choose={(next) => setIfPast(next === "fire" ? undefined : next)}
+      />
+    </>
+  );
+}
