@@ -4,6 +4,7 @@
 mod activity;
 pub mod api;
 pub mod event;
+pub mod hourly;
 pub mod linking;
 pub mod migration;
 pub mod signal;

@@ -4,7 +4,7 @@
 //! new as soon as the level has reached the feature's [`Feature::min_level`].
 
 /// The highest feature level that this build supports. New clusters start at it.
-pub const NEWEST_LEVEL: u32 = 8;
+pub const NEWEST_LEVEL: u32 = 9;
 
 /// The last level that a cluster reaches automatically, once all of its nodes support it. Later levels are stored in the
 /// catalog by `sojourn cluster upgrade --finish`.
@@ -103,6 +103,8 @@ pub enum Feature {
     EntryOptions,
     /// Counts of messages, and counts by transition that are the same on every replica.
     MessageCounts,
+    /// Counts of entries, exits and emails by hour.
+    DailyCounts,
 }
 
 impl Feature {
@@ -181,6 +183,7 @@ impl Feature {
             Feature::Happened => (8, "`happened`"),
             Feature::EntryOptions => (8, "entry rules with `stage`, `from`, `until` or `at_most`"),
             Feature::MessageCounts => (8, "message counts"),
+            Feature::DailyCounts => (9, "daily counts"),
         }
     }
 }

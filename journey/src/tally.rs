@@ -6,6 +6,7 @@
 
 mod agreed;
 mod durations;
+pub mod hourly;
 mod messages;
 mod sketch;
 mod splits;

@@ -68,6 +68,11 @@ async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
         .json(&["customer", "list", "01234", "points=120"])
         .await?;
     ensure!(found["name"] == "Zoë Müller", "{found}");
+    ensure!(found["attributes"]["city"] == "Paris" && found["last_activity_at"].is_string());
+    for (words, count) in [("", 40), ("paris", 2), ("nobody", 0)] {
+        let counted = cli.json(&["customer", "list", "--count", words]).await?;
+        ensure!(counted["count"] == count, "{words}: {counted}");
+    }
     cli.ends(1, &["customer", "set", "id=c1", "zip=1"]).await?;
     ensure!(search(&client, "").await? == all);
     Ok(())

@@ -1,5 +1,6 @@
 //! `execution`: inspects and manages executions.
 
+mod daily;
 pub(crate) mod filter;
 mod text;
 mod weekly;
@@ -20,6 +21,8 @@ pub enum ExecutionCommand {
     List(ListArgs),
     /// Count executions
     Count(CountArgs),
+    /// Count entries, exits, conversions and emails by day
+    Daily(daily::DailyArgs),
     /// Count entries, exits, conversions and deadlines by week
     Weekly(weekly::WeeklyArgs),
     /// Show an execution
@@ -276,6 +279,7 @@ pub(super) async fn run(
     match command {
         ExecutionCommand::List(args) => return list(&client, args, output).await,
         ExecutionCommand::Count(args) => return count(&client, args, output).await,
+        ExecutionCommand::Daily(args) => return daily::run(&client, args, output).await,
         ExecutionCommand::Weekly(args) => return weekly::run(&client, args, output).await,
         ExecutionCommand::Watch(args) => return watch(&client, args, output).await,
         ExecutionCommand::Show(args) => {

@@ -171,9 +171,18 @@ pub(super) async fn run(
     match command {
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
         HookCommand::List => {
-            let hooks = client.hooks().await.map_err(CliError::reading)?;
+            let list = client.hooks_with_activity().await;
+            let list = list.map_err(CliError::reading)?;
+            let (hooks, activity) = (list.hooks, list.activity);
+            let activity = |name: &str| activity.get(name).copied().unwrap_or_default();
             if output.json() {
-                output.value(&hooks.iter().map(to_json).collect());
+                let each = hooks.iter().map(|hook| {
+                    let (mut value, latest) = (to_json(hook), activity(&hook.name));
+                    value["last_delivery_at"] = crate::json::time(latest.last_delivery_at);
+                    value["last_failure_at"] = crate::json::time(latest.last_failure_at);
+                    value
+                });
+                output.value(&each.collect());
             } else if hooks.is_empty() {
                 output.talk("no hooks; create one with `sojourn hook put NAME --type TYPE --customer email=/email`");
             } else {
@@ -182,11 +191,13 @@ pub(super) async fn run(
                     ("type", Align::Left),
                     ("customer", Align::Left),
                     ("accepted from", Align::Left),
+                    ("last delivery", Align::Left),
                 ]);
                 for hook in hooks {
                     let cells = [kind(&hook), customer(&hook), who(&hook)];
                     let [kind, customer, who] = cells;
-                    table.row([hook.name, kind, customer, who]);
+                    let last = crate::show::time(activity(&hook.name).last_delivery_at);
+                    table.row([hook.name, kind, customer, who, last]);
                 }
                 output.data(table);
             }

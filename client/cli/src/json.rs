@@ -487,6 +487,7 @@ pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>
             "breaker": show::breaker(s), "failures": s.failures, "running": s.running, "waiting": s.waiting,
             "open_until": time(s.open_until), "error": Some(&s.error).filter(|e| !e.is_empty()), "done": s.done,
             "failed": s.failed, "failing_since": time(s.failing_since), "disabled": s.disabled,
+            "last_done_at": time(s.last_done_at),
         }));
     }
     value

@@ -24,6 +24,8 @@ pub enum TemplateCommand {
     /// Send a template to one address, without tracking, signals or caps
     Test(Box<TestArgs>),
     /// Delete a template, or a layout that no template uses
+    ///
+    /// Warns if a journey still uses the template. `template list` shows which do.
     Delete(DeleteArgs),
 }
 
@@ -166,8 +168,10 @@ pub(super) async fn run(
                     ("saved", Align::Left),
                     ("by", Align::Left),
                     ("subject", Align::Left),
+                    ("used by", Align::Left),
                 ]);
                 for template in templates {
+                    let used_by = users(&template).join(", ");
                     table.row([
                         template.name,
                         show::time(Some(template.saved_at)),
@@ -177,6 +181,7 @@ pub(super) async fn run(
                         } else {
                             template.subject
                         },
+                        used_by,
                     ]);
                 }
                 output.data(table);
@@ -219,6 +224,8 @@ pub(super) async fn run(
         }
         TemplateCommand::Delete(args) => {
             let client = global.client().await?;
+            // The caller may be allowed to delete templates but not to read them.
+            let found = client.template(&args.name).await.ok().flatten();
             if !client
                 .delete_template(&args.name, args.actor.name())
                 .await?
@@ -226,6 +233,11 @@ pub(super) async fn run(
                 return Err(missing(&args.name));
             }
             output.talk(format_args!("template {} deleted", args.name));
+            for journey in found.iter().flat_map(users) {
+                output.talk(format_args!(
+                    "warning: journey {journey} still uses it, so those emails will fail; save the template again, or change the journey"
+                ));
+            }
         }
     }
     Ok(Exit::Done)
@@ -262,12 +274,18 @@ fn read(file: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(file).map_err(|e| CliError::no(format!("{}: {e}", file.display())))
 }
 
+fn users(template: &Template) -> Vec<&str> {
+    let uses = template.used_by.iter();
+    uses.map(|one| one.journey.as_str()).collect()
+}
+
 fn to_json(template: &Template) -> Value {
     serde_json::json!({
         "name": template.name,
         "subject": template.subject,
         "is_layout": template.is_layout,
         "layout": Some(&template.layout).filter(|name| !name.is_empty()),
+        "used_by": users(template),
         "revision": template.revision,
         "actor": template.actor,
         "saved_at": json::time(Some(template.saved_at)),

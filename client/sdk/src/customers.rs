@@ -20,11 +20,23 @@ impl Client {
         page_token: &str,
     ) -> Result<v1::ListCustomersResponse, Error> {
         let request = v1::ListCustomersRequest {
-            workspace: self.workspace.to_string(),
             search: search.to_owned(),
             page_size,
             page_token: page_token.to_owned(),
+            ..Default::default()
         };
+        self.customer_page(request).await
+    }
+
+    /// Like [`Client::list_customers`], with every option of the request. Its workspace is ignored in favour of the client's.
+    ///
+    /// # Errors
+    /// As for [`Client::list_customers`].
+    pub async fn customer_page(
+        &self,
+        mut request: v1::ListCustomersRequest,
+    ) -> Result<v1::ListCustomersResponse, Error> {
+        request.workspace = self.workspace.to_string();
         self.call(rpc::customers::List, request).await
     }
 

@@ -29,9 +29,22 @@ impl Client {
     pub async fn hooks(&self) -> Result<Vec<v1::Hook>, Error> {
         let request = v1::ListHooksRequest {
             workspace: self.workspace.to_string(),
+            activity: false,
         };
         let answer = self.call(rpc::hooks::List, request);
         Ok(answer.await?.hooks)
+    }
+
+    /// Lists hooks, sorted by name, with the times of their latest deliveries.
+    ///
+    /// # Errors
+    /// Fails if the request cannot be completed.
+    pub async fn hooks_with_activity(&self) -> Result<v1::ListHooksResponse, Error> {
+        let request = v1::ListHooksRequest {
+            workspace: self.workspace.to_string(),
+            activity: true,
+        };
+        self.call(rpc::hooks::List, request).await
     }
 
     /// Returns a hook with its URL and recent deliveries.

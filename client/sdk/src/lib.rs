@@ -11,6 +11,7 @@ mod cluster;
 pub mod credentials;
 mod customers;
 mod dashboards;
+mod days;
 mod error;
 mod event_logs;
 mod executions;

@@ -28,7 +28,7 @@ impl Client {
         self.call_patiently(rpc::templates::Put, request).await
     }
 
-    /// Lists templates and layouts, sorted by name, without their text.
+    /// Lists templates and layouts, sorted by name, without their text and with the journeys that use them.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -48,6 +48,7 @@ impl Client {
         let request = v1::ListTemplatesRequest {
             workspace: self.workspace.to_string(),
             name: name.to_owned(),
+            usage: true,
         };
         let answer = self.call(rpc::templates::List, request);
         Ok(answer.await?.templates)

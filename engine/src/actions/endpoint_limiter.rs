@@ -48,6 +48,7 @@ struct Inner {
     /// The endpoint as it was last seen: when it is put again, changed or not, what was learnt before counts no more.
     known: Option<v1::Endpoint>,
     done: u64,
+    last_done: Option<Instant>,
     failed: u64,
 }
 
@@ -152,6 +153,10 @@ impl EndpointLimiter {
         let failing = inner.breaker.failures() > 0;
         let since = failing.then(|| wall.0.saturating_sub(micros(inner.breaker.away(now))));
         let error = inner.breaker.error();
+        let to_wall = |at| {
+            wall.0
+                .saturating_sub(micros(now.saturating_duration_since(at)))
+        };
         v1::EndpointState {
             name: endpoint.name.clone(),
             breaker: breaker.into(),
@@ -161,6 +166,7 @@ impl EndpointLimiter {
             open_until,
             error: disabled.map_or(error, |d| d.why.as_str()).to_owned(),
             done: inner.done,
+            last_done_at: inner.last_done.map(to_wall),
             failed: inner.failed,
             failing_since: disabled.map(|d| d.at).or(since),
             disabled: disabled.is_some() || inner.breaker.state() == State::Disabled,
@@ -271,7 +277,10 @@ impl Drop for Turn {
         let mut inner = self.limiter.inner.lock();
         inner.running -= 1;
         match seen {
-            EndpointHealth::Done => inner.done += 1,
+            EndpointHealth::Done => {
+                inner.done += 1;
+                inner.last_done = Some(Instant::now());
+            }
             EndpointHealth::Declined
             | EndpointHealth::Failing { .. }
             | EndpointHealth::Gone { .. } => inner.failed += 1,

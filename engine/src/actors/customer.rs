@@ -378,6 +378,7 @@ impl AwakeCustomer {
             traced: is_signal && self.context.keeps_traces(),
             counted: self.context.has(Feature::MessageCounts).then_some(Counted {
                 engagement: draft.engagement,
+                hourly: self.context.has(Feature::DailyCounts),
             }),
             outcome: Some(outcome),
         };

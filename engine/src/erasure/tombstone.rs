@@ -15,6 +15,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{Event, EventKind};
 use sojourn_journey::execution::Status;
 use sojourn_journey::signal::Identifier;
+use sojourn_journey::tally::hourly::Occurrence;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored;
 use std::sync::Arc;
@@ -112,6 +113,7 @@ pub(crate) fn apply(
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
+    let (hourly_since, mut exits) = (state.hourly_since(), Vec::new());
     let executions = record.iter().flat_map(|record| &record.executions);
     for execution in executions.filter(|execution| !execution.is_ended()) {
         let end = Event {
@@ -125,9 +127,11 @@ pub(crate) fn apply(
                 by: None,
             },
         };
-        let counters = &mut state.counters;
-        counters.count(&decision.workspace, Some(execution), &[end]);
+        let (counters, events) = (&mut state.counters, [end]);
+        counters.count(&decision.workspace, Some(execution), &events);
+        exits.extend(Occurrence::among(Some(execution), &events));
     }
+    state.count_hourly(decision, hourly_since, exits);
     replace(state, index, decision, step)?;
     state.customers = state.customers.saturating_sub(u64::from(step.was_customer));
     state.merge_steps += 1;

@@ -24,6 +24,7 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::slot_hash;
 use sojourn_journey::signal::Signal;
 use sojourn_journey::tally::Tally;
+use sojourn_journey::tally::hourly::Occurrence;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -57,6 +58,7 @@ pub fn apply(
         return Ok(Verdict::Ignored);
     }
     let is_in_census = state.census.covers(decision.hash);
+    let hourly_since = state.hourly_since();
     // moved out and back, so that the bucket and the counters can be changed together
     let mut counters = std::mem::take(&mut state.counters);
     let mut traces = std::mem::take(&mut state.traces);
@@ -120,6 +122,7 @@ pub fn apply(
         state.census.replace(before, after);
     }
     (state.counters, state.traces) = (counters, traces);
+    state.count_hourly(decision, hourly_since, notes.occurrences);
     state.customers += u64::from(new);
     if let Some(customers) = step {
         state.customers = state.customers.saturating_add_signed(customers);
@@ -162,9 +165,11 @@ pub fn apply(
     Ok(Verdict::Applied { index, sub })
 }
 
-/// What history keeps of a decision beside its record.
+/// What history and the hourly counts keep of a decision beside its record.
 #[derive(Default)]
 struct Notes {
+    /// Entries, exits and messages.
+    occurrences: Vec<Occurrence>,
     /// Executions that ended and leave memory.
     ended: Vec<Arc<Execution>>,
     /// Signals that moved nothing, with the execution.
@@ -258,6 +263,8 @@ fn change_customer(
     let counted = decision.counted.as_ref();
     if let Some(engagement) = counted.and_then(|counted| counted.engagement.as_deref()) {
         counters.count_engagement(&decision.workspace, engagement);
+        let occurrence = Occurrence::of_engagement(engagement, decision.at);
+        notes.occurrences.push(occurrence);
     }
     for part in decision.parts.iter().filter(|p| !p.events.is_empty()) {
         let is_quarantined = to
@@ -277,6 +284,8 @@ fn change_customer(
             let before = before.map(|b| &**b);
             counters.count_agreed(&decision.workspace, before, &part.events);
             counters.count_messages(&decision.workspace, before, &part.events);
+            let occurrences = Occurrence::among(before, &part.events);
+            notes.occurrences.extend(occurrences);
         }
         // what a release takes is the first that waits
         let waited = match &decision.cause {

@@ -7,6 +7,7 @@ use super::traces::Traces;
 use crate::batch::list::Lists;
 use crate::clock::Clock;
 use crate::convert::Unreadable;
+use crate::convert::hourly::{hourly_from, hourly_to};
 use crate::convert::tally::{tally_from, tally_to};
 use crate::history::waiting::Batch;
 use crate::history::{Keep, Store};
@@ -142,6 +143,7 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
         last_at: state.last_at.0,
         catalog: state.catalog,
         counters: tally_to(&state.counters),
+        hourly: hourly_to(&state.hourly),
         ignored: state.ignored,
         customers: state.customers,
         merge_steps: state.merge_steps,
@@ -161,6 +163,7 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.last_at = Time(meta.last_at);
     state.catalog = meta.catalog;
     state.counters = tally_from(meta.counters)?;
+    state.hourly = hourly_from(meta.hourly);
     state.ignored = meta.ignored;
     state.customers = meta.customers;
     state.audit = meta.audit;

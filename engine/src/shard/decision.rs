@@ -70,6 +70,8 @@ pub struct Decision {
 pub struct Counted {
     /// The first open or click of an email.
     pub engagement: Option<Box<Engagement>>,
+    /// Set from feature level 9, where every replica also counts the decision by hour.
+    pub hourly: bool,
 }
 
 // Debug builds compare the state that is taken over with the one that the events make. In a release build only
@@ -193,6 +195,7 @@ impl Decision {
             traced: self.traced,
             counted: self.counted.as_ref().map(|counted| stored::Counted {
                 engagement: counted.engagement.as_deref().map(engagement_to),
+                hourly: counted.hourly,
             }),
         };
         let bytes = message.encode_to_vec().into();
@@ -255,6 +258,7 @@ impl Decision {
             traced: message.traced,
             counted: message.counted.map(|counted| Counted {
                 engagement: counted.engagement.map(|e| Box::new(engagement_from(e))),
+                hourly: counted.hourly,
             }),
             outcome: None,
         })

@@ -4,6 +4,7 @@
 use super::buckets::Buckets;
 use super::census::Census;
 use super::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
+use super::decision::Decision;
 use super::journal::Journals;
 use super::traces::Traces;
 use crate::batch::list::Lists;
@@ -13,6 +14,7 @@ use crate::history::Waiting;
 use parking_lot::Mutex;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
+use sojourn_journey::tally::hourly::{Hourly, Occurrence};
 use sojourn_journey::time::Time;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -45,6 +47,8 @@ pub struct ShardState {
     pub catalog: u64,
     /// Tally.
     pub counters: Tally,
+    /// Entries, exits and emails by hour.
+    pub hourly: Hourly,
     /// Stalled executions and unfinished actions, once alerts have asked for them.
     pub census: Census,
     /// What the traces of its customers share.
@@ -90,6 +94,26 @@ pub struct Opened {
 pub type Shared = Arc<Mutex<ShardState>>;
 
 impl ShardState {
+    /// The time up to which the hourly counts miss activity; zero if they miss none.
+    pub fn hourly_since(&self) -> Time {
+        match self.hourly.since {
+            Some(since) => since,
+            None if self.counters.0.is_empty() => Time(0),
+            None => self.last_at,
+        }
+    }
+
+    /// Counts a decision by hour if every replica does. `since` is [`Self::hourly_since`] from before it was applied.
+    pub(crate) fn count_hourly(&mut self, decision: &Decision, since: Time, new: Vec<Occurrence>) {
+        if decision.counted.as_ref().is_some_and(|c| c.hourly) {
+            self.hourly.since = Some(since);
+            self.hourly.add(&decision.workspace, decision.at, new);
+        } else if self.hourly.since.is_some() && !new.is_empty() {
+            // A new owner had not yet heard that the level was raised.
+            self.hourly.since = Some(decision.at);
+        }
+    }
+
     /// All customers of a hash.
     pub fn look(&self, hash: u64) -> Result<Look, Unreadable> {
         Ok(match self.buckets.get(&hash) {

@@ -170,7 +170,7 @@ impl<D: Distribution> Tally<D> {
 }
 
 /// Finds an action that was pending or failed before these events, or that one of them created.
-fn action_numbered<'a>(
+pub(super) fn action_numbered<'a>(
     number: u64,
     before: Option<&'a Execution>,
     events: &'a [Event],

@@ -30,6 +30,8 @@ pub const BATCH_RATE: u32 = 1_000;
 pub const BATCH_RATE_MAX: u32 = 100_000;
 /// Weeks that one request can count.
 pub const WEEKS: u32 = 106;
+/// Days that one request can count.
+pub const DAYS: u32 = 90;
 /// Bytes of an audience file.
 pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
 /// Bytes of the data that an enrolment adds to every member's signal.

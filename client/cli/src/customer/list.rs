@@ -4,6 +4,7 @@ use crate::exit::CliError;
 use crate::pager::Pager;
 use crate::table::{Align, Table};
 use crate::{Output, json};
+use sojourn_proto::v1::ListCustomersRequest;
 use sojourn_sdk::Client;
 
 /// The largest page that the server returns.
@@ -18,6 +19,32 @@ pub struct ListArgs {
     /// Maximum number of results; 0 means no limit
     #[arg(long, default_value_t = 100, value_name = "N")]
     limit: usize,
+    /// Print only the number of matching customers
+    #[arg(long, conflicts_with = "limit")]
+    count: bool,
+}
+
+async fn count(client: &Client, search: &str, output: &mut Output) -> Result<(), CliError> {
+    let fetch = |page_token| {
+        client.customer_page(ListCustomersRequest {
+            search: search.to_owned(),
+            page_size: PAGE as u32,
+            page_token,
+            count_only: true,
+            ..Default::default()
+        })
+    };
+    let (mut pager, mut count) = (Pager::reading(), 0);
+    while let Some(page) = pager.next(fetch).await? {
+        // An earlier release returns the customers instead of their number.
+        count += page.count + page.customers.len() as u64;
+    }
+    if output.json() {
+        output.value(&serde_json::json!({ "count": count }));
+    } else {
+        output.data(count);
+    }
+    Ok(())
 }
 
 pub(super) async fn run(
@@ -26,6 +53,9 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let search = &args.search.join(" ");
+    if args.count {
+        return count(client, search, output).await;
+    }
     let columns = ["customer", "name", "journeys", "matches"];
     let columns = &columns[..if search.is_empty() { 3 } else { 4 }];
     let mut table = Table::new(&Vec::from_iter(columns.iter().map(|c| (*c, Align::Left))));
@@ -34,10 +64,15 @@ pub(super) async fn run(
     } else {
         args.limit
     };
-    let fetch = |token: String, room: usize| async move {
-        client
-            .list_customers(search, room.min(PAGE) as u32, &token)
-            .await
+    let attributes = output.json();
+    let fetch = |page_token: String, room: usize| {
+        client.customer_page(ListCustomersRequest {
+            search: search.clone(),
+            page_size: room.min(PAGE) as u32,
+            page_token,
+            attributes,
+            ..Default::default()
+        })
     };
     let mut pager = Pager::reading();
     while room > 0
@@ -52,6 +87,8 @@ pub(super) async fn run(
                     "journeys": customer.journeys,
                     "unsubscribed": customer.unsubscribed,
                     "matches": customer.matches,
+                    "attributes": customer.attributes,
+                    "last_activity_at": json::time(customer.last_activity_at),
                 }));
                 continue;
             }

@@ -211,6 +211,16 @@ impl Deliveries {
         })
     }
 
+    /// The times of a hook's latest delivery and failure on this node, if it has had any.
+    pub fn activity(&self, hook: &CatalogHook) -> Option<v1::HookActivity> {
+        self.with(hook, |state| {
+            Some(v1::HookActivity {
+                last_delivery_at: Some(state.recent.front()?.at),
+                last_failure_at: state.failures.front().map(|delivery| delivery.at),
+            })
+        })
+    }
+
     /// The counts of every hook, by workspace and name.
     pub fn counts(&self) -> Vec<((String, String), Counts)> {
         let hooks = self.hooks.lock();

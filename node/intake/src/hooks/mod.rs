@@ -293,14 +293,33 @@ impl HooksService {
 
     pub(crate) async fn list(
         &self,
-        _: CallContext,
+        call: CallContext,
         request: v1::ListHooksRequest,
     ) -> Result<v1::ListHooksResponse, Status> {
         let space = workspace(&request.workspace)?;
         let all = self.api.catalog.hooks();
-        Ok(v1::ListHooksResponse {
-            hooks: all.of(space).map(|hook| definition(hook)).collect(),
-        })
+        let mut list = v1::ListHooksResponse::default();
+        for hook in all.of(space) {
+            list.hooks.push(definition(hook));
+            if request.activity
+                && let Some(activity) = self.deliveries.activity(hook)
+            {
+                list.activity.insert(hook.name.clone(), activity);
+            }
+        }
+        if request.activity && !call.forwarded {
+            let owners = &self.api.owners;
+            let others = owners.others().into_iter();
+            let asked = others.map(|node| owners.forward(node, &call, &request, rpc::hooks::List));
+            // A node that does not respond is left out.
+            let responses = futures::future::join_all(asked).await.into_iter().flatten();
+            for (name, theirs) in responses.flat_map(|response| response.activity) {
+                let ours = list.activity.entry(name).or_default();
+                ours.last_delivery_at = ours.last_delivery_at.max(theirs.last_delivery_at);
+                ours.last_failure_at = ours.last_failure_at.max(theirs.last_failure_at);
+            }
+        }
+        Ok(list)
     }
 
     pub(crate) async fn get(

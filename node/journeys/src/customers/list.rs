@@ -4,9 +4,10 @@
 use crate::executions::list::page_of;
 use crate::executions::{reading, unreadable};
 use prost::Message;
+use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::customer::Slot;
+use sojourn_engine::shard::customer::{CustomerState, Slot};
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_formats::{fold, squash};
 use sojourn_journey::contact::consent;
@@ -47,6 +48,8 @@ struct Search {
     words: Vec<String>,
     /// Ties a page token to this search.
     id: u64,
+    with_attributes: bool,
+    count_only: bool,
 }
 
 pub(super) async fn list(
@@ -75,14 +78,28 @@ pub(super) async fn list(
         };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
             let search = search.clone();
-            reading(move || scan(&shard, &search, from, room, until).map_err(|e| unreadable(&e)))
+            // A replica that is out of touch could miss any number of opt-outs.
+            let catalog = api
+                .catalog
+                .group()
+                .is_current()
+                .then(|| api.catalog.state());
+            reading(move || {
+                let page = scan(&shard, &search, catalog.as_deref(), from, room, until);
+                page.map_err(|e| unreadable(&e))
+            })
         };
         let call = call.of_shard(number);
         let part = api
             .owners
             .read(&call, number, &part, None, here, rpc::customers::List)
             .await?;
-        page.customers.extend(part.customers);
+        if request.count_only {
+            // A node that runs an earlier release returns the customers instead.
+            page.count += part.count + part.customers.len() as u64;
+        } else {
+            page.customers.extend(part.customers);
+        }
         page.next_page_token = part.next_page_token;
         if !page.next_page_token.is_empty() {
             break;
@@ -104,6 +121,7 @@ fn first_hash(shard: u16, count: u16) -> u64 {
 fn scan(
     shard: &Shard,
     search: &Search,
+    catalog: Option<&CatalogState>,
     from: u64,
     room: usize,
     until: Instant,
@@ -134,8 +152,13 @@ fn scan(
             };
             let customers = bucket.iter().filter(|state| state.pointer().is_none());
             for state in customers.filter(|state| state.workspace == search.workspace) {
-                if let Some(matches) = search.matches(&state.customer) {
-                    let summary = summary(&state.customer, matches);
+                let Some(matches) = search.matches(&state.customer) else {
+                    continue;
+                };
+                if search.count_only {
+                    page.count += 1;
+                } else {
+                    let summary = summary(state, search, catalog, matches);
                     bytes += summary.encoded_len();
                     page.customers.push(summary);
                 }
@@ -157,6 +180,8 @@ impl Search {
             workspace: space.to_owned(),
             words: text.split_whitespace().map(str::to_owned).collect(),
             id,
+            with_attributes: request.attributes,
+            count_only: request.count_only,
         })
     }
 
@@ -203,7 +228,18 @@ impl Search {
     }
 }
 
-fn summary(customer: &Customer, matches: BTreeMap<String, String>) -> v1::CustomerSummary {
+fn summary(
+    state: &CustomerState,
+    search: &Search,
+    catalog: Option<&CatalogState>,
+    matches: BTreeMap<String, String>,
+) -> v1::CustomerSummary {
+    let customer = &*state.customer;
+    let attributes = customer
+        .attributes
+        .iter()
+        .filter(|_| search.with_attributes);
+    let attributes = attributes.map(|(name, one)| (name.clone(), shorten(&one.value.to_text())));
     let active = customer.runs.iter().filter(|run| run.is_active());
     let journeys: BTreeSet<String> = active.map(|run| run.journey.clone()).collect();
     v1::CustomerSummary {
@@ -212,7 +248,17 @@ fn summary(customer: &Customer, matches: BTreeMap<String, String>) -> v1::Custom
         journeys: journeys.into_iter().collect(),
         unsubscribed: consent::unsubscribed_at(customer).is_some(),
         matches,
+        attributes: attributes.collect(),
+        last_activity_at: last_activity(state),
+        consent: catalog.map(|catalog| catalog.suppressions.consent(&state.workspace, customer)),
     }
+}
+
+/// A merge brings the other customer's attributes, but not their trace.
+fn last_activity(state: &CustomerState) -> Option<i64> {
+    let signals = sojourn_paths::steps(state.trace.bytes()).map(|step| step.time);
+    let attributes = state.customer.attributes.values().map(|one| one.occurred.0);
+    signals.chain(attributes).max()
 }
 
 fn name(customer: &Customer) -> String {

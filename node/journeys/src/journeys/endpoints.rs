@@ -193,9 +193,11 @@ pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
         (known.done, other.done),
         (known.failed, other.failed),
     ];
+    let last_done_at = known.last_done_at.max(other.last_done_at);
     if trouble(&other) > trouble(known) {
         *known = other;
     }
+    known.last_done_at = last_done_at;
     let [running, waiting, done, failed] = sums.map(|(a, b)| a.saturating_add(b));
     (known.running, known.waiting) = (running, waiting);
     (known.done, known.failed) = (done, failed);

@@ -3,6 +3,7 @@
 //! The catalog is read locally and changed on its owner. Endpoint state is collected from all nodes.
 
 mod copy;
+mod days;
 pub(crate) mod delete;
 pub mod drafts;
 pub mod endpoints;

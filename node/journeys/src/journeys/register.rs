@@ -15,6 +15,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Deactivate => JourneysService::deactivate, CatalogOwner, JourneysPublish;
         Delete => JourneysService::delete, CatalogOwner, JourneysPublish, needs JourneyDeletion;
         Report => JourneysService::report, Receiver, ReportsRead;
+        GetDailyCounts => JourneysService::daily_counts, Receiver, ReportsRead, needs DailyCounts;
         PutEndpoint => JourneysService::put_endpoint, CatalogOwner, EndpointsWrite, check endpoints::definition::check_level;
         ListEndpoints => JourneysService::list_endpoints, Receiver, EndpointsRead;
         DeleteEndpoint => JourneysService::delete_endpoint, CatalogOwner, EndpointsWrite;

@@ -4,6 +4,7 @@ mod inbox;
 mod layouts;
 mod preview;
 mod register;
+mod usage;
 
 pub(crate) use register::register;
 
@@ -44,6 +45,7 @@ fn to_proto(template: &CatalogDraft) -> v1::Template {
         revision: template.revision,
         actor: template.actor.clone(),
         saved_at: template.at,
+        used_by: Vec::new(),
     }
 }
 
@@ -222,12 +224,12 @@ impl TemplatesService {
 
     pub(crate) async fn list(
         &self,
-        _: CallContext,
+        call: CallContext,
         request: v1::ListTemplatesRequest,
     ) -> Result<v1::ListTemplatesResponse, Status> {
         let space = workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::Template);
-        let templates = if request.name.is_empty() {
+        let mut templates: Vec<v1::Template> = if request.name.is_empty() {
             let heads = all.of(space).map(|template| v1::Template {
                 text: String::new(),
                 html: String::new(),
@@ -238,6 +240,12 @@ impl TemplatesService {
             let one = all.get(space, &request.name);
             one.map(|template| to_proto(template)).into_iter().collect()
         };
+        if request.usage {
+            let mut uses = usage::by_template(&self.api, &call, space).await;
+            for template in &mut templates {
+                template.used_by = uses.remove(&template.name).unwrap_or_default();
+            }
+        }
         Ok(v1::ListTemplatesResponse { templates })
     }
 

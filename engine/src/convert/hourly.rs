@@ -1,0 +1,64 @@
+//! Converts the stored form of a shard's hourly counts.
+
+use sojourn_journey::tally::hourly::{HourCounts, Hourly, JourneyHours};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored;
+
+/// To the stored form, which is absent until counting starts.
+pub fn hourly_to(hourly: &Hourly) -> Option<stored::HourlyCounters> {
+    Some(stored::HourlyCounters {
+        since: hourly.since?.0,
+        journeys: hourly.journeys.iter().map(journey_to).collect(),
+    })
+}
+
+/// From the stored form.
+pub fn hourly_from(stored: Option<stored::HourlyCounters>) -> Hourly {
+    stored.map_or_else(Hourly::default, |stored| Hourly {
+        since: Some(Time(stored.since)),
+        journeys: stored.journeys.into_iter().map(journey_from).collect(),
+    })
+}
+
+fn journey_to((key, counts): (&(String, String), &JourneyHours)) -> stored::JourneyHours {
+    let column = |field: fn(&HourCounts) -> u32| counts.hours.values().map(field).collect();
+    let mut previous = 0;
+    let hours = counts.hours.keys();
+    let steps = hours.map(|hour| hour - std::mem::replace(&mut previous, *hour));
+    stored::JourneyHours {
+        workspace: key.0.clone(),
+        journey: key.1.clone(),
+        hours: steps.collect(),
+        entered: column(|hour| hour.entered),
+        exited: column(|hour| hour.exited),
+        converted: column(|hour| hour.converted),
+        sent: column(|hour| hour.sent),
+        opened: column(|hour| hour.opened),
+        clicked: column(|hour| hour.clicked),
+        imported: counts.imported,
+        first_message_at: counts.first_message_at.map(|at| at.0),
+    }
+}
+
+fn journey_from(stored: stored::JourneyHours) -> ((String, String), JourneyHours) {
+    let mut hour: i64 = 0;
+    let hours = stored.hours.iter().enumerate().map(|(index, step)| {
+        hour = hour.saturating_add(*step);
+        let cell = |column: &[u32]| column.get(index).copied().unwrap_or(0);
+        let counts = HourCounts {
+            entered: cell(&stored.entered),
+            exited: cell(&stored.exited),
+            converted: cell(&stored.converted),
+            sent: cell(&stored.sent),
+            opened: cell(&stored.opened),
+            clicked: cell(&stored.clicked),
+        };
+        (hour, counts)
+    });
+    let counts = JourneyHours {
+        hours: hours.collect(),
+        imported: stored.imported,
+        first_message_at: stored.first_message_at.map(Time),
+    };
+    ((stored.workspace, stored.journey), counts)
+}

@@ -1,0 +1,168 @@
+//! Counts each journey's entries, exits and emails by UTC hour, from which days in any time zone are added up.
+//!
+//! The counts record what happened, in all versions together. Migrations, holds, merges, erasures and retention therefore
+//! never lower them. Imported history counts at its own times.
+
+use super::messages::action_numbered;
+use super::{Engagement, Standing};
+use crate::action_kind::Destination;
+use crate::decide::HISTORY_IMPORT;
+use crate::event::{ActionOutcome, Event, EventKind};
+use crate::execution::Execution;
+use crate::time::Time;
+use std::collections::BTreeMap;
+
+/// An hour in microseconds.
+pub const HOUR: i64 = 3_600_000_000;
+/// How long counts are kept: two periods of 90 days, and a margin. Replicas must agree on it, so it must not change.
+pub const KEPT_HOURS: i64 = 183 * 24;
+
+/// The counts of one journey in one hour.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HourCounts {
+    /// Executions that started.
+    pub entered: u32,
+    /// Executions that ended.
+    pub exited: u32,
+    /// Executions that ended with the outcome `converted`.
+    pub converted: u32,
+    /// Emails sent.
+    pub sent: u32,
+    /// First opens.
+    pub opened: u32,
+    /// First clicks.
+    pub clicked: u32,
+}
+
+/// The counts of one journey.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JourneyHours {
+    /// By hours since 1970. Hours without activity are omitted.
+    pub hours: BTreeMap<i64, HourCounts>,
+    /// Messages of any kind that imported history skipped.
+    pub imported: u64,
+    /// When the first message of any kind was sent.
+    pub first_message_at: Option<Time>,
+}
+
+/// The counts of one shard.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hourly {
+    /// Activity up to this time was not counted. `None` until counting starts.
+    pub since: Option<Time>,
+    /// By workspace and journey.
+    pub journeys: BTreeMap<(String, String), JourneyHours>,
+}
+
+/// Something to count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Occurrence {
+    journey: String,
+    at: Time,
+    kind: Kind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Entered,
+    Exited { converted: bool },
+    Sent { email: bool },
+    Engaged { opened: bool, clicked: bool },
+    Imported,
+}
+
+impl Occurrence {
+    /// The first open or click of an email.
+    pub fn of_engagement(engagement: &Engagement, at: Time) -> Occurrence {
+        let (opened, clicked) = (engagement.opened, engagement.clicked);
+        Occurrence {
+            journey: engagement.journey.clone(),
+            at,
+            kind: Kind::Engaged { opened, clicked },
+        }
+    }
+
+    /// The occurrences among one execution's events. `before` is as for [`super::Tally::count`].
+    pub fn among(before: Option<&Execution>, events: &[Event]) -> Vec<Occurrence> {
+        let mut standing = before.map(Standing::of);
+        let occurrences = events.iter().filter_map(|event| {
+            standing = Standing::after(standing, event);
+            let (at, kind) = match &event.what {
+                // The same times as in the filters `started` and `ended`.
+                EventKind::Started { .. } => (event.occurred, Kind::Entered),
+                EventKind::Ended { outcome, .. } => {
+                    let converted = outcome.as_deref() == Some("converted");
+                    (event.at, Kind::Exited { converted })
+                }
+                EventKind::Settled {
+                    action, outcome, ..
+                } => {
+                    let action = action_numbered(*action, before, events)?;
+                    let email = action.kind.goes_to(Destination::Relay);
+                    let kind = match outcome {
+                        _ if !action.kind.can_be_message() => return None,
+                        ActionOutcome::Done { .. } => Kind::Sent { email },
+                        ActionOutcome::Skipped { reason } if reason == HISTORY_IMPORT => {
+                            Kind::Imported
+                        }
+                        ActionOutcome::Skipped { .. } | ActionOutcome::Failed { .. } => {
+                            return None;
+                        }
+                    };
+                    (event.at, kind)
+                }
+                _ => return None,
+            };
+            let journey = standing?.journey.to_owned();
+            Some(Occurrence { journey, at, kind })
+        });
+        occurrences.collect()
+    }
+}
+
+impl Hourly {
+    /// Counts the occurrences of a decision that was made at `now`, and drops their journeys' expired hours.
+    pub fn add(&mut self, workspace: &str, now: Time, occurrences: Vec<Occurrence>) {
+        let oldest = now.0.div_euclid(HOUR) - KEPT_HOURS;
+        for Occurrence { journey, at, kind } in occurrences {
+            let key = (workspace.to_owned(), journey);
+            let journey = self.journeys.entry(key).or_default();
+            journey.add(at, kind);
+            while let Some(first) = journey.hours.first_entry()
+                && *first.key() < oldest
+            {
+                first.remove();
+            }
+        }
+    }
+}
+
+impl JourneyHours {
+    fn add(&mut self, at: Time, kind: Kind) {
+        let bump = |count: &mut u32, yes: bool| *count = count.saturating_add(yes.into());
+        match kind {
+            Kind::Entered => bump(&mut self.hour(at).entered, true),
+            Kind::Exited { converted } => {
+                let hour = self.hour(at);
+                bump(&mut hour.exited, true);
+                bump(&mut hour.converted, converted);
+            }
+            Kind::Sent { email } => {
+                self.first_message_at.get_or_insert(at);
+                if email {
+                    bump(&mut self.hour(at).sent, true);
+                }
+            }
+            Kind::Engaged { opened, clicked } => {
+                let hour = self.hour(at);
+                bump(&mut hour.opened, opened);
+                bump(&mut hour.clicked, clicked);
+            }
+            Kind::Imported => self.imported += 1,
+        }
+    }
+
+    fn hour(&mut self, at: Time) -> &mut HourCounts {
+        self.hours.entry(at.0.div_euclid(HOUR)).or_default()
+    }
+}
