@@ -297,7 +297,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await picture(user, "analytics-editing");
   await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "Last year" });
   await card(user, "Checkout")
-    .getByText(/started \d{4}-01-01 to \d{4}-12-31/)
+    .getByText(/started 1 Jan \d{4} to 31 Dec \d{4}/)
     .waitFor();
 
   await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));

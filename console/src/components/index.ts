@@ -12,7 +12,7 @@ export * from "./page";
 export * from "./pager";
 export * from "./panel";
 export * from "./save-table";
-export * from "./table";
+export { type Column, savedCells, Table } from "./table";
 export * from "./text";
 export * from "./who";
 export * from "./write";

@@ -1,7 +1,7 @@
 // Tables; on narrow screens each row becomes a list of its cells. Of long ones only the rows in sight are in the document.
-import { useWindowVirtualizer } from "@tanstack/react-virtual";
-import { type ReactNode, useEffect, useLayoutEffect, useRef, useState } from "react";
+import { lazy, type ReactNode, Suspense } from "react";
 import type { Cell } from "./csv";
+import type LongTable from "./long-table";
 import { SaveTable } from "./save-table";
 import style from "./table.module.css";
 import { Spoken } from "./text";
@@ -21,7 +21,7 @@ export interface Column<T> {
   saved?: readonly (readonly [title: string, value: (row: T) => Cell])[];
 }
 
-interface TableProps<T> {
+export interface TableProps<T> {
   caption: string;
   columns: readonly Column<T>[];
   rows: readonly T[];
@@ -38,7 +38,7 @@ interface TableProps<T> {
 /** From how many rows on only those in sight are in the document. */
 const long = 120;
 
-function Row<T>({
+export function Row<T>({
   row,
   columns,
   chosen,
@@ -71,59 +71,8 @@ function Row<T>({
   );
 }
 
-function LongBody<T>({ columns, rows, keyOf, chosen, end }: TableProps<T>) {
-  const body = useRef<HTMLTableSectionElement>(null);
-  const [top, setTop] = useState(0);
-  useLayoutEffect(() => {
-    const place = () => setTop((body.current?.getBoundingClientRect().top ?? 0) + window.scrollY);
-    place();
-    window.addEventListener("resize", place);
-    return () => window.removeEventListener("resize", place);
-  }, []);
-  const virtual = useWindowVirtualizer({
-    count: rows.length,
-    estimateSize: () => 40,
-    overscan: 20,
-    scrollMargin: top,
-    getItemKey: (index) => {
-      const row = rows[index];
-      return row === undefined ? index : keyOf(row);
-    },
-  });
-  const items = virtual.getVirtualItems();
-  const atEnd = items.at(-1)?.index === rows.length - 1;
-  useEffect(() => {
-    if (atEnd) end?.();
-  }, [atEnd, end]);
-  const before = (items[0]?.start ?? top) - top;
-  const after = virtual.getTotalSize() - ((items.at(-1)?.end ?? top) - top);
-  const space = (height: number) => (
-    <tr className={style.space} aria-hidden="true">
-      <td colSpan={columns.length} style={{ height }} />
-    </tr>
-  );
-  return (
-    <tbody ref={body}>
-      {before > 0 && space(before)}
-      {items.map(({ index, key }) => {
-        const row = rows[index];
-        return (
-          row !== undefined && (
-            <Row
-              key={String(key)}
-              row={row}
-              columns={columns}
-              chosen={chosen?.(row) ?? false}
-              index={index}
-              measure={virtual.measureElement}
-            />
-          )
-        );
-      })}
-      {after > 0 && space(after)}
-    </tbody>
-  );
-}
+// Most tables are short, so the virtualiser is loaded on demand.
+const LongBody = lazy(() => import("./long-table")) as typeof LongTable;
 
 /** The headings and rows of a table's file. */
 export function savedCells<T>(columns: readonly Column<T>[], rows: readonly T[]): Cell[][] {
@@ -146,6 +95,13 @@ export function Table<T>({ file, all, ...props }: TableProps<T>) {
 
 function Plain<T>(props: TableProps<T>) {
   const { caption, columns, rows, keyOf, chosen } = props;
+  const body = (shown: readonly T[]) => (
+    <tbody>
+      {shown.map((row) => (
+        <Row key={keyOf(row)} row={row} columns={columns} chosen={chosen?.(row) ?? false} />
+      ))}
+    </tbody>
+  );
   return (
     <table className={style.table} aria-rowcount={rows.length > long ? rows.length + 1 : undefined}>
       <caption>
@@ -161,13 +117,11 @@ function Plain<T>(props: TableProps<T>) {
         </tr>
       </thead>
       {rows.length > long ? (
-        <LongBody {...props} />
+        <Suspense fallback={body(rows.slice(0, 40))}>
+          <LongBody {...props} />
+        </Suspense>
       ) : (
-        <tbody>
-          {rows.map((row) => (
-            <Row key={keyOf(row)} row={row} columns={columns} chosen={chosen?.(row) ?? false} />
-          ))}
-        </tbody>
+        body(rows)
       )}
     </table>
   );
