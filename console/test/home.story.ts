@@ -1,4 +1,4 @@
-// Home by week, and alerts.
+// Home by day and by week, its checklist, and alerts.
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { sharedBrowser } from "./browser";
@@ -80,7 +80,7 @@ async function picture({ page }: User, name: string) {
 test("every number of the week opens exactly the records that it counts", async () => {
   const user = await User.with(browser, server.page);
   const { page } = user;
-  await user.open("/w/default/");
+  await user.open("/w/default/#period=week");
   await page.evaluate((zone) => localStorage.setItem("timeZone", zone), timeZone);
   await page.reload();
   await user.sees(`(${timeZone})`);
@@ -122,6 +122,50 @@ test("every number of the week opens exactly the records that it counts", async 
   expect(user.errors).toEqual([]);
 });
 
+test("the numbers of the last 30 days agree with the records that they open", async () => {
+  const user = await User.with(browser, server.page);
+  const { page } = user;
+  await user.open("/w/default/");
+  await page.getByRole("img", { name: /^Entries and conversions on each of the last 30 days/ }).waitFor();
+  await page.getByRole("row", { name: /^Sale/ }).getByRole("link", { name: "Open 9" }).waitFor();
+  expect(await user.barriers()).toEqual([]);
+  for (const name of ["15 entered", "3 exited", "2 converted in sale"]) {
+    await user.click(page.getByLabel(name, { exact: true }));
+    await user.sees(new RegExp(`^${Number.parseInt(name)} records$`));
+    await page.goBack();
+  }
+  expect(user.errors).toEqual([]);
+});
+
+test("an empty workspace leads to a first customer, and a template in use cannot be deleted", async () => {
+  const workspace = "fresh";
+  const user = await User.with(browser, server.page);
+  await user.open(`/w/${workspace}/`);
+  await user.link("Create a journey").waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await server.api.templates.put({ workspace, name: "hello", text: "Subject: Hi {{ customer.name }}\n\nWelcome" });
+  const text = `
+journey: greeting
+entry: [{ on: web.joined }]
+stages:
+  - { stage: new, enter: [{ email: { to: "{{ customer.email }}", template: hello } }], transitions: [{ to: done, after: 1d }] }
+  - { stage: done, end: converted }
+`;
+  await server.api.journeys.publish({ workspace, text, actor: "Kim" });
+  await user.sees("2 of 3 done");
+  await user.link("Open the journey").waitFor();
+
+  await user.click(user.link("Templates"));
+  await user.sees("Hi Alex");
+  await user.page.frameLocator("iframe").getByText("Welcome").waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.link("Hello"));
+  await user.click(user.button("Delete…"));
+  await user.page.getByRole("dialog").getByRole("link", { name: "Greeting" }).waitFor();
+  expect(await user.button("Delete template").count()).toBe(0);
+  expect(user.errors).toEqual([]);
+});
+
 test("an alert is set up, appears on Home, opens its customers and resolves", async () => {
   const user = await User.with(browser, server.page);
   const { page } = user;
@@ -153,9 +197,10 @@ test("an alert is set up, appears on Home, opens its customers and resolves", as
 
   const title = "Customers are stalled in stage waiting of trial";
   await user.click(user.link("Home"));
-  await user.link(title).waitFor();
+  const alert = user.link("Trial: customers are stalled in Waiting");
+  await alert.waitFor();
   await picture(user, "home-alert");
-  await user.click(user.link(title));
+  await user.click(alert);
   await user.sees(/^3 records$/);
   await user.click(user.link(/^Alerts ?, 1 firing$/));
   await user.sees("ops@example.org Sent");

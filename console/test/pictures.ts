@@ -61,6 +61,7 @@ const common: Record<string, Shown> = {
 };
 
 const inside: Record<string, Shown> = {
+  "home-week": `${here}/#period=week`,
   "paths-time": `${here}/paths#measure=median&at=web.signup`,
   "paths-whole": `${here}/paths#view=paths`,
   "paths-flow": `${here}/paths#view=flow`,

@@ -11,6 +11,9 @@ export const shows = ["customers", "time", "flow"] as const;
 export type Show = (typeof shows)[number];
 export const kinds = ["all", "moves", "signals", "actions", "by-hand"] as const;
 export type Kind = (typeof kinds)[number];
+/** The calendar week, or a number of days up to today. */
+export const homePeriods = ["week", "7d", "30d", "90d"] as const;
+export type HomePeriod = (typeof homePeriods)[number];
 export const settingsParts = [
   "me",
   "security",
@@ -110,7 +113,7 @@ export interface PathsPlace {
 export type RecordsPlace = Omit<PathsPlace, "page"> & { page: "records" };
 
 export type Route =
-  | { page: "home" }
+  | { page: "home"; period?: HomePeriod }
   | { page: "alerts"; settings?: boolean }
   | PathsPlace
   | RecordsPlace
@@ -174,7 +177,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
   const name = encodeURIComponent;
   switch (place.page) {
     case "home":
-      return ["/", []];
+      return ["/", pairsOf({ period: place.period })];
     case "alerts":
       return [place.settings ? "/alerts/settings" : "/alerts", []];
     case "export":
@@ -363,7 +366,7 @@ function known(path: string[], taker: Taker): Route | undefined {
       try: taker.whole("try"),
       template: taker.text("template"),
     };
-  if (first === undefined) return { page: "home" };
+  if (first === undefined) return { page: "home", period: taker.one("period", homePeriods) };
   if (first === "alerts" && second === undefined) return { page: "alerts" };
   if (first === "alerts" && second === "settings") return { page: "alerts", settings: true };
   if (first === "paths" && second === undefined) return readPaths(taker);

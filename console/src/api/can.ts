@@ -6,13 +6,13 @@ export { useCan } from "../address/access";
 
 /** `can.test.ts` compares this with the server's table. */
 export const reads: Record<string, string> = {
-  "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListUnmatched",
+  "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
   "signals.define": "Hooks.Get",
   "executions.read":
     "Customers.Find Customers.Get Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
     "Executions.CountByWeek Suppressions.List Tasks.List Templates.ListInbox",
   "journeys.read": "Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Templates.List",
-  "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.Report Views.List",
+  "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.GetDailyCounts Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",
   "cluster.read": "Cluster.GetStatus",

@@ -7,7 +7,8 @@ import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import type { Volume } from "../../api/path-reports";
 import { usePathDefinitions } from "../../api/paths";
-import { comparison, type Count, CountLink, type Pair, WeekCell } from "./week";
+import { type Count, CountLink } from "./counts";
+import { comparison, type Pair, WeekCell } from "./week";
 
 /** The most reports in one request. */
 const most = 50;

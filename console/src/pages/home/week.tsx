@@ -1,31 +1,18 @@
 // This week's numbers. Each links to the list of the records that it counts.
-import type { ReactNode } from "react";
-import { type Filter, Link, type Route } from "../../address";
-import { Notice, Spoken } from "../../components";
-import { many, number, percent } from "../../words/numbers";
+import { type Column, Notice } from "../../components";
+import { many } from "../../words/numbers";
 import { date, dayKey, toDate, zoneName } from "../../words/times";
-import { call, Executions, useAnswer, useCount } from "../../api";
+import { call, Executions, type JourneyInfo, useAnswer, useCount } from "../../api";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
+import { Change, type Count, CountLink, Figure, InProgress, inside, type Measure, recordsIn } from "./counts";
 import style from "./home.module.css";
 
-export const inside: Filter = { status: ["active", "held"] };
-
-export type Measure = "entered" | "exited" | "converted" | "due";
-
-/** A number and the list of its records. */
-export interface Count {
-  value: bigint;
-  to: Route;
-  /** The scan ran out of time, so there may be more. */
-  atLeast?: boolean;
-}
-
-export function useWeeks(workspace: string) {
+export function useWeeks(workspace: string, when: boolean) {
   const timeZone = zoneName();
   return useAnswer(
     ["weeks", workspace, timeZone],
     (signal) => call(Executions.method.countByWeek, { workspace, timeZone }, signal, 30_000),
-    { every: 30_000 },
+    { every: 30_000, when },
   );
 }
 
@@ -35,15 +22,9 @@ export function countOf(all: CountByWeekResponse, period: PeriodCounts, measure:
     period === all.previousToDate
       ? `${toDate(period.from).toISOString()}..${toDate(period.to).toISOString()}`
       : `${dayKey(period.from)}..${dayKey(period.to - 1n)}`;
-  const order = measure === "entered" ? "started" : measure === "due" ? "due" : "ended";
-  const filter: Filter = {
-    ...(journey !== undefined && { journey: [journey] }),
-    ...(measure === "converted" && { outcome: ["converted"] }),
-    [order]: [span],
-  };
   return {
     value: (journey === undefined ? period.total : period.journeys[journey])?.[measure] ?? 0n,
-    to: { page: "executions", filter, order, newest: order !== "due" || undefined },
+    to: recordsIn(span, measure, journey),
     atLeast: all.atLeast,
   };
 }
@@ -55,32 +36,15 @@ export function pairOf(all: CountByWeekResponse | undefined, measure: Measure, j
   return { now: countOf(all, week, measure, journey), before: countOf(all, before, measure, journey) };
 }
 
-/** `what` tells those who cannot see the layout what is counted. */
-export function CountLink({ count, what }: { count: Count | undefined; what: string }) {
-  if (!count) return "…";
-  const text = `${number(count.value)}${count.atLeast ? "+" : ""}`;
-  return (
-    <Link to={count.to} aria-label={`${text} ${what}`}>
-      {text}
-    </Link>
-  );
-}
-
 export interface Pair {
   now: Count;
   before: Count;
 }
 
-function Change({ pair: { now, before }, what }: { pair: Pair; what: string }) {
-  const difference = now.value - before.value;
+function Versus({ pair: { now, before }, what }: { pair: Pair; what: string }) {
   return (
     <>
-      {difference !== 0n && before.value > 0n && !now.atLeast && (
-        <>
-          <span aria-hidden>{difference > 0n ? "▲" : "▼"}</span>
-          <Spoken>{difference > 0n ? "up" : "down"}</Spoken> {percent(Math.abs(Number(difference)), before.value)}{" "}
-        </>
-      )}
+      {!now.atLeast && <Change now={now.value} before={before.value} neutral={what.startsWith("exited")} />}
       vs <CountLink count={before} what={`${what} by this time last week`} />
     </>
   );
@@ -95,22 +59,10 @@ export function WeekCell({ pair, what }: { pair: Pair | undefined; what: string 
       <CountLink count={pair?.now} what={`${what} this week`} />
       {pair && (
         <small>
-          <Change pair={pair} what={what} />
+          <Versus pair={pair} what={what} />
         </small>
       )}
     </span>
-  );
-}
-
-function Figure({ title, count, children }: { title: string; count: Count | undefined; children: ReactNode }) {
-  return (
-    <div>
-      <small>{title}</small>
-      <strong>
-        <CountLink count={count} what={title.toLowerCase()} />
-      </strong>
-      <small>{children}</small>
-    </div>
   );
 }
 
@@ -122,11 +74,10 @@ export function weekLabel(all: CountByWeekResponse | undefined): string | undefi
 interface FiguresProps {
   workspace: string;
   all: CountByWeekResponse | undefined;
-  inProgress: bigint;
-  journeys: number;
+  journeys: readonly JourneyInfo[];
 }
 
-export function WeekFigures({ workspace, all, inProgress, journeys }: FiguresProps) {
+export function WeekFigures({ workspace, all, journeys }: FiguresProps) {
   const filter = { ...inside, overdue: ["yes"] };
   const late = useCount(workspace, filter).data;
   const overdue: Count | undefined = late && {
@@ -140,7 +91,7 @@ export function WeekFigures({ workspace, all, inProgress, journeys }: FiguresPro
       <Figure title={`${title} this week`} count={pair?.now}>
         {pair && (
           <>
-            <Change pair={pair} what={measure} /> by this time last week
+            <Versus pair={pair} what={measure} /> by this time last week
           </>
         )}
       </Figure>
@@ -149,9 +100,7 @@ export function WeekFigures({ workspace, all, inProgress, journeys }: FiguresPro
   return (
     <>
       <div className={style.figures}>
-        <Figure title="In progress" count={{ value: inProgress, to: { page: "executions", filter: inside } }}>
-          {many(journeys, "journey")}
-        </Figure>
+        <InProgress journeys={journeys} />
         {compared("entered", "Entered")}
         {compared("exited", "Exited")}
         {compared("converted", "Converted")}
@@ -168,3 +117,24 @@ export function WeekFigures({ workspace, all, inProgress, journeys }: FiguresPro
     </>
   );
 }
+
+export const weekColumns = (all: CountByWeekResponse | undefined): Column<JourneyInfo>[] => [
+  {
+    key: "entered",
+    title: "Entered this week",
+    number: true,
+    render: ({ name }) => <WeekCell pair={pairOf(all, "entered", name)} what={`entered ${name}`} />,
+  },
+  {
+    key: "exited",
+    title: "Exited this week",
+    number: true,
+    render: ({ name }) => <WeekCell pair={pairOf(all, "exited", name)} what={`exited ${name}`} />,
+  },
+  {
+    key: "due",
+    title: "Deadlines this week",
+    number: true,
+    render: ({ name }) => <CountLink count={pairOf(all, "due", name)?.now} what={`deadlines in ${name} this week`} />,
+  },
+];

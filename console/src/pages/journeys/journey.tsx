@@ -7,19 +7,18 @@ import { type Chosen, Drawing, figuresOf, FullHeight } from "../../components/dr
 import { many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
-import { convertedOf, entriesOf, Journeys, JourneyState, statusWord, useRead } from "../../api";
-import { stageTitle } from "../../api/journey";
+import { convertedOf, entriesOf, Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/can";
 import { useSession } from "../../api/session";
 import { useWorkspaces } from "../../api/workspaces";
+import { MessagePeriod } from "./message-period";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
 
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
-const ExperimentPanels = lazy(() => import("./experiments"));
+const Details = lazy(() => import("./details"));
 const RolloutNotice = lazy(() => import("./rollout"));
-const Versions = lazy(() => import("./versions"));
 const ChangeState = lazy(async () => ({ default: (await import("./state")).ChangeState }));
 const DeleteJourney = lazy(async () => ({ default: (await import("./state")).DeleteJourney }));
 const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
@@ -78,8 +77,6 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
     };
     return write({ workspace, page: "executions", filter });
   };
-  const ends = new Set(journey?.stages.filter((one) => one.end !== undefined).map((one) => one.name));
-  const elsewhere = (report.data?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
   const title = journey?.title ?? info?.title ?? titleOf(name);
   const shownVersion = read.data?.version ?? 0;
   const isOld = info !== undefined && shownVersion !== info.liveVersion;
@@ -207,6 +204,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           </Link>
         )}
       </div>
+      <MessagePeriod workspace={workspace} journey={name} />
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{
@@ -255,44 +253,11 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           )
         }
       </Shown>
-      <Suspense>{seesReports && <ExperimentPanels workspace={workspace} journey={name} />}</Suspense>
-      {elsewhere.length > 0 && (
-        <Panel title="Exited from other stages">
-          <ul className={style.ends}>
-            {elsewhere.map(({ outcome, stage, status, count }) => (
-              <li key={`${outcome} ${stage} ${status}`}>
-                <b>{number(count)}</b> {titleOf(outcome || statusWord(status))}{" "}
-                <small>in {stageTitle(journey, stage)}</small>
-              </li>
-            ))}
-          </ul>
-        </Panel>
-      )}
-      {report.data && report.data.started + report.data.migratedIn === 0n && journey && (
-        <Panel>
-          <Empty
-            title="No customers have entered yet"
-            action={
-              <Link to={{ page: "signals", type: journey.entry[0]?.signals[0] }} className={buttonClass()}>
-                Add a test customer
-              </Link>
-            }
-          />
-        </Panel>
-      )}
-      {info && info.versions.length > 1 && (
-        <Suspense>
-          <Versions workspace={workspace} title={title} journey={info} />
-        </Suspense>
-      )}
-      {text !== undefined && journey && (
-        <details>
-          <summary>Code, {many(text.trimEnd().split("\n").length, "line")}</summary>
-          <Panel flush>
-            <pre className={style.text}>{text}</pre>
-          </Panel>
-        </details>
-      )}
+      <Suspense>
+        {read.data && (
+          <Details workspace={workspace} title={title} source={read.data} journey={journey} report={report.data} />
+        )}
+      </Suspense>
       <Suspense>
         {dialog === "delete" && info && <DeleteJourney workspace={workspace} journey={info} close={close} />}
         {dialog === "state" && info && <ChangeState workspace={workspace} journey={info} close={close} />}

@@ -9,17 +9,29 @@ import {
   Empty,
   Page,
   Panel,
-  Quiet,
   Shown,
   Spoken,
   Table,
   Time,
 } from "../../components";
+import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
 import { many, number } from "../../words/numbers";
 import { journeyTitle, titleOf } from "../../words/states";
-import { call, convertedOf, type Draft, type JourneyInfo, Journeys, useAnswer, useRead, useReports } from "../../api";
+import {
+  call,
+  type Draft,
+  endsOf,
+  entriesOf,
+  type JourneyInfo,
+  Journeys,
+  useAnswer,
+  useRead,
+  useReports,
+} from "../../api";
 import { useCan } from "../../api/can";
+import { countedDays, countIn, useDaily } from "../../api/daily";
 import { ChangeState } from "./state";
+import style from "./list.module.css";
 import { StateTag } from "./state-tag";
 
 /** A draft's name is only in its text. The ID stands in until that has been read. */
@@ -62,23 +74,33 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
   const fresh = drafts.filter((draft) => !journeys.some(({ name }) => name === draft.journey));
   const [changing, setChanging] = useState<JourneyInfo>();
   const mayPublish = useCan("journeys.publish");
-  const hidden = useCan("reports.read") ? [] : ["entered", "converted"];
+  const daily = useDaily(workspace, 30).data;
+  const hidden = [...(useCan("reports.read") ? [] : ["stages", "converted"]), ...(daily ? [] : ["trend"])];
   const columns: Column<JourneyInfo>[] = [
     {
       key: "journey",
       title: "Journey",
       main: true,
-      render: ({ name, title }) => {
+      render: ({ name, title, versions, liveVersion, rollout }) => {
         const draft = drafts.find(({ journey }) => journey === name);
+        const live = versions.find(({ version }) => version === liveVersion);
         return (
-          <span>
+          <span className={style.name}>
             <Link to={{ page: "journey", name }}>{journeyTitle({ name, title })}</Link>
+            <small title={live?.actor && `Published by ${live.actor}`}>
+              Version {liveVersion}
+              {rollout && ` for ${rollout.share} %`}
+              {live && (
+                <>
+                  , <Time at={live.publishedAt} />
+                </>
+              )}
+            </small>
             {draft && (
-              <Quiet>
-                {" "}
-                · <Link to={{ page: "builder", name }}>draft</Link>
+              <small>
+                <Link to={{ page: "builder", name }}>draft</Link>
                 {draft.actor && ` by ${draft.actor}`}, <Time at={draft.savedAt} />
-              </Quiet>
+              </small>
             )}
           </span>
         );
@@ -86,10 +108,9 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
     },
     {
       key: "state",
-      title: "Version and status",
+      title: "Status",
       render: (journey) => (
         <span>
-          {journey.liveVersion} {journey.rollout && <Quiet>for {journey.rollout.share} % </Quiet>}
           {!mayPublish && <StateTag state={journey.state} />}
           <Button small needs="journeys.publish" look="quiet" onClick={() => setChanging(journey)}>
             <StateTag state={journey.state} />
@@ -109,29 +130,26 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       ),
     },
     {
-      key: "entered",
-      title: "Entered",
-      number: true,
-      render: ({ name }) => reports.text(name, ({ started }) => number(started)),
+      key: "stages",
+      title: "Current stages",
+      render: ({ name }) => {
+        const report = reports.get(name);
+        return report && <StageBar journey={name} stages={report.stages} />;
+      },
+    },
+    {
+      key: "trend",
+      title: "Entries, 30 days",
+      render: ({ name }) =>
+        daily && <EntryTrend entries={countedDays(daily).map((day) => Number(countIn(day, "entered", name)))} />,
     },
     {
       key: "converted",
       title: "Conversion rate",
       number: true,
-      render: ({ name }) => reports.text(name, convertedOf),
-    },
-    {
-      key: "published",
-      title: "Published",
-      render: ({ versions, liveVersion }) => {
-        const live = versions.find((version) => version.version === liveVersion);
-        return (
-          live && (
-            <span>
-              <Time at={live.publishedAt} /> {live.actor && <Quiet>{live.actor}</Quiet>}
-            </span>
-          )
-        );
+      render: ({ name }) => {
+        const report = reports.get(name);
+        return report && <ConversionRate converted={endsOf(report).converted} entered={entriesOf(report)} />;
       },
     },
   ];
@@ -145,7 +163,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
           <Link to={{ page: "templates" }} className={buttonClass()}>
             Email templates
           </Link>
-          <Link to={{ page: "builder" }} className={buttonClass()}>
+          <Link to={{ page: "builder" }} className={buttonClass({ look: journeys.length > 0 ? "primary" : undefined })}>
             New journey
           </Link>
         </>

@@ -6,7 +6,7 @@ import { withSamples } from "../../document/samples";
 import { Quiet } from "../../components";
 import { number, percent } from "../../words/numbers";
 import type { ReportResponse } from "../../api";
-import style from "./journeys.module.css";
+import style from "./stage-panel.module.css";
 
 type Counts = ReportResponse["messages"][number];
 

@@ -7,7 +7,7 @@ import { number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { span } from "../../words/times";
 import { entriesOf, type ReportResponse } from "../../api";
-import style from "./journeys.module.css";
+import style from "./stage-panel.module.css";
 import { Messages } from "./messages";
 
 type JourneyPlace = Extract<WorkspaceRoute, { page: "journey" }>;

@@ -3,8 +3,22 @@ import { useState } from "react";
 import { Decision, Tag, useWho } from "../../components";
 import { journeyTitle, titleOf } from "../../words/states";
 import { change, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
-import style from "./journeys.module.css";
+import style from "./state.module.css";
 import { lookOf, looks } from "./state-tag";
+
+/** The action that leads to each status, and its effect on customers. */
+const changes: Partial<Record<JourneyState, { verb: string; effect: string }>> = {
+  [JourneyState.ACTIVE]: { verb: "Activate", effect: "Customers enter and move through the journey." },
+  [JourneyState.HELD]: {
+    verb: "Pause",
+    effect: "No one moves. Signals and deadlines are queued, then processed in order when the journey is live again.",
+  },
+  [JourneyState.DRAINING]: { verb: "Drain", effect: "No new customers enter. Those in progress continue to the end." },
+  [JourneyState.DROPPED]: {
+    verb: "Deactivate",
+    effect: "No one enters. Signals are discarded permanently; deadlines are queued.",
+  },
+};
 
 interface Deciding {
   workspace: string;
@@ -54,7 +68,7 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
   return (
     <Decision
       title={`Change the status of ${title}`}
-      verb={`${lookOf(state)?.verb} journey`}
+      verb={`${changes[state]?.verb} journey`}
       danger={state === JourneyState.DROPPED}
       ready={state !== journey.state}
       needs={who.needs}
@@ -73,7 +87,7 @@ export function ChangeState({ workspace, journey, close }: Deciding) {
                 {titleOf(look.word)}
                 {look.state === journey.state && " (current)"}
               </Tag>
-              <small>{look.does}</small>
+              <small>{changes[look.state]?.effect}</small>
             </span>
           </label>
         ))}

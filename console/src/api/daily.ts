@@ -1,0 +1,33 @@
+// Entries, exits and emails by day in the user's time zone. The server keeps these counts, so reading them scans nothing.
+import { zoneName } from "../words/times";
+import type { DailyCounts, DailyPeriod, GetDailyCountsResponse } from "./generated/sojourn/v1/days_pb";
+import { Journeys } from "./generated/sojourn/v1/journeys_pb";
+import { useRead } from "./read";
+
+export type { DailyPeriod };
+export type Daily = GetDailyCountsResponse;
+export type DailyMeasure = Exclude<keyof DailyCounts, `$${string}`>;
+
+export const useDaily = (workspace: string, days: number, when = true) =>
+  useRead(Journeys.method.getDailyCounts, { workspace, days, timeZone: zoneName() }, { every: 10_000, when });
+
+/** One journey's count, or the total. */
+export const countIn = (period: DailyPeriod | undefined, measure: DailyMeasure, journey?: string): bigint =>
+  (journey === undefined ? period?.total : period?.journeys[journey])?.[measure] ?? 0n;
+
+/** Whether the server has counted all of a period. */
+export const isComplete = (all: Daily, period: DailyPeriod | undefined) =>
+  period !== undefined && period.from >= all.completeSince && all.missingShards.length === 0;
+
+/** The days that have been counted, at least in part. */
+export const countedDays = (all: Daily) => all.days.filter(({ to }) => to > all.completeSince);
+
+/** The messages that imported history did not send, and when real ones started. */
+export function importedIn(all: Daily): { skipped: bigint; since: bigint | undefined } {
+  const entries = Object.values(all.imported);
+  const starts = entries.flatMap(({ sentSince }) => sentSince ?? []);
+  return {
+    skipped: entries.reduce((sum, { skipped }) => sum + skipped, 0n),
+    since: starts.toSorted((a, b) => Number(a - b))[0],
+  };
+}

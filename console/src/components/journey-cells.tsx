@@ -1,0 +1,77 @@
+// Table cells that summarise a journey: where its customers are, its recent entries and its conversion rate.
+import { Link, type Route } from "../address";
+import { SegmentBar, Sparkline } from "./chart/small";
+import { many, number, percent } from "../words/numbers";
+import { titleOf } from "../words/states";
+import style from "./journey-cells.module.css";
+import { Quiet, Spoken } from "./text";
+
+/** The number of stages that are named under the bar. */
+const named = 2;
+
+interface StagesProps {
+  journey: string;
+  /** In the journey's order. */
+  stages: readonly { stage: string; title: string; here: bigint; end: boolean }[];
+}
+
+/** The customers in progress, by stage. Later stages are darker. */
+export function StageBar({ journey, stages }: StagesProps) {
+  const occupied = stages
+    .filter(({ end, here }) => !end && here > 0n)
+    .map(({ stage, title, here }, at, all) => ({
+      key: stage,
+      value: Number(here),
+      name: title === "" || title === stage ? titleOf(stage) : title,
+      colour: `color-mix(in srgb, var(--in-progress) ${35 + (65 * (at + 1)) / all.length}%, var(--surface))`,
+    }));
+  const fullest = occupied.toSorted((a, b) => b.value - a.value);
+  const others = fullest.slice(named);
+  const records = (stage: string[]): Route => ({
+    page: "executions",
+    filter: { journey: [journey], stage, status: ["active", "held"] },
+  });
+  return (
+    <span className={style.cell}>
+      <SegmentBar segments={occupied.map((one) => ({ ...one, title: `${one.name}: ${number(one.value)}` }))}>
+        <span className={style.stages}>
+          {occupied
+            .filter((one) => !others.includes(one))
+            .map(({ key, name, value, colour }) => (
+              <Link key={key} to={records([key])}>
+                <i style={{ background: colour }} />
+                {name} <b>{number(value)}</b>
+              </Link>
+            ))}
+          {others.length > 0 && (
+            <Link to={records(others.map(({ key }) => key))}>
+              {many(others.length, "other")} <b>{number(others.reduce((sum, { value }) => sum + value, 0))}</b>
+            </Link>
+          )}
+          {occupied.length === 0 && "No one in progress"}
+        </span>
+      </SegmentBar>
+    </span>
+  );
+}
+
+/** `entries` has one value for each day. */
+export function EntryTrend({ entries }: { entries: readonly number[] }) {
+  const label = `Entries per day over ${many(entries.length, "day")}, at most ${number(Math.max(0, ...entries))}`;
+  return <Sparkline values={entries} label={label} />;
+}
+
+/** Reads as "33 % (1 of 3)". */
+export function ConversionRate({ converted, entered }: { converted: bigint; entered: bigint }) {
+  if (entered === 0n) return <Quiet>–</Quiet>;
+  return (
+    <span className={style.rate}>
+      <b data-converted={converted > 0n}>{percent(converted, entered)}</b>{" "}
+      <small>
+        <Spoken>(</Spoken>
+        {number(converted)} of {number(entered)}
+        <Spoken>)</Spoken>
+      </small>
+    </span>
+  );
+}

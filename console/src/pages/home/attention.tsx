@@ -1,0 +1,201 @@
+// Everything that someone should look into: alerts, incidents, failing endpoints and overdue work.
+import type { ReactNode } from "react";
+import { Link, type Route } from "../../address";
+import { Icon, Panel, Time, Waiting } from "../../components";
+import { list, many, number } from "../../words/numbers";
+import { journeyTitle } from "../../words/states";
+import { now } from "../../words/times";
+import {
+  Breaker,
+  Cluster,
+  type CountExecutionsResponse,
+  type Execution,
+  isAttributeEdit,
+  Journeys,
+  listExecutions,
+  problemsOf,
+  Signals,
+  upgradeOf,
+  useAnswer,
+  useCount,
+  useRead,
+  wellOf,
+} from "../../api";
+import { alertTitle, placeOf, stalledJourneys, useFiringAlerts } from "../../api/alerts";
+import { useCan } from "../../api/can";
+import { Tasks } from "../../api/tasks";
+import { useTitles } from "../../api/titles";
+import { inside } from "./counts";
+import type { Delivery } from "./email";
+import style from "./home.module.css";
+
+/** The most incidents that are read to find the endpoints of their failed actions. */
+const most = 1_000;
+
+const countText = (count: CountExecutionsResponse | undefined) =>
+  count === undefined ? "…" : `${number(count.count)}${count.atLeast ? "+" : ""}`;
+
+interface Issue {
+  key: string;
+  tone: "bad" | "warn" | "good";
+  to: Route;
+  title: string;
+  detail?: ReactNode;
+}
+
+/** Counts the actions that have been given up, by endpoint. */
+function failedBy(executions: readonly Execution[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const { action } of executions.flatMap((execution) => execution.failed)) {
+    if (
+      action?.to &&
+      action.kind !== "email" &&
+      action.kind !== "task" &&
+      action.kind !== "call" &&
+      action.kind !== "signal"
+    )
+      counts.set(action.to, (counts.get(action.to) ?? 0) + 1);
+  }
+  return counts;
+}
+
+function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] | undefined {
+  const incidents = useCount(workspace, { incident: ["yes"] }).data;
+  const stalled = useCount(workspace, { ...inside, stalled: ["yes"] }).data;
+  const failed = useAnswer(
+    ["incidents", workspace],
+    (signal) => listExecutions(workspace, { incident: ["yes"] }, most, undefined, signal),
+    { when: incidents !== undefined && incidents.count > 0n, every: 15_000 },
+  ).data;
+  const cluster = useRead(Cluster.method.getStatus, {}).data;
+  const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data;
+  const unmatched = useRead(Signals.method.listUnmatched, { workspace, pageSize: 100 }, { every: 15_000 }).data;
+  const tasks = useRead(Tasks.method.list, { workspace }, { every: 15_000 }).data;
+  const alerts = useFiringAlerts(workspace);
+  const titles = useTitles(workspace, stalledJourneys(alerts.data?.alerts ?? []));
+  if (useCan("cluster.read") && !cluster) return undefined;
+  const issues: Issue[] = (cluster ? problemsOf(cluster) : []).map(({ text, advice, grave, node, shard }) => ({
+    key: text,
+    tone: grave ? "bad" : "warn",
+    to: { page: "cluster", node: node === undefined ? undefined : String(node), shard },
+    title: text,
+    detail: advice,
+  }));
+  for (const alert of alerts.data?.alerts ?? []) {
+    issues.push({
+      key: `alert ${alert.id}`,
+      tone: alert.recovering ? "warn" : "bad",
+      to: placeOf(alert),
+      title: alertTitle(alert, titles),
+      detail: (
+        <>
+          {alert.description} {alert.recovering ? "Recovering; fired" : "Fired"} <Time at={alert.firedAt} />.
+        </>
+      ),
+    });
+  }
+  if (delivery?.via === "none" && delivery.senders.length > 0) {
+    issues.push({
+      key: "no relay",
+      tone: "bad",
+      to: { page: "journeys" },
+      title: "Emails are being skipped",
+      detail: `No email provider is configured. This affects ${list(delivery.senders.map(journeyTitle))}.`,
+    });
+  }
+  if (cluster && upgradeOf(cluster)) {
+    issues.push({
+      key: "upgrade",
+      tone: "warn",
+      to: { page: "cluster" },
+      title: "The upgrade is not finished",
+      detail: "New features stay off until you finish it",
+    });
+  }
+  const failing = (endpoints?.states ?? []).filter((state) => state.breaker !== Breaker.CLOSED);
+  for (const { name, error, waiting, disabled } of failing) {
+    issues.push({
+      key: `endpoint ${name}`,
+      tone: "bad",
+      to: { page: "settings", part: "endpoints", at: name },
+      title: `Endpoint ${name} ${disabled ? "is disabled" : "is not responding"}`,
+      detail: `${error}${waiting > 0n ? `; ${many(waiting, "call is waiting", "calls are waiting")}` : ""}`,
+    });
+  }
+  if (incidents && incidents.count > 0n) {
+    issues.push({
+      key: "incidents",
+      tone: "bad",
+      to: { page: "executions", filter: { incident: ["yes"] } },
+      title: `${countText(incidents)} ${incidents.count === 1n ? "incident" : "incidents"}`,
+      detail: "Something failed and needs a decision",
+    });
+  }
+  for (const [name, count] of failedBy(failed?.executions ?? [])) {
+    issues.push({
+      key: `failed ${name}`,
+      tone: "bad",
+      to: { page: "settings", part: "endpoints", at: name },
+      title: `${many(count, "failed action")} on endpoint ${name}`,
+      detail: "Retry or skip them in bulk",
+    });
+  }
+  if (stalled && stalled.count > 0n) {
+    issues.push({
+      key: "stalled",
+      tone: "warn",
+      to: { page: "executions", filter: { stalled: ["yes"], ...inside } },
+      title: `${countText(stalled)} stalled ${stalled.count === 1n ? "record" : "records"}`,
+      detail: "In a stage for longer than expected",
+    });
+  }
+  const late = (tasks?.tasks ?? []).filter(({ due }) => due !== undefined && due < now()).length;
+  if (late > 0) {
+    issues.push({
+      key: "tasks",
+      tone: "warn",
+      to: { page: "tasks" },
+      title: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : many(late, "task")} overdue`,
+      detail: "Customers may be waiting on these",
+    });
+  }
+  const unmatchedTypes = new Set(
+    (unmatched?.noMatch ?? []).filter((sample) => !isAttributeEdit(sample)).map(({ signal }) => signal?.type ?? ""),
+  );
+  if (unmatchedTypes.size > 0) {
+    issues.push({
+      key: "no match",
+      tone: "warn",
+      to: { page: "signals" },
+      title: `${many(unmatchedTypes.size, "signal type")} matched no journey`,
+      detail: [...unmatchedTypes].slice(0, 3).join(", "),
+    });
+  }
+  // "No issues" has to wait for the counts.
+  if (issues.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.error))) return undefined;
+  return issues.length > 0
+    ? issues
+    : [{ key: "well", tone: "good", to: { page: "cluster" }, title: "No issues", detail: cluster && wellOf(cluster) }];
+}
+
+export default function Attention({ workspace, delivery }: { workspace: string; delivery: Delivery | undefined }) {
+  const issues = useIssues(workspace, delivery);
+  const mayCount = useCan("executions.read");
+  if (!issues && !mayCount) return null;
+  return (
+    <Panel title={issues && issues[0]?.tone !== "good" ? "Needs attention" : "Status"}>
+      {!issues && <Waiting lines={2} />}
+      <ul className={style.attention}>
+        {issues?.map(({ key, tone, to, title, detail }) => (
+          <li key={key} data-tone={tone}>
+            <Icon name={tone === "good" ? "check" : "warning"} />
+            <Link to={to} className="plain-link">
+              {title}
+            </Link>
+            {detail && <span>{detail}</span>}
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}

@@ -1,0 +1,87 @@
+// Numbers that link to the records that they count, and their change since an earlier period.
+import type { ReactNode } from "react";
+import { type Filter, Link, type Route } from "../../address";
+import { Spoken } from "../../components";
+import { many, number, percent } from "../../words/numbers";
+import type { JourneyInfo } from "../../api";
+import style from "./home.module.css";
+
+export const inside: Filter = { status: ["active", "held"] };
+
+export type Measure = "entered" | "exited" | "converted" | "due";
+
+/** A number and the list of its records. */
+export interface Count {
+  value: bigint;
+  to: Route;
+  /** The count is incomplete, so there may be more. */
+  atLeast?: boolean;
+}
+
+/** The records that a measure counts. `span` is the value of a time filter. */
+export function recordsIn(span: string, measure: Measure, journey?: string): Route {
+  const order = measure === "entered" ? "started" : measure === "due" ? "due" : "ended";
+  const filter: Filter = {
+    ...(journey !== undefined && { journey: [journey] }),
+    ...(measure === "converted" && { outcome: ["converted"] }),
+    [order]: [span],
+  };
+  return { page: "executions", filter, order, newest: order !== "due" || undefined };
+}
+
+/** `what` tells those who cannot see the layout what is counted. */
+export function CountLink({ count, what }: { count: Count | undefined; what: string }) {
+  if (!count) return "…";
+  const text = `${number(count.value)}${count.atLeast ? "+" : ""}`;
+  return (
+    <Link to={count.to} className="plain-link" aria-label={`${text} ${what}`}>
+      {text}
+    </Link>
+  );
+}
+
+/** The relative change, if there is one. It is `neutral` where more is not better. */
+export function Change({ now, before, neutral }: { now: bigint; before: bigint; neutral?: boolean }) {
+  if (now === before || before === 0n) return null;
+  const isUp = now > before;
+  return (
+    <>
+      <span className={style.change} data-tone={neutral ? undefined : isUp ? "good" : "bad"}>
+        <span aria-hidden>{isUp ? "↑" : "↓"}</span>
+        <Spoken>{isUp ? "up" : "down"}</Spoken> {percent(isUp ? now - before : before - now, before)}
+      </span>{" "}
+    </>
+  );
+}
+
+interface FigureProps {
+  title: string;
+  count: Count | undefined;
+  chart?: ReactNode;
+  children: ReactNode;
+}
+
+/** A headline number. */
+export function Figure({ title, count, chart, children }: FigureProps) {
+  return (
+    <div className={style.figure}>
+      <span>{title}</span>
+      <div>
+        <strong>
+          <CountLink count={count} what={title.toLowerCase()} />
+        </strong>
+        {chart}
+      </div>
+      <small>{children}</small>
+    </div>
+  );
+}
+
+export function InProgress({ journeys }: { journeys: readonly JourneyInfo[] }) {
+  const value = journeys.reduce((sum, { active }) => sum + active, 0n);
+  return (
+    <Figure title="In progress" count={{ value, to: { page: "executions", filter: inside } }}>
+      now, in {many(journeys.filter(({ active }) => active > 0n).length, "journey")}
+    </Figure>
+  );
+}

@@ -1,0 +1,66 @@
+// The part of a journey's page below its canvas: experiments, other exits, versions and code.
+import { Link } from "../../address";
+import type { Journey } from "../../document/model";
+import { buttonClass, Empty, Panel } from "../../components";
+import { many, number } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import { statusWord } from "../../api";
+import { useCan } from "../../api/can";
+import type { GetJourneyResponse, ReportResponse } from "../../api/generated/sojourn/v1/journeys_pb";
+import { stageTitle } from "../../api/journey";
+import ExperimentPanels from "./experiments";
+import style from "./journeys.module.css";
+import Versions from "./versions";
+
+interface DetailsProps {
+  workspace: string;
+  title: string;
+  source: GetJourneyResponse;
+  /** Missing if the version cannot be drawn. */
+  journey: Journey | undefined;
+  report: ReportResponse | undefined;
+}
+
+export default function Details({ workspace, title, source: { journey: info, text }, journey, report }: DetailsProps) {
+  const seesReports = useCan("reports.read");
+  const ends = new Set(journey?.stages.filter((one) => one.end !== undefined).map((one) => one.name));
+  const elsewhere = (report?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
+  return (
+    <>
+      {seesReports && info && <ExperimentPanels workspace={workspace} journey={info.name} />}
+      {elsewhere.length > 0 && (
+        <Panel title="Exited from other stages">
+          <ul className={style.ends}>
+            {elsewhere.map(({ outcome, stage, status, count }) => (
+              <li key={`${outcome} ${stage} ${status}`}>
+                <b>{number(count)}</b> {titleOf(outcome || statusWord(status))}{" "}
+                <small>in {stageTitle(journey, stage)}</small>
+              </li>
+            ))}
+          </ul>
+        </Panel>
+      )}
+      {report && report.started + report.migratedIn === 0n && journey && (
+        <Panel>
+          <Empty
+            title="No customers have entered yet"
+            action={
+              <Link to={{ page: "signals", type: journey.entry[0]?.signals[0] }} className={buttonClass()}>
+                Add a test customer
+              </Link>
+            }
+          />
+        </Panel>
+      )}
+      {info && info.versions.length > 1 && <Versions workspace={workspace} title={title} journey={info} />}
+      {journey && (
+        <details>
+          <summary>Code, {many(text.trimEnd().split("\n").length, "line")}</summary>
+          <Panel flush>
+            <pre className={style.text}>{text}</pre>
+          </Panel>
+        </details>
+      )}
+    </>
+  );
+}
