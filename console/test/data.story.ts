@@ -57,7 +57,9 @@ test("the catalogue shows each type's fields and journeys, and the type that was
 
   await user.click(user.link("webinar.invited"));
   await row(user, /signal.data.topic Text <b>Tax<\/b>/).waitFor();
-  expect(JSON.parse(await user.page.getByLabel("Data", { exact: true }).inputValue())).toEqual(invited.data);
+  expect(JSON.parse(await user.page.getByRole("textbox", { name: "Data", exact: true }).inputValue())).toEqual(
+    invited.data,
+  );
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });
@@ -97,6 +99,7 @@ test("customers are browsed page by page, found by name, and corrected", async (
   const user = await visit(workspace, "customers");
   const listed = () => user.page.getByRole("table", { name: "Customers" }).getByRole("link").allTextContents();
   await user.sees("Page 1");
+  await user.sees(/^61 customers$/);
   const first = await listed();
   await user.click(user.button("Next"));
   await user.sees("End of the list");
@@ -104,6 +107,10 @@ test("customers are browsed page by page, found by name, and corrected", async (
 
   await user.page.getByLabel("Search customers").fill("muller paris");
   await expect.poll(listed).toEqual(["z@example.com"]);
+  await user.click(user.button("Columns"));
+  await user.click(user.page.getByRole("menuitemcheckbox", { name: "City" }));
+  await user.press("Escape");
+  await user.page.getByRole("row", { name: /Zoë Müller Pariss .* Not unsubscribed/ }).waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.click(user.link("z@example.com"));
   await user.click(user.button("Edit city"));

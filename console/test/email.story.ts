@@ -177,7 +177,7 @@ test("scripts and forms in a template do nothing in the preview", async () => {
   await loud.click();
   expect(await loud.evaluate((element) => getComputedStyle(element).fontSize)).toBe("40px");
   expect(await htmlPart(user).locator("script, form, input, [onclick], [href^=javascript]").count()).toBe(0);
-  expect(await user.page.title()).toBe("raw · Sojourn");
+  expect(await user.page.title()).toBe("Raw · Sojourn");
   expect(user.errors).toEqual([]);
 });
 

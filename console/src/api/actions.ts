@@ -1,4 +1,5 @@
 // Actions, described for timelines and dialogs.
+import { titleOf } from "../words/states";
 import type { Action } from "./generated/sojourn/v1/types_pb";
 import { readJson } from "./values";
 
@@ -19,7 +20,7 @@ function subjectOf(body: Uint8Array): string {
   if (typeof fields !== "object" || fields === null) return "";
   const { subject, template } = fields as Record<string, unknown>;
   if (typeof subject === "string") return ` “${subject}”`;
-  return typeof template === "string" ? ` (template ${template})` : "";
+  return typeof template === "string" ? ` (${titleOf(template)})` : "";
 }
 
 export function describeAction({ kind, to, body }: Pick<Action, "kind" | "to" | "body">): ActionLabels {

@@ -166,7 +166,12 @@ function waitsFor(ways: readonly WayRow[]): string {
       const open = way.conditions.filter((condition) => condition.state !== "met");
       return open.map((condition) => conditionLabel(condition.source, true)).join(" and ");
     })
-    .filter((text) => text !== "");
+    .filter((text) => text !== "")
+    // Several outcomes of one task name it only once.
+    .map((text, at, all) => {
+      const task = /^.*? is completed as /.exec(text)?.[0];
+      return task !== undefined && all[at - 1]?.startsWith(task) ? text.slice(task.length) : text;
+    });
   const parts = [...new Set(signals)];
   if (parts.length > 0 && conditions.length > 0)
     return `Waiting for ${list(parts, "or")}, or until ${list(conditions, "or")}.`;

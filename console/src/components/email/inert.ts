@@ -73,6 +73,13 @@ function copyChildren(from: Node, to: HTMLElement) {
 /** What a mail client supplies when the message says nothing. */
 const defaults = "html { color-scheme: light; font-family: Arial, Helvetica, sans-serif; overflow-wrap: break-word }";
 
+/** Stands in for a remote image, which would otherwise look broken. */
+const placeholder = `data:image/svg+xml,${encodeURIComponent(
+  '<svg xmlns="http://www.w3.org/2000/svg" width="160" height="64" viewBox="0 0 160 64">' +
+    '<path d="M0 0h160v64H0z" fill="#eff1f5"/>' +
+    '<path d="M67 22h26v20H67zM67 39l8-8 6 6 4-4 8 7" fill="none" stroke="#8a94a1" stroke-width="1.5"/></svg>',
+)}`;
+
 /** Replaces the content of `frame` with an email. Returns how many remote images were left unloaded. */
 export function showEmail(html: string, frame: Window): number {
   const source = parse(html);
@@ -87,5 +94,7 @@ export function showEmail(html: string, frame: Window): number {
   copyAttributes(source.body, body);
   copyChildren(source.body, body);
   target.body.replaceWith(body);
-  return body.querySelectorAll("img:not([src])").length;
+  const remote = body.querySelectorAll("img:not([src])");
+  for (const image of remote) image.setAttribute("src", placeholder);
+  return remote.length;
 }

@@ -1,24 +1,25 @@
 // All customers, a page at a time, with a search over identifiers and attributes.
-import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import {
   AsCommand,
-  Button,
   buttonClass,
-  type Column,
   Empty,
+  Menu,
   Page,
+  Pager,
   Panel,
   Quiet,
   SearchField,
   Shown,
   Table,
-  Tag,
+  usePager,
 } from "../../components";
 import { many, number, percent } from "../../words/numbers";
 import { quoted } from "../../words/shell";
+import { titleOf } from "../../words/states";
 import { call, Customers, type CustomerSummary, useAnswer, useSettled } from "../../api";
 import { useTitles } from "../../api/titles";
+import { columnsOf, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
 
 const pageSize = 50;
@@ -31,7 +32,7 @@ async function readPage(workspace: string, search: string, from: string, signal:
   const customers: CustomerSummary[] = [];
   let [pageToken, progress] = [from, 0];
   for (let requests = 0; requests < requestsPerPage && customers.length < pageSize; requests += 1) {
-    const request = { workspace, search, pageToken, pageSize: pageSize - customers.length };
+    const request = { workspace, search, pageToken, attributes: true, pageSize: pageSize - customers.length };
     const page = await call(Customers.method.list, request, signal);
     customers.push(...page.customers);
     [pageToken, progress] = [page.nextPageToken, page.progress];
@@ -43,123 +44,46 @@ async function readPage(workspace: string, search: string, from: string, signal:
   return { customers, from, search, next: pageToken, progress };
 }
 
-function Results({ workspace, search }: { workspace: string; search: string }) {
-  const [paging, setPaging] = useState({ search, tokens: [""] });
-  const tokens = paging.search === search ? paging.tokens : [""];
-  const from = tokens.at(-1) ?? "";
+/** Counts for about a second. Customers are spread evenly over the range searched, so a part of it gives an estimate. */
+async function readCount(workspace: string, search: string, signal: AbortSignal): Promise<string | null> {
+  const { count, progress, nextPageToken } = await call(
+    Customers.method.list,
+    { workspace, search, countOnly: true },
+    signal,
+  );
+  if (nextPageToken === "") return many(count, "customer");
+  if (count < 1000n) return count === 0n ? null : `At least ${many(count, "customer")}`;
+  return `About ${many(Number((Number(count) / progress).toPrecision(2)), "customer")}`;
+}
+
+type Place = Extract<WorkspaceRoute, { page: "customers" }>;
+
+function CustomerList({ place }: { place: Place }) {
+  const { workspace, search: typed = "" } = place;
+  const search = useSettled(typed.trim(), 250);
+  const pager = usePager(search);
+  const from = pager.token;
   const read = useAnswer(
     ["customers", workspace, search, from],
     (signal) => readPage(workspace, search, from, signal),
     { every: false, keep: 2 },
   );
+  const current = read.data?.search === search ? read.data : undefined;
+  const isOnlyPage = current?.from === "" && current.next === "";
+  const counted = useAnswer(["customer count", workspace, search], (signal) => readCount(workspace, search, signal), {
+    every: false,
+    when: current !== undefined && !isOnlyPage,
+  });
+  const total = isOnlyPage ? many(current.customers.length, "customer") : counted.data;
   const titles = useTitles(workspace);
-  const columns: Column<CustomerSummary>[] = [
-    {
-      key: "customer",
-      title: "Customer",
-      main: true,
-      render: ({ identifiers: [key, ...others], unsubscribed }) =>
-        key && (
-          <span className={style.cell}>
-            <Link to={{ page: "customer", customer: { name: key.name, value: key.value } }}>{key.value}</Link>
-            {others.length > 0 && <Quiet>{others.map(({ value }) => value).join(" · ")}</Quiet>}
-            {unsubscribed && <Tag tone="quiet">Unsubscribed</Tag>}
-          </span>
-        ),
-    },
-    { key: "name", title: "Name", render: ({ name }) => <span className={style.cell}>{name}</span> },
-    {
-      key: "journeys",
-      title: "In journeys",
-      render: ({ journeys }) => journeys.map(titles.journey).join(", ") || <Quiet>None</Quiet>,
-    },
-  ];
-  const matches: Column<CustomerSummary> = {
-    key: "matches",
-    title: "Matching attributes",
-    render: (customer) => (
-      <span className={style.cell}>
-        {Object.entries(customer.matches).map(([name, value]) => (
-          <span key={name}>
-            <Quiet>{name}</Quiet> {value}
-          </span>
-        ))}
-      </span>
-    ),
-  };
-  return (
-    <Panel flush>
-      <Shown read={read} lines={8}>
-        {({ customers, next, progress, ...page }) => {
-          const isCurrent = page.from === from && page.search === search;
-          const isOnlyPage = page.from === "" && next === "";
-          const isUnfinished = next !== "" && customers.length < pageSize;
-          if (isOnlyPage && customers.length === 0) {
-            return page.search === "" ? (
-              <Empty
-                title="No customers yet"
-                action={
-                  <Link to={{ page: "feed" }} className={buttonClass()}>
-                    Send a test signal
-                  </Link>
-                }
-              >
-                A customer appears here once a signal starts a journey or sets an attribute for them.
-              </Empty>
-            ) : (
-              <Empty title="No matching customers">Every word must occur in an identifier or an attribute.</Empty>
-            );
-          }
-          return (
-            <>
-              {customers.length > 0 && (
-                <Table
-                  caption="Customers"
-                  columns={page.search === "" ? columns : [...columns, matches]}
-                  rows={customers}
-                  keyOf={keyOf}
-                />
-              )}
-              <div className={style.paging}>
-                <Quiet>
-                  {isOnlyPage ? many(customers.length, "customer") : `Page ${number(tokens.length)}`}
-                  {isUnfinished && ` · ${percent(Math.floor(progress * 100), 100)} of customers searched so far`}
-                  {!isOnlyPage && next === "" && " · End of the list"}
-                </Quiet>
-                {!isOnlyPage && (
-                  <>
-                    <Button
-                      small
-                      disabled={tokens.length === 1}
-                      onClick={() => setPaging({ search, tokens: tokens.slice(0, -1) })}
-                    >
-                      Previous
-                    </Button>
-                    <Button
-                      small
-                      disabled={next === "" || !isCurrent}
-                      onClick={() => setPaging({ search, tokens: [...tokens, next] })}
-                    >
-                      {isUnfinished ? "Keep searching" : "Next"}
-                    </Button>
-                  </>
-                )}
-              </div>
-            </>
-          );
-        }}
-      </Shown>
-    </Panel>
-  );
-}
-
-export default function CustomersPage({ place }: { place: Extract<WorkspaceRoute, { page: "customers" }> }) {
-  const { workspace, search = "" } = place;
-  const settled = useSettled(search.trim(), 250);
+  const [attributes, toggle] = useChosenAttributes(workspace);
+  const seen = read.data?.customers.flatMap((customer) => Object.keys(customer.attributes)) ?? [];
+  const offered = [...new Set([...attributes, ...seen])].filter((name) => name !== "name").toSorted();
   return (
     <Page
       title="Customers"
       named="Customers"
+      beside={total && `${total}${search === "" ? "" : " found"}`}
       actions={
         <Link to={{ page: "enrol" }} className={buttonClass({ look: "primary" })}>
           Enrol from CSV
@@ -169,13 +93,74 @@ export default function CustomersPage({ place }: { place: Extract<WorkspaceRoute
       <div className={style.search}>
         <SearchField
           label="Search customers"
-          value={search}
+          value={typed}
           set={(next) => go({ ...place, search: next || undefined }, true)}
         />
         <Quiet>By name, identifier or any attribute. To search one field, type city=Paris.</Quiet>
+        {offered.length > 0 && (
+          <Menu
+            label="Columns"
+            items={offered.map((name) => ({
+              label: titleOf(name),
+              group: "Attributes",
+              checked: attributes.includes(name),
+              run: () => toggle(name),
+            }))}
+          >
+            Columns
+          </Menu>
+        )}
       </div>
-      <Results workspace={workspace} search={settled} />
-      <AsCommand>{`sojourn customer list${settled === "" ? "" : ` -- ${quoted(settled)}`}`}</AsCommand>
+      <Panel flush>
+        <Shown read={read} lines={8}>
+          {({ customers, next, progress, ...page }) => {
+            const isUnfinished = next !== "" && customers.length < pageSize;
+            if (page.from === "" && next === "" && customers.length === 0)
+              return <NoCustomers isSearch={page.search !== ""} />;
+            const columns = columnsOf({ attributes, journeyTitle: titles.journey, isSearch: page.search !== "" });
+            return (
+              <>
+                {customers.length > 0 && <Table caption="Customers" columns={columns} rows={customers} keyOf={keyOf} />}
+                <Pager
+                  pager={pager}
+                  next={next}
+                  loading={page.from !== from || page.search !== search}
+                  nextLabel={isUnfinished ? "Keep searching" : "Next"}
+                >
+                  {isUnfinished
+                    ? `Page ${number(pager.page)} · ${percent(Math.floor(progress * 100), 100)} of customers searched so far`
+                    : page.from !== "" && next === ""
+                      ? `Page ${number(pager.page)} · End of the list`
+                      : undefined}
+                </Pager>
+              </>
+            );
+          }}
+        </Shown>
+      </Panel>
+      <AsCommand>{`sojourn customer list${search === "" ? "" : ` -- ${quoted(search)}`}`}</AsCommand>
     </Page>
   );
+}
+
+function NoCustomers({ isSearch }: { isSearch: boolean }) {
+  if (isSearch)
+    return <Empty title="No matching customers">Every word must occur in an identifier or an attribute.</Empty>;
+  return (
+    <Empty
+      title="No customers yet"
+      icon="customers"
+      action={
+        <Link to={{ page: "feed" }} className={buttonClass()}>
+          Send a test signal
+        </Link>
+      }
+    >
+      A customer appears here once a signal starts a journey or sets an attribute for them.
+    </Empty>
+  );
+}
+
+export default function CustomersPage({ place }: { place: Place }) {
+  return <CustomerList key={place.workspace} place={place} />;
 }

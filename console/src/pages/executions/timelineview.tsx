@@ -18,6 +18,7 @@ import {
   valueText,
 } from "../../api";
 import { useJourneys, type Version } from "../../api/journey";
+import { useSignalTitles } from "../../api/signal-titles";
 import { daysOf, type Item, itemsOf, type Run } from "../../api/timeline";
 import style from "./executions.module.css";
 
@@ -108,7 +109,7 @@ function FullRecord({ entry }: { entry: TimelineEntry }) {
           <>
             <dt>Signal</dt>
             <dd>
-              <code>{signal.id}</code> from {signal.source}
+              <code>{signal.type}</code> with the ID <code>{signal.id}</code> from {signal.source}
             </dd>
             <dt>Customer</dt>
             <dd>{signal.identifiers.map(({ name, value }) => `${name}=${value}`).join(", ")}</dd>
@@ -225,7 +226,8 @@ export function TimelineView({ workspace, read, versions, kind, choose, several,
     return version && textOf(version);
   };
   const items = itemsOf(entries ?? [], find);
-  const shown = only ? items.filter(only) : items;
+  const signalTitles = useSignalTitles(workspace);
+  const shown = (only ? items.filter(only) : items).map((item) => ({ ...item, title: signalTitles.of(item.title) }));
   const journeyTitle = several ? (name: string) => find(name)?.title ?? titleOf(name) : undefined;
   return (
     <Panel

@@ -11,6 +11,7 @@ import { at as atTime, exact, since } from "../../words/times";
 import { type Execution, Executions, type FailedInfo, isInside, Status, useRead, type WhyResponse } from "../../api";
 import { actionName } from "../../api/actions";
 import { useJourneys } from "../../api/journey";
+import { useSignalTitles } from "../../api/signal-titles";
 import { ByHand, type Deed, deedNeeds, deedsFor, deedWords, Settle } from "./byhand";
 import style from "./executions.module.css";
 import { type ConditionRow, deadlineRow, type Sign, summary, titles, wayRow, type WayRow } from "../../api/why";
@@ -158,9 +159,24 @@ function WayLine({ way }: { way: WayRow }) {
   );
 }
 
-function Ways({ why, journey }: { why: WhyResponse; journey: Journey | undefined }) {
-  const ways = why.ways.map((way) => wayRow(way, journey));
-  const exits = why.exits.map((way) => wayRow(way, undefined));
+interface WhyProps {
+  workspace: string;
+  why: WhyResponse;
+  journey: Journey | undefined;
+}
+
+function Summary({ workspace, why, journey }: WhyProps) {
+  const { within } = useSignalTitles(workspace);
+  const text = summary(why, journey);
+  // The summary of a pause quotes its reason, which must stay as it was written.
+  return why.execution?.status === Status.HELD ? text : within(text);
+}
+
+function Ways({ workspace, why, journey }: WhyProps) {
+  const { within } = useSignalTitles(workspace);
+  const titled = (row: WayRow) => ({ ...row, text: within(row.text), state: within(row.state) });
+  const ways = why.ways.map((way) => titled(wayRow(way, journey)));
+  const exits = why.exits.map((way) => titled(wayRow(way, undefined)));
   const deadlines = why.deadlines.map((way) => deadlineRow(way, journey));
   if (ways.length + exits.length + deadlines.length === 0) return null;
   return (
@@ -351,11 +367,11 @@ export function ExecutionCard({ workspace, id, link }: { workspace: string; id: 
               </div>
               <Incident workspace={workspace} execution={execution} journey={journey} clear={() => setDeed("clear")} />
               <p className={style.summary}>
-                {summary(why, journey)}
+                <Summary workspace={workspace} why={why} journey={journey} />
                 {why.refusedEntry !== "" && <WithCode text={` Since then, ${why.refusedEntry}.`} />}
               </p>
               <Pending execution={execution} />
-              <Ways why={why} journey={journey} />
+              <Ways workspace={workspace} why={why} journey={journey} />
               {deed && (
                 <ByHand
                   deed={deed}

@@ -1,7 +1,8 @@
-// Addresses where other applications send what becomes a signal.
+// Incoming webhooks: the URLs at which other applications’ events become signals.
 import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../address";
 import { AsCommand, Button, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table } from "../../components";
+import { LastDelivery } from "../../components/last-delivery";
 import { many } from "../../words/numbers";
 import { useRead } from "../../api";
 import { useCan } from "../../api/can";
@@ -52,9 +53,14 @@ const columns: Column<Hook>[] = [
 
 export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { page: "hooks" }> }) {
   const { workspace, at } = place;
-  const read = useRead(Hooks.method.list, { workspace });
+  const read = useRead(Hooks.method.list, { workspace, activity: true });
   const [open, setOpen] = useState<"fields" | "document" | "key">();
   const hooks = read.data?.hooks ?? [];
+  const lastDelivery: Column<Hook> = {
+    key: "last",
+    title: "Last delivery",
+    render: ({ name }) => <LastDelivery activity={read.data?.activity[name]} />,
+  };
   const dialog = { workspace, taken: hooks.map(({ name }) => name), close: () => setOpen(undefined) };
   return (
     <Page
@@ -64,7 +70,6 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       actions={
         <>
           <Link to={{ page: "settings", part: "endpoints" }} className={buttonClass()}>
-            {" "}
             Outgoing endpoints
           </Link>
           <Button needs="signals.define" onClick={() => setOpen("key")}>
@@ -73,7 +78,11 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
           <Button needs="signals.define" onClick={() => setOpen("document")}>
             New from document…
           </Button>
-          <Button needs="signals.define" onClick={() => setOpen("fields")}>
+          <Button
+            needs="signals.define"
+            look={hooks.length > 0 ? "primary" : undefined}
+            onClick={() => setOpen("fields")}
+          >
             New webhook…
           </Button>
         </>
@@ -97,7 +106,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
             ) : (
               <Table
                 caption="Incoming webhooks"
-                columns={columns}
+                columns={[...columns, lastDelivery]}
                 rows={hooks}
                 keyOf={({ name }) => name}
                 chosen={({ name }) => name === at}

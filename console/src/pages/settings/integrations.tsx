@@ -3,7 +3,7 @@ import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useCan } from "../../api/can";
-import { Hooks } from "../../api/hooks";
+import { type Hook, Hooks } from "../../api/hooks";
 import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations";
 import {
   AsCommand,
@@ -17,8 +17,12 @@ import {
   Quiet,
   Shown,
   Table,
+  Tag,
+  Time,
 } from "../../components";
+import { LastDelivery } from "../../components/last-delivery";
 import { many } from "../../words/numbers";
+import { titleOf } from "../../words/states";
 import { StateTag } from "./endpoints";
 import { AddCustom, PutIntegration, RemoveIntegration } from "./integration-form";
 import own from "./integrations.module.css";
@@ -101,10 +105,12 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
   const read = useRead(Integrations.method.list, { workspace });
   const presets = useRead(Integrations.method.listPresets, { workspace }, { every: 600_000 });
   const states = useRead(Journeys.method.listEndpoints, { workspace }).data?.states;
+  const hooks = useRead(Hooks.method.list, { workspace, activity: true }).data;
   const [open, setOpen] = useState<Open>();
   const [warned, setWarned] = useState<{ name: string; warnings: string[] }>();
   const integrations = read.data?.integrations ?? [];
   const chosen = integrations.find(({ name }) => name === place.at);
+  const ownHooks = hooks?.hooks.filter((hook) => !integrations.some(({ name }) => name === hook.name)) ?? [];
   const close = () => setOpen(undefined);
   const saved = (name: string, warnings: string[]) => {
     setWarned({ name, warnings });
@@ -116,9 +122,28 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
     { key: "preset", title: "Application", render: ({ preset }) => preset?.title },
     { key: "offers", title: "Offers", render: (one) => one.preset && offers(one.preset, one) },
     {
+      key: "last",
+      title: "Last delivery",
+      render: ({ name, incoming }) => hooks && incoming && <LastDelivery activity={hooks.activity[name]} />,
+    },
+    {
       key: "state",
       title: "Outgoing calls",
-      render: (one) => one.outgoing && <StateTag state={states?.find(({ name }) => name === one.name)} />,
+      render: (one) => {
+        const state = states?.find(({ name }) => name === one.name);
+        return (
+          one.outgoing && (
+            <span>
+              <StateTag state={state} />{" "}
+              {state?.lastDoneAt !== undefined && (
+                <Quiet>
+                  last succeeded <Time at={state.lastDoneAt} />
+                </Quiet>
+              )}
+            </span>
+          )
+        );
+      },
     },
     {
       key: "buttons",
@@ -136,6 +161,16 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
           </span>
         ),
     },
+  ];
+  const hookColumns: Column<Hook>[] = [
+    {
+      key: "name",
+      title: "Name",
+      main: true,
+      render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{titleOf(name)}</Link>,
+    },
+    { key: "kind", title: "Kind", render: ({ writeKey }) => (writeKey ? "Segment write key" : "Incoming webhook") },
+    { key: "last", title: "Last delivery", render: ({ name }) => <LastDelivery activity={hooks?.activity[name]} /> },
   ];
   return (
     <Page
@@ -179,6 +214,11 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
           </Notice>
         ))}
       {chosen?.preset && <Details workspace={workspace} integration={chosen} preset={chosen.preset} />}
+      {!chosen && read.data && ownHooks.length > 0 && (
+        <Panel title="Your own connections" flush>
+          <Table caption="Your own connections" columns={hookColumns} rows={ownHooks} keyOf={({ name }) => name} />
+        </Panel>
+      )}
       {!chosen && (
         <Panel
           title="Connect an application"
@@ -195,7 +235,17 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
               <ul className={own.presets}>
                 {all.presets.map((preset) => (
                   <li key={preset.name}>
-                    <h3>{preset.title}</h3>
+                    <div>
+                      <span className={own.initial} aria-hidden>
+                        {preset.title.charAt(0)}
+                      </span>
+                      <h3>{preset.title}</h3>
+                      {integrations.some((one) => one.preset?.name === preset.name) && (
+                        <Tag tone="good" icon="check">
+                          Connected
+                        </Tag>
+                      )}
+                    </div>
                     <p>{preset.description}</p>
                     <div>
                       <Quiet>{offers(preset, preset)}</Quiet>

@@ -19,25 +19,27 @@ import { many } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/templates";
+import { Gallery } from "./card";
 import { isLayout, loadDraft, newLayout, newTemplate, storeDraft } from "./draft";
 import style from "./templates.module.css";
 
 type Kind = "template" | "layout";
 
-const linkTo = (name: string) => <Link to={{ page: "template", name }}>{titleOf(name)}</Link>;
-
-const columnsOf = (title: string, ...middle: Column<Template>[]): Column<Template>[] => [
-  { key: "name", title, main: true, render: ({ name }) => linkTo(name) },
-  ...middle,
+const layoutColumns = (templates: readonly Template[]): Column<Template>[] => [
+  {
+    key: "name",
+    title: "Layout",
+    main: true,
+    render: ({ name }) => <Link to={{ page: "template", name }}>{titleOf(name)}</Link>,
+  },
+  {
+    key: "used",
+    title: "Used by",
+    render: ({ name }) => many(templates.filter(({ layout }) => layout === name).length, "template"),
+  },
   { key: "saved", title: "Saved", render: ({ savedAt }) => <Time at={savedAt} /> },
   { key: "by", title: "By", render: ({ actor }) => actor },
 ];
-
-const templateColumns = columnsOf(
-  "Template",
-  { key: "subject", title: "Subject", render: ({ subject }) => subject },
-  { key: "layout", title: "Layout", render: ({ layout }) => titleOf(layout) },
-);
 
 interface NewProps {
   workspace: string;
@@ -88,16 +90,11 @@ function New({ workspace, kind, known, close }: NewProps) {
 
 export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute, { page: "templates" }> }) {
   const { workspace } = place;
-  const read = useRead(Templates.method.list, { workspace });
+  const read = useRead(Templates.method.list, { workspace, usage: true });
   const [creating, setCreating] = useState<Kind>();
   const all = read.data?.templates ?? [];
   const templates = all.filter((template) => !template.isLayout);
   const layouts = all.filter((template) => template.isLayout);
-  const layoutColumns = columnsOf("Layout", {
-    key: "used",
-    title: "Used by",
-    render: ({ name }) => many(templates.filter(({ layout }) => layout === name).length, "template"),
-  });
   return (
     <Page
       title="Email templates"
@@ -108,17 +105,22 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
           <Button needs="journeys.publish" onClick={() => setCreating("layout")}>
             New layout…
           </Button>
-          <Button needs="journeys.publish" onClick={() => setCreating("template")}>
+          <Button
+            needs="journeys.publish"
+            look={templates.length > 0 ? "primary" : undefined}
+            onClick={() => setCreating("template")}
+          >
             New template…
           </Button>
         </>
       }
     >
-      <Panel flush>
-        <Shown read={read}>
-          {() =>
-            templates.length === 0 ? (
+      <Shown read={read}>
+        {() =>
+          templates.length === 0 ? (
+            <Panel flush>
               <Empty
+                icon="email"
                 title="No templates yet"
                 action={
                   <Button needs="journeys.publish" look="primary" onClick={() => setCreating("template")}>
@@ -129,15 +131,15 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
                 A template is the subject and text of an email, which journeys send with a Send email action. A layout
                 gives your templates the same header, footer and colour.
               </Empty>
-            ) : (
-              <Table caption="Email templates" columns={templateColumns} rows={templates} keyOf={({ name }) => name} />
-            )
-          }
-        </Shown>
-      </Panel>
+            </Panel>
+          ) : (
+            <Gallery workspace={workspace} templates={templates} />
+          )
+        }
+      </Shown>
       {layouts.length > 0 && (
         <Panel title="Layouts" flush>
-          <Table caption="Email layouts" columns={layoutColumns} rows={layouts} keyOf={({ name }) => name} />
+          <Table caption="Email layouts" columns={layoutColumns(templates)} rows={layouts} keyOf={({ name }) => name} />
         </Panel>
       )}
       <AsCommand>sojourn template list</AsCommand>

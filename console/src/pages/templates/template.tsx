@@ -1,11 +1,12 @@
 // The editor of a template or layout.
-import { type FormEvent, useState } from "react";
+import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import {
   announce,
   Button,
   buttonClass,
   Decision,
+  Dialog,
   Icon,
   Page,
   Panel,
@@ -14,12 +15,14 @@ import {
   Time,
   ErrorBox,
   useWho,
+  useWrite,
 } from "../../components";
 import { titleOf } from "../../words/states";
-import { Failed, fieldErrors, refusal, type ApiError } from "../../words/api-error";
+import { Failed, fieldErrors, refusal } from "../../words/api-error";
 import { change, keyOf, queries, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/templates";
 import { useCan } from "../../api/can";
+import { UsedBy } from "./card";
 import { type Parts, isLayout, loadDraft, newTemplate, partsOf, textOf, useDraft } from "./draft";
 import { LayoutFields, TemplateFields } from "./fields";
 import { Preview } from "./preview";
@@ -30,9 +33,19 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
   const { name } = saved;
   const kind = saved.isLayout ? "layout" : "template";
   const who = useWho({ why: false });
+  if (saved.usedBy.length > 0) {
+    return (
+      <Dialog title={`${titleOf(name)} is in use`} close={close}>
+        <p>
+          This template can’t be deleted, because emails from <UsedBy template={saved} /> would fail. Publish a version
+          without it, and wait for the customers on earlier versions to finish, or migrate them.
+        </p>
+      </Dialog>
+    );
+  }
   return (
     <Decision
-      title={`Delete ${name}`}
+      title={`Delete ${titleOf(name)}`}
       verb={`Delete ${kind}`}
       danger
       needs={who.needs}
@@ -47,7 +60,7 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
       <p>
         {saved.isLayout
           ? "A layout can only be deleted when no template uses it."
-          : "Journey emails that use this template will fail."}
+          : "No live journey names this template. One that computes its template’s name may still need it."}
       </p>
       {who.fields}
     </Decision>
@@ -88,52 +101,40 @@ interface EditorProps {
 function Editor({ workspace, name, saved }: EditorProps) {
   const who = useWho({ why: false });
   const [draft, keep] = useDraft(workspace, name);
-  const [busy, setBusy] = useState(false);
-  const [error, setError] = useState<ApiError>();
   const begun = { ...partsOf(saved?.text ?? ""), revision: saved?.revision ?? 0n };
   const shown = draft ?? (saved ? begun : newTemplate());
   const kind = isLayout(shown) ? "layout" : "template";
   const Fields = isLayout(shown) ? LayoutFields : TemplateFields;
   const changed = saved ? textOf(shown) !== textOf(begun) : true;
   const newer = draft && changed && saved && saved.revision > draft.revision ? saved : undefined;
-  const { errors, rest } = fieldErrors(error, { body: "text" });
   const edit = (part: Partial<Parts>) => {
-    setError(undefined);
+    save.reset();
     const next = { ...shown, ...part };
     const same = Object.entries(next).every(([key, value]) => (value ?? "") === (begun[key as keyof Parts] ?? ""));
     keep(saved && same ? undefined : next);
   };
-  const save = async (event: FormEvent) => {
-    event.preventDefault();
-    if (busy) return;
-    setBusy(true);
-    setError(undefined);
+  const save = useWrite(async () => {
     const request = { workspace, name, text: textOf(shown), expectedRevision: shown.revision, actor: who.actor() };
-    try {
-      const answer = await change(Templates.method.put, request);
-      const templates = answer.template ? [answer.template] : [];
-      queries.setQueryData(keyOf(Templates.method.list, { workspace, name }), { templates });
-      if (answer.saved) {
-        keep(undefined);
-        void queries.invalidateQueries({ queryKey: keyOf(Templates.method.list, { workspace }) });
-        announce(`${titleOf(kind)} ${name} saved`);
-      } else if (!answer.template) {
-        // The next save recreates it.
-        keep({ ...shown, revision: 0n });
-        setError(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
-      }
-    } catch (thrown) {
-      if (!(thrown instanceof Failed)) throw thrown;
-      setError(thrown.apiError);
-    } finally {
-      setBusy(false);
+    const response = await change(Templates.method.put, request);
+    const templates = response.template ? [{ ...response.template, usedBy: saved?.usedBy ?? [] }] : [];
+    queries.setQueryData(keyOf(Templates.method.list, { workspace, name, usage: true }), { templates });
+    if (response.saved) {
+      keep(undefined);
+      void refreshAll();
+      announce(`${titleOf(kind)} ${name} saved`);
+    } else if (!response.template) {
+      // The next save recreates it.
+      keep({ ...shown, revision: 0n });
+      throw new Failed(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
     }
-  };
+  });
+  const { busy, error } = save;
+  const { errors, rest } = fieldErrors(error, { body: "text" });
   const maySave = useCan("journeys.publish");
   return (
     <div className={style.two}>
       <Panel title="Content" beside={changed && <Quiet>Unsaved changes</Quiet>}>
-        <form className={style.form} onSubmit={(event) => (maySave ? void save(event) : event.preventDefault())}>
+        <form className={style.form} onSubmit={(event) => (maySave ? save.submit(event) : event.preventDefault())}>
           {newer && (
             <Newer
               theirs={newer}
@@ -169,7 +170,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
 
 export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute, { page: "template" }> }) {
   const { workspace, name } = place;
-  const read = useRead(Templates.method.list, { workspace, name });
+  const read = useRead(Templates.method.list, { workspace, name, usage: true });
   const saved = read.data?.templates[0];
   const unsaved = saved ? undefined : loadDraft(workspace, name);
   const [using, setUsing] = useState(false);
@@ -177,11 +178,13 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
   return (
     <Page
       title={titleOf(name)}
-      named={name}
+      named={titleOf(name)}
       beside={
         saved ? (
           <>
             saved <Time at={saved.savedAt} /> by {saved.actor}
+            {saved.usedBy.length > 0 && " · Used by "}
+            <UsedBy template={saved} />
           </>
         ) : (
           read.data && (unsaved && isLayout(unsaved) ? "new layout" : "new template")

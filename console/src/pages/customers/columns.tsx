@@ -1,0 +1,84 @@
+// The columns of the customer list, and the user's choice of attributes to show.
+import { useState } from "react";
+import { Link } from "../../address";
+import { type Column, Quiet, Tag, Time } from "../../components";
+import { titleOf } from "../../words/states";
+import type { CustomerSummary } from "../../api";
+import style from "./customers.module.css";
+
+function Consent({ customer: { consent, unsubscribed } }: { customer: CustomerSummary }) {
+  if (unsubscribed || consent?.unsubscribedAt !== undefined) return <Tag tone="warn">Unsubscribed</Tag>;
+  if (!consent) return <Quiet>Unknown</Quiet>;
+  if (consent.blocks.length > 0) return <Tag tone="bad">Suppressed</Tag>;
+  return consent.resubscribedAt === undefined ? <Quiet>Not unsubscribed</Quiet> : <Tag tone="good">Resubscribed</Tag>;
+}
+
+interface Options {
+  attributes: readonly string[];
+  journeyTitle: (journey: string) => string;
+  isSearch: boolean;
+}
+
+export function columnsOf({ attributes, journeyTitle, isSearch }: Options): Column<CustomerSummary>[] {
+  const matches: Column<CustomerSummary> = {
+    key: "matches",
+    title: "Matching attributes",
+    render: (customer) => (
+      <span className={style.cell}>
+        {Object.entries(customer.matches).map(([name, value]) => (
+          <span key={name}>
+            <Quiet>{titleOf(name)}</Quiet> {value}
+          </span>
+        ))}
+      </span>
+    ),
+  };
+  return [
+    {
+      key: "customer",
+      title: "Customer",
+      main: true,
+      render: ({ identifiers: [key, ...others] }) =>
+        key && (
+          <span className={style.cell}>
+            <Link to={{ page: "customer", customer: { name: key.name, value: key.value } }}>{key.value}</Link>
+            {others.length > 0 && <small>{others.map(({ value }) => value).join(" · ")}</small>}
+          </span>
+        ),
+    },
+    { key: "name", title: "Name", render: ({ name }) => <span className={style.cell}>{name}</span> },
+    ...attributes.map((name): Column<CustomerSummary> => ({
+      key: `attribute ${name}`,
+      title: titleOf(name),
+      render: (customer) => (
+        <span className={style.cell}>
+          {Object.hasOwn(customer.attributes, name) ? customer.attributes[name] : <Quiet>–</Quiet>}
+        </span>
+      ),
+    })),
+    {
+      key: "journeys",
+      title: "In journeys",
+      render: ({ journeys }) => journeys.map(journeyTitle).join(", ") || <Quiet>–</Quiet>,
+    },
+    { key: "consent", title: "Consent", render: (customer) => <Consent customer={customer} /> },
+    {
+      key: "activity",
+      title: "Last activity",
+      render: ({ lastActivityAt }) => (lastActivityAt === undefined ? <Quiet>–</Quiet> : <Time at={lastActivityAt} />),
+    },
+    ...(isSearch ? [matches] : []),
+  ];
+}
+
+/** The attributes that are shown as columns. This browser remembers them for each workspace. */
+export function useChosenAttributes(workspace: string) {
+  const key = `customer columns ${workspace}`;
+  const [chosen, setChosen] = useState(() => localStorage.getItem(key)?.split("\n").filter(Boolean) ?? []);
+  const toggle = (name: string) => {
+    const next = chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name];
+    localStorage.setItem(key, next.join("\n"));
+    setChosen(next);
+  };
+  return [chosen, toggle] as const;
+}

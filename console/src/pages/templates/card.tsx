@@ -1,0 +1,86 @@
+// A template in the gallery: a thumbnail of the email, its subject, and the journeys that send it.
+import { Fragment, useEffect, useRef, useState } from "react";
+import { Link } from "../../address";
+import { withSamples } from "../../document/samples";
+import { Time } from "../../components";
+import { showEmail } from "../../components/email/inert";
+import { journeyTitle, titleOf } from "../../words/states";
+import { call, useAnswer } from "../../api";
+import { type Template, Templates } from "../../api/templates";
+import style from "./card.module.css";
+
+const attributes = JSON.stringify({ name: "Alex", first_name: "Alex" });
+
+/** The email is rendered when its card first comes into view. */
+function Thumbnail({ workspace, template: { name, revision } }: { workspace: string; template: Template }) {
+  const box = useRef<HTMLDivElement>(null);
+  const [isSeen, setSeen] = useState(false);
+  const [loaded, setLoaded] = useState<{ frame: Window | null }>();
+  useEffect(() => {
+    const watch = new IntersectionObserver((entries) => entries.some((one) => one.isIntersecting) && setSeen(true));
+    if (box.current) watch.observe(box.current);
+    return () => watch.disconnect();
+  }, []);
+  const html = useAnswer(
+    ["thumbnail", workspace, name, String(revision)],
+    (signal) => call(Templates.method.preview, { workspace, name, attributes }, signal),
+    { every: false, when: isSeen },
+  ).data?.email?.html;
+  useEffect(() => {
+    if (html !== undefined && loaded?.frame) showEmail(withSamples(html), loaded.frame);
+  }, [html, loaded]);
+  return (
+    <div ref={box} className={style.thumbnail} inert>
+      {html !== undefined && (
+        <iframe
+          title={`Thumbnail of ${titleOf(name)}`}
+          // Same origin, so that the page can fill it. Never add allow-scripts.
+          sandbox="allow-same-origin"
+          srcDoc=""
+          onLoad={({ currentTarget }) => setLoaded({ frame: currentTarget.contentWindow })}
+        />
+      )}
+    </div>
+  );
+}
+
+/** Links to the journeys that can still send a template. */
+export const UsedBy = ({ template }: { template: Template }) =>
+  template.usedBy.map(({ journey: name, title }, at) => (
+    <Fragment key={name}>
+      {at > 0 && ", "}
+      <Link to={{ page: "journey", name }}>{journeyTitle({ name, title })}</Link>
+    </Fragment>
+  ));
+
+function Card({ workspace, template }: { workspace: string; template: Template }) {
+  const { name, subject, usedBy, savedAt, actor } = template;
+  return (
+    <li className={style.card}>
+      <Thumbnail workspace={workspace} template={template} />
+      <div className={style.text}>
+        <Link to={{ page: "template", name }} className={style.name}>
+          {titleOf(name)}
+        </Link>
+        <p>{withSamples(subject)}</p>
+      </div>
+      <div className={style.foot}>
+        <span>
+          {usedBy.length > 0 ? "Used by " : "Not used"}
+          <UsedBy template={template} />
+        </span>
+        <span title={actor && `Saved by ${actor}`}>
+          <Time at={savedAt} />
+        </span>
+      </div>
+    </li>
+  );
+}
+
+export const Gallery = ({ workspace, templates }: { workspace: string; templates: readonly Template[] }) => (
+  <ul className={style.gallery} aria-label="Email templates">
+    {templates.map((template) => (
+      <Card key={template.name} workspace={workspace} template={template} />
+    ))}
+  </ul>
+);
