@@ -61,20 +61,22 @@ beforeAll(async () => {
 });
 afterEach(everybodyLeaves);
 
+const written = (at: number, options: Intl.DateTimeFormatOptions) =>
+  new Date(at).toLocaleDateString("en-GB", { ...options, timeZone: "UTC" });
+
 /** A period's label in Tokyo. */
 function periodOf(unit: string, at: number): string {
   const local = new Date(at + 9 * hour);
-  const text = local.toISOString();
-  const thursday = new Date(+local + (3 - ((local.getUTCDay() + 6) % 7)) * day);
-  const week = Math.floor((+thursday - Date.UTC(thursday.getUTCFullYear(), 0)) / (7 * day)) + 1;
+  const year = local.getUTCFullYear();
+  const monday = +local - ((local.getUTCDay() + 6) % 7) * day;
   const labels: Record<string, string> = {
-    hour: `${text.slice(11, 13)}:00`,
-    weekday: local.toLocaleDateString("en", { weekday: "long", timeZone: "UTC" }),
-    day: text.slice(0, 10),
-    week: `${thursday.getUTCFullYear()}-W${String(week).padStart(2, "0")}`,
-    month: text.slice(0, 7),
-    quarter: `${text.slice(0, 4)}-Q${Math.floor(local.getUTCMonth() / 3) + 1}`,
-    year: text.slice(0, 4),
+    hour: `${local.toISOString().slice(11, 13)}:00`,
+    weekday: written(+local, { weekday: "long" }),
+    day: written(+local, { dateStyle: "medium" }),
+    week: `Week of ${written(monday, { dateStyle: "medium" })}`,
+    month: written(+local, { month: "short", year: "numeric" }),
+    quarter: `Q${Math.floor(local.getUTCMonth() / 3) + 1} ${year}`,
+    year: String(year),
   };
   return labels[unit] ?? "";
 }
@@ -200,13 +202,13 @@ test("a number on every type of card opens exactly the records that it counted",
     paths.filter(({ plan }) => plan === "pro"),
     "a bar",
   );
-  const inJanuary = ({ at }: Path["events"][number]) => periodOf("month", at) === "2024-01";
+  const inJanuary = ({ at }: Path["events"][number]) => periodOf("month", at) === "Jan 2024";
   const january = paths.filter(({ events }) => events.some((event) => event.name === "paid" && inJanuary(event)));
   await opens(user, link("Monthly", `Jan 2024: ${january.length}`), january, "a bar over time");
 
   // Every day of the year is a point, including those without events.
   await expect.poll(() => card(user, "Daily").locator("circle").count()).toBe(366);
-  const busy = paths.filter(({ events }) => events.some(({ at }) => periodOf("day", at) === "2024-01-03"));
+  const busy = paths.filter(({ events }) => events.some(({ at }) => periodOf("day", at) === "3 Jan 2024"));
   await link("Daily", /\b3 Jan\b/).dispatchEvent("click");
   await user.sees(new RegExp(`^${busy.length} customers$`));
   await user.page.goBack();
@@ -223,7 +225,7 @@ test("a number on every type of card opens exactly the records that it counted",
   await opens(user, cell("By plan", /^Not set/, 2), through, "a step of a split funnel");
 
   const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
-  await opens(user, cell("Cohorts", /^2023-12/, 3), stayed, "a cohort");
+  await opens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
   const newest = card(user, "Cohorts").locator("tbody tr").last().getByRole("cell");
   expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100 %*", "", ""]);
 

@@ -122,8 +122,8 @@ export class User {
       const results = await this.page.evaluate(async (runOnly) => {
         const { run } = (globalThis as unknown as { axe: typeof axe }).axe;
         // An open popup has invisible guards that pass the focus on at once. Axe mistakes them for hidden controls.
-const context = { exclude: ["[data-base-ui-focus-guard]"] };
-const { violations } = await run(context, { runOnly, resultTypes: ["violations"] });
+        const context = { exclude: ["[data-base-ui-focus-guard]"] };
+        const { violations } = await run(context, { runOnly, resultTypes: ["violations"] });
         return violations.map(({ id, nodes }) => ({
           id,
           nodes: nodes.slice(0, 3).map((node) => `${node.target.join(" ")} ${node.failureSummary}`),
