@@ -354,6 +354,13 @@ fn absent<T>() -> Result<Response<T>, Status> {
 /// Enough of it to publish and to look whether something is published.
 #[tonic::async_trait]
 impl journeys_server::Journeys for World {
+    async fn get_daily_counts(
+        &self,
+        _: Request<v1::GetDailyCountsRequest>,
+    ) -> Result<Response<v1::GetDailyCountsResponse>, Status> {
+        absent()
+    }
+
     async fn validate(
         &self,
         _: Request<v1::ValidateRequest>,
