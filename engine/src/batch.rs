@@ -7,7 +7,7 @@
 
 pub mod coordinator;
 pub mod list;
-pub(crate) mod mark;
+pub mod mark;
 pub mod owner;
 pub mod restore;
 pub(crate) mod runner;

@@ -105,6 +105,8 @@ pub enum Feature {
     MessageCounts,
     /// Counts of entries, exits and emails by hour.
     DailyCounts,
+    /// The filter that selects the executions that a batch changed.
+    BatchSelection,
 }
 
 impl Feature {
@@ -184,6 +186,7 @@ impl Feature {
             Feature::EntryOptions => (8, "entry rules with `stage`, `from`, `until` or `at_most`"),
             Feature::MessageCounts => (8, "message counts"),
             Feature::DailyCounts => (9, "daily counts"),
+            Feature::BatchSelection => (9, "a filter by batch"),
         }
     }
 }

@@ -12,7 +12,7 @@ mod sketch;
 mod splits;
 
 pub use durations::Durations;
-pub use messages::{Engagement, MessageTally, NO_RELAY};
+pub use messages::{Engagement, FROM_CLICK, MessageTally, NO_RELAY};
 pub use sketch::{ACCURACY, Sketch};
 pub use splits::{GroupTally, SplitTally};
 

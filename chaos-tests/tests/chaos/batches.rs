@@ -42,12 +42,12 @@ async fn enter(client: &Client, visitors: std::ops::Range<usize>) -> Result<Vec<
     started.buffered(16).try_collect().await
 }
 
-fn words(line: &str) -> Vec<&str> {
+pub fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
 /// Runs a batch to its end, and returns its total and how many were done, skipped and refused.
-async fn run(cli: &Cli, operation: &str) -> Result<Value> {
+pub async fn run(cli: &Cli, operation: &str) -> Result<Value> {
     let line = format!("batch start {operation} --reason test --yes --wait");
     let batch = cli.json(&words(&line)).await?;
     ensure!(batch["state"] == "completed", "{batch}");
@@ -55,7 +55,7 @@ async fn run(cli: &Cli, operation: &str) -> Result<Value> {
     Ok(json!(counts))
 }
 
-async fn count(cli: &Cli, filter: &str) -> Result<Value> {
+pub async fn count(cli: &Cli, filter: &str) -> Result<Value> {
     let line = format!("execution count {filter}");
     Ok(cli.json(&words(&line)).await?["count"].clone())
 }

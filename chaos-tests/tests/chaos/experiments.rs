@@ -299,3 +299,33 @@ async fn a_version_is_rolled_out_by_share() -> Result<()> {
     ensure!(client.journeys().await?[0].rollout.is_none());
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn planning_and_publishing_say_when_a_rollout_ends() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, &welcome("[a.old]")).await?;
+    let file = server.scratch().join("welcome.yaml");
+    std::fs::write(&file, welcome("[a.new]"))?;
+    let file = file.display().to_string();
+    let (plan, to_all) = (["journey", "plan", &file], ["journey", "publish", &file]);
+    ensure!(!cli.ends(0, &plan).await?.contains("rollout"));
+    for share in ["10", "25"] {
+        let to_some = ["journey", "publish", &file, "--share", share];
+        ensure!(!cli.ends(0, &to_some).await?.contains("ended"));
+    }
+    says(
+        &cli.ends(0, &plan).await?,
+        "ends the rollout of version 2 to 25%",
+    )?;
+    ensure!(cli.json(&plan).await?["rollout"]["share"] == 25);
+    says(&cli.ends(0, &to_all).await?, "ended the rollout to 25%")?;
+    ensure!(!cli.ends(0, &to_all).await?.contains("rollout"));
+
+    client
+        .publish_share(&welcome("[a.newer]"), 5, "test")
+        .await?;
+    let ended = json!({ "share": 5, "previous_version": 2 });
+    ensure!(cli.json(&to_all).await?["ended_rollout"] == ended);
+    Ok(())
+}

@@ -5,6 +5,7 @@ use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
 use sojourn_chaos_tests::wait::until;
@@ -17,7 +18,7 @@ use tonic::{Code, Request, Response, Status};
 
 /// The only `FORMAT` file that the released binaries accept.
 const UNMARKED: &str = "sojourn 1\n";
-const MARKED: &str = "sojourn 1 level 8\n";
+const MARKED: &str = "sojourn 1 level 9\n";
 const CHECK: &[&str] = &["cluster", "upgrade", "--check"];
 const FINISH: &[&str] = &["cluster", "upgrade", "--finish"];
 const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email";
@@ -50,7 +51,7 @@ fn format_of(server: &Server) -> Result<String> {
 /// Checks the level that a node reports, and whether its folder locks out the released binaries.
 async fn is_at_level(server: &Server, level: u32) -> Result<()> {
     let status = server.commands().json(&["cluster", "status"]).await?;
-    let pending = level < 8;
+    let pending = level < 9;
     ensure!(
         status["feature_level"] == level && status["upgrade_pending"] == pending,
         "{status}"
@@ -111,13 +112,13 @@ async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
 async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let cli = cluster.node(0).commands();
-    says(&cli.ends(0, &["--version"]).await?, " (feature level 8)")?;
-    is_at_level(cluster.node(2), 8).await?;
-    says(&cli.ends(0, FINISH).await?, "already at feature level 8")?;
+    says(&cli.ends(0, &["--version"]).await?, " (feature level 9)")?;
+    is_at_level(cluster.node(2), 9).await?;
+    says(&cli.ends(0, FINISH).await?, "already at feature level 9")?;
     succeeds(&cli, PUT_HOOK).await?;
     restart_without_the_third(&mut cluster, |_| Ok(())).await?;
     succeeds(&cli, "hook renew shop --now").await?;
-    is_at_level(cluster.node(0), 8).await
+    is_at_level(cluster.node(0), 9).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -139,6 +140,23 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
         says(&refusal, "feature level 8 is required")?;
         says(&refusal, "sojourn cluster upgrade --finish")?;
     }
+    let level_9_commands = [
+        "execution daily",
+        "execution list --batch 1",
+        "execution count --batch 1",
+    ];
+    for command in level_9_commands {
+        let refusal = cli.ends(1, &Vec::from_iter(command.split(' '))).await?;
+        says(&refusal, "feature level 9 is required")?;
+    }
+    // The server checks too, for callers without the SDK.
+    let api = cluster.node(1).http_address();
+    let body = r#"{"filter": {"batches": [1]}}"#;
+    for method in ["list", "count"] {
+        let url = format!("http://{api}/api/v1/executions/{method}");
+        let refusal = http::post(&url, &[], body).await?;
+        says(&refusal.body, "feature level 9 is required")?;
+    }
     backup_keeps_level(&cluster, 7).await?;
 
     // The level 7 release leaves no `level` file, so this is how the first start after it goes.
@@ -159,14 +177,17 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
         Ok((cli.json(CHECK).await?["can_finish"] == true).then_some(()))
     })
     .await?;
-    says(&cli.ends(0, FINISH).await?, "rose from 7 to 8")?;
+    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
     for place in 0..3 {
         ensure!(format_of(cluster.node(place))? == MARKED, "place {place}");
     }
     for command in &level_8_commands {
         cli.ends(0, command).await?;
     }
-    backup_keeps_level(&cluster, 8).await?;
+    for command in level_9_commands {
+        succeeds(&cli, command).await?;
+    }
+    backup_keeps_level(&cluster, 9).await?;
 
     // The catalog has the level, even if every node loses its own record of it.
     restart_without_the_third(&mut cluster, |data| {
@@ -174,7 +195,7 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     })
     .await?;
     for place in [0, 1] {
-        is_at_level(cluster.node(place), 8).await?;
+        is_at_level(cluster.node(place), 9).await?;
     }
     Ok(())
 }
@@ -185,16 +206,16 @@ async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_ou
     let cli = server.commands();
     succeeds(&cli, PUT_HOOK).await?;
     ensure!(format_of(&server)? == "sojourn 1 level 7\n");
-    says(&cli.ends(0, FINISH).await?, "rose from 7 to 8")?;
-    is_at_level(&server, 8).await
+    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
+    is_at_level(&server, 9).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     server.stop().await?;
-    std::fs::write(server.data().join("FORMAT"), "sojourn 1 level 9\n")?;
-    server.is_refused("it is at feature level 9").await
+    std::fs::write(server.data().join("FORMAT"), "sojourn 1 level 10\n")?;
+    server.is_refused("it is at feature level 10").await
 }
 
 /// The status service of a node that runs the level 7 release.
@@ -268,7 +289,7 @@ async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
-    const REFUSAL: &str = "the cluster is at feature level 8";
+    const REFUSAL: &str = "the cluster is at feature level 9";
     let server = Server::start(Setup::default()).await?;
     let cluster = server.client()?.cluster_status().await?.cluster;
     // held by this test, so that no other process can be contacted there

@@ -410,6 +410,7 @@ async fn list(
         r#where: f.condition.unwrap_or_default(),
         visited: f.visited,
         moved: f.moved,
+        batches: f.batch,
         started: f.started,
         entered: f.entered,
         ended: f.ended,

@@ -1,8 +1,9 @@
 //! The `Batches` service, which applies one operation to all executions that match a filter.
 
 use crate::client::Client;
-use crate::error::Error;
+use crate::error::{Code, Error};
 use crate::executions::Command;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, batch_operation::Operation};
 use std::time::{Duration, Instant};
@@ -50,11 +51,27 @@ impl BatchSpec {
 }
 
 impl Client {
+    /// Checks that the cluster can filter by batch, if `filter` does. An earlier release would select everything instead.
+    pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
+        if filter.batches.is_empty() {
+            return Ok(());
+        }
+        let message = match Box::pin(self.who_am_i()).await?.feature_level {
+            level if Feature::BatchSelection.is_available_at(level) => return Ok(()),
+            0 => "cannot filter by batch: the server runs an earlier version of Sojourn; upgrade every node, then run \
+                  `sojourn cluster upgrade --finish`"
+                .to_owned(),
+            level => Feature::BatchSelection.unavailable_at(level),
+        };
+        Err(Error::new(Code::Unsupported, message))
+    }
+
     /// Counts the executions that a batch would list, and changes nothing.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the operation or the filter is invalid.
     pub async fn preview_batch(&self, spec: &BatchSpec) -> Result<v1::PreviewBatchResponse, Error> {
+        self.require_filter(&spec.filter).await?;
         let request = v1::PreviewBatchRequest {
             workspace: self.workspace.to_string(),
             operation: spec.operation(),
@@ -86,6 +103,7 @@ impl Client {
         spec: &BatchSpec,
         command: &Command,
     ) -> Result<v1::StartBatchResponse, Error> {
+        self.require_filter(&spec.filter).await?;
         let request = v1::StartBatchRequest {
             workspace: self.workspace.to_string(),
             id: command.id.clone(),

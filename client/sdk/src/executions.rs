@@ -183,6 +183,13 @@ impl Client {
         place: Option<u64>,
         request: v1::ListExecutionsRequest,
     ) -> Result<v1::ListExecutionsResponse, Error> {
+        if let Some(filter) = request
+            .filter
+            .as_ref()
+            .filter(|_| request.page_token.is_empty())
+        {
+            self.require_filter(filter).await?;
+        }
         self.call_at(rpc::executions::List, place, request).await
     }
 
@@ -270,6 +277,7 @@ impl Client {
         filter: v1::ExecutionFilter,
         by_stage: bool,
     ) -> Result<v1::CountExecutionsResponse, Error> {
+        self.require_filter(&filter).await?;
         let request = v1::CountExecutionsRequest {
             workspace: self.workspace.to_string(),
             filter: Some(filter),

@@ -124,6 +124,7 @@ impl Signal {
     /// Sets the time of the event. The default is the time of arrival.
     pub fn time(mut self, time: Timestamp) -> Signal {
         self.wire.time = Some(time.as_microsecond());
+        self.wire.exact_time = true;
         self
     }
 

@@ -11,8 +11,10 @@ mod part;
 mod planning;
 mod quota;
 mod routed;
+mod time_unit;
 
 use self::draft::Draft;
+use self::time_unit::Reading;
 use super::execution::Decide;
 use super::session::Session;
 use crate::bugs;
@@ -207,12 +209,10 @@ impl AwakeCustomer {
     /// Drafts the decision on an input.
     async fn draft(&mut self, input: &Arc<Input>, moment: Moment) -> Result<Draft, Reply> {
         match &**input {
-            Input::Signal {
-                signal,
-                sent,
-                content,
-                ..
-            } => self.signal(input, signal, sent, *content, moment.at).await,
+            Input::Signal { sent, .. } => match Reading::of(sent, moment.at) {
+                None => self.signal(input, None, moment.at).await,
+                Some(reading) => Box::pin(self.signal_read_as(input, reading, moment.at)).await,
+            },
             Input::Command {
                 execution,
                 command,

@@ -92,6 +92,21 @@ impl List {
         }
     }
 
+    /// Whether an entry is listed, and the operation was applied to it. Entries are sorted by record, as the scan found them.
+    pub fn is_done(&self, wanted: Entry) -> bool {
+        let is_before = |bytes: &[u8; ENTRY_BYTES]| decode(bytes).record < wanted.record;
+        let pages = &self.pages;
+        let page = pages.partition_point(|page| page.last_chunk().is_some_and(is_before));
+        let within = pages
+            .get(page)
+            .map_or(0, |page| page.as_chunks().0.partition_point(is_before));
+        let from = page * PAGE_ENTRIES + within;
+        (from..)
+            .zip(self.entries(from))
+            .take_while(|(_, entry)| entry.record == wanted.record)
+            .any(|(index, entry)| entry == wanted && self.result(index).0 == BatchOutcome::Done)
+    }
+
     fn add_page(&mut self, page: stored::BatchPage) {
         let head = page.head.unwrap_or_default();
         if page.number == 0 && head.attempt > self.head.attempt {
@@ -270,6 +285,38 @@ mod tests {
         let list = lists.get(1).unwrap();
         assert!(list.is_complete());
         assert!(list.entries(4_095).eq((4_095..4_100).map(entry)));
+    }
+
+    #[test]
+    fn done_entries_are_found_on_any_page() {
+        let mut lists = Lists::default();
+        for page in pages(1, 1, 9_000) {
+            apply(&mut lists, page);
+        }
+        let verdict = |n: usize| BatchVerdict {
+            outcome: [
+                BatchOutcome::Done,
+                BatchOutcome::Done,
+                BatchOutcome::Skipped,
+            ][n % 3]
+                .into(),
+            reason: String::new(),
+        };
+        let results = stored::BatchResults {
+            attempt: 1,
+            verdicts: (0..8_500).map(verdict).collect(),
+            ..Default::default()
+        };
+        apply(&mut lists, Step::Results(results));
+        let list = lists.get(1).unwrap();
+        for n in 0..9_010 {
+            assert_eq!(list.is_done(entry(n)), n < 8_500 && n % 3 != 2, "{n}");
+        }
+        let execution = entry(1).execution;
+        assert!(!list.is_done(Entry {
+            execution,
+            ..entry(0)
+        }));
     }
 
     #[test]

@@ -4,6 +4,8 @@
 //! A mark has the batch's number in its high 28 bits, so that the oldest sort first. A hash of its subject and the outcome
 //! follow. Marks are stored, so this layout must not change.
 
+use super::list::Entry;
+use crate::shard::context::ShardContext;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_proto::v1::BatchOutcome;
@@ -14,10 +16,12 @@ const OUTCOMES: [BatchOutcome; 3] = [
     BatchOutcome::Refused,
 ];
 const OUTCOME_MASK: u64 = 0b11;
+/// The first batch number that does not fit in a mark.
+const BATCH_LIMIT: u64 = 1 << 28;
 
 /// An execution or a customer in one batch.
 #[derive(Clone, Copy, Debug)]
-pub struct Subject(u64);
+pub(crate) struct Subject(u64);
 
 impl Subject {
     pub fn execution(batch: u64, id: ExecutionId) -> Subject {
@@ -35,10 +39,40 @@ impl Subject {
         self.0 | index.map_or(OUTCOME_MASK, |index| index as u64)
     }
 
+    /// The mark of an execution that received the signal which was sent for another of its customer's executions.
+    pub fn reached(self) -> u64 {
+        self.0 | OUTCOME_MASK
+    }
+
     /// The outcome that a customer's record has for this subject.
     pub fn outcome(self, customer: &Customer) -> Option<BatchOutcome> {
         let mut marks = customer.activity.batches.iter();
         let mark = marks.find(|mark| **mark & !OUTCOME_MASK == self.0)?;
         OUTCOMES.get((mark & OUTCOME_MASK) as usize).copied()
     }
+}
+
+/// Whether one of these batches changed an execution. `record` is the hash of the customer's record on this shard.
+///
+/// Marks follow an execution through merges, but a record keeps only the latest, and they leave ended executions behind. The
+/// shard's lists cover both cases for as long as a batch's results are kept.
+pub fn was_changed_by(
+    batches: &[u64],
+    context: &ShardContext,
+    (record, customer): (u64, &Customer),
+    execution: ExecutionId,
+) -> bool {
+    let mut batches = batches.iter().filter(|batch| **batch < BATCH_LIMIT);
+    batches.any(|&batch| {
+        let subject = Subject::execution(batch, execution);
+        let marks = [subject.mark(BatchOutcome::Done), subject.reached()];
+        marks
+            .iter()
+            .any(|mark| customer.activity.batches.contains(mark))
+            || {
+                let state = context.state.lock();
+                let list = state.batches.get(batch);
+                list.is_some_and(|list| list.is_done(Entry { record, execution }))
+            }
+    })
 }

@@ -1,6 +1,7 @@
 //! A batch's operation, and the test of which executions it applies to.
 
 use super::list::Entry;
+use super::mark::was_changed_by;
 use crate::convert::event::status_from;
 use crate::convert::migration::migration_from;
 use crate::shard::context::ShardContext;
@@ -118,8 +119,8 @@ impl Selection {
         })
     }
 
-    /// Explains why the batch does not apply to an execution; `None` if it does. `visited` and `moved` are not tested,
-    /// because they stay true once they are.
+    /// Explains why the batch does not apply to an execution; `None` if it does. `visited`, `moved` and `batches` are
+    /// not tested, because they stay true once they are.
     pub fn excludes(&self, customer: &Customer, e: &Execution, now: Time) -> Option<&'static str> {
         // Failed actions can be retried or skipped after their execution has ended.
         let is_for_failures = matches!(
@@ -165,7 +166,7 @@ impl Selection {
             for known in bucket.iter().filter(|c| c.workspace == self.workspace) {
                 for e in &known.executions {
                     if self.excludes(&known.customer, e, now).is_none()
-                        && self.went(context, record, e)?
+                        && self.matches_past(context, (record, &known.customer), e)?
                     {
                         let execution = e.id(&self.workspace);
                         visit(Entry { record, execution }, e);
@@ -176,7 +177,27 @@ impl Selection {
         Ok(true)
     }
 
-    fn went(&self, context: &ShardContext, record: u64, e: &Execution) -> Result<bool, ReadError> {
+    /// Whether [`Selection::matches_past`] has anything to check.
+    pub fn asks_about_past(&self) -> bool {
+        self.criteria.needs_stages() || !self.criteria.wire.batches.is_empty()
+    }
+
+    /// Whether an execution meets `visited`, `moved` and `batches`. `record` is the hash of the customer's record. This blocks.
+    ///
+    /// # Errors
+    /// The execution's history cannot be read.
+    pub fn matches_past(
+        &self,
+        context: &ShardContext,
+        (record, customer): (u64, &Customer),
+        e: &Execution,
+    ) -> Result<bool, ReadError> {
+        let batches = &self.criteria.wire.batches;
+        if !batches.is_empty()
+            && !was_changed_by(batches, context, (record, customer), e.id(&self.workspace))
+        {
+            return Ok(false);
+        }
         if !self.criteria.needs_stages() {
             return Ok(true);
         }

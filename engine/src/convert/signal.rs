@@ -207,6 +207,7 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         attributes: json(&signal.attributes),
         traceparent: String::new(),
         schema_version: String::new(),
+        exact_time: false,
         history: match signal.history {
             true => v1::History::More.into(),
             false => v1::History::Unspecified.into(),

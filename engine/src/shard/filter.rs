@@ -58,10 +58,10 @@ impl Criteria {
             && (moved.is_empty() || stages.windows(2).any(is_one))
     }
 
-    /// Whether [`Criteria::customer`] has to be checked.
+    /// Whether the customer's record is needed, for [`Criteria::customer`] or for the marks of batches.
     pub fn needs_customer(&self, e: &Execution) -> bool {
         let is_key = self.customers.is_empty() || self.customers.contains(&e.customer);
-        !is_key || self.condition.is_some()
+        !is_key || self.condition.is_some() || !self.wire.batches.is_empty()
     }
 
     /// Whether the customer is one of those selected, and the condition holds. One that cannot be computed does not.

@@ -59,6 +59,9 @@ impl MessageTally {
     }
 }
 
+/// The data field that marks an `email.opened` signal as implied by a click.
+pub const FROM_CLICK: &str = "from_click";
+
 /// The first open or first click of one email, or both.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Engagement {

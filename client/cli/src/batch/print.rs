@@ -80,6 +80,7 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
         count => format!("{count} named"),
     };
     let versions: Vec<String> = filter.versions.iter().map(u32::to_string).collect();
+    let batches: Vec<String> = filter.batches.iter().map(u64::to_string).collect();
     let statuses: Vec<&str> = filter.statuses.iter().map(|s| show::status(*s)).collect();
     let moved = filter.moved.iter().map(|m| format!("{}:{}", m.from, m.to));
     let mut parts = vec![
@@ -99,6 +100,7 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
         ("due", ranges(&filter.due)),
         ("visited", filter.visited.join(", ")),
         ("moved", moved.collect::<Vec<_>>().join(", ")),
+        ("batch", batches.join(", ")),
         ("where", filter.r#where.clone()),
     ];
     parts.retain(|(_, value)| !value.is_empty());

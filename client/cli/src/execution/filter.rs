@@ -37,6 +37,9 @@ pub struct FilterArgs {
     /// Only executions that have moved directly from FROM to TO
     #[arg(long, value_name = "FROM:TO", value_parser = stage_move)]
     pub(super) moved: Vec<v1::StageMove>,
+    /// Only executions that this batch changed
+    #[arg(long, value_name = "N")]
+    pub(super) batch: Vec<u64>,
     /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30 (days are in UTC, and
     /// the last is included); either end can be omitted or be a time, an age or `now`
     #[arg(long, value_name = "PERIOD", value_parser = period::past)]
@@ -70,6 +73,7 @@ impl FilterArgs {
             r#where: self.condition.unwrap_or_default(),
             visited: self.visited,
             moved: self.moved,
+            batches: self.batch,
             started: self.started,
             entered: self.entered,
             ended: self.ended,

@@ -87,6 +87,9 @@ pub(super) async fn run(
         if let Some(rollout) = answer.rollout {
             value["rollout"] = json::rollout(rollout);
         }
+        if let Some(ended) = answer.ended_rollout {
+            value["ended_rollout"] = json::rollout(ended);
+        }
         output.value(&value);
     } else {
         let how = match (answer.unchanged, answer.live) {
@@ -102,6 +105,12 @@ pub(super) async fn run(
             "{} version {} {how}{share}",
             answer.journey, answer.version
         ));
+        if let Some(ended) = answer.ended_rollout {
+            output.talk(format_args!(
+                "this ended the rollout to {}%: all entering customers now get version {}",
+                ended.share, answer.version
+            ));
+        }
         for lag in &answer.lagging {
             output.talk(format_args!(
                 "shard {} is not using it yet: {}",

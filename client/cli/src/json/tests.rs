@@ -39,6 +39,7 @@ fn only_the_listed_fields_are_omitted() {
         "Event.Migrated.stalled",
         "Event.Refused.type",
         "IdentifierLink.backfill",
+        "Signal.exact_time",
         "Signal.history",
         "Signal.schema_version",
         "Signal.traceparent",

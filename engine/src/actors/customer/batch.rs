@@ -3,18 +3,20 @@
 use super::draft::Draft;
 use super::{AwakeCustomer, Fault};
 use crate::batch::mark::Subject;
-use crate::batch::selection::{self, Operation};
+use crate::batch::selection::{self, Operation, Selection};
 use crate::bugs::{self, Bug};
 use crate::convert::value::identifier_to;
 use crate::linking::Answer;
 use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
+use crate::shard::read::ReadError;
 use sojourn_journey::activity::Activity;
 use sojourn_journey::decide::{ByHand, Command, Moment};
 use sojourn_journey::event::EventKind;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::plan::PlanPart;
 use sojourn_proto::stored::{self, CatalogBatch};
 use sojourn_proto::v1::{self, BatchOutcome, BatchState};
 use std::sync::Arc;
@@ -65,6 +67,21 @@ fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
             _ => None,
         })
     })
+}
+
+/// Whether a signal that is meant only for `targets` keeps this part of its plan.
+pub(super) fn reaches(targets: &[Arc<Execution>], part: &PlanPart) -> bool {
+    let PlanPart::Existing {
+        journey,
+        instance,
+        run,
+        ..
+    } = part
+    else {
+        return true;
+    };
+    let mut targets = targets.iter();
+    targets.any(|e| e.journey == *journey && e.instance == *instance && e.run == *run)
 }
 
 fn add_marks(draft: &mut Draft, batches: Vec<u64>) {
@@ -123,18 +140,34 @@ impl AwakeCustomer {
                     None if holds && execution.hold.is_some() => {
                         Answer::Refused("it is already held".to_owned())
                     }
-                    None => match self.draft_item(&input, execution).await? {
-                        Ok(mut draft) => {
-                            let mut done = vec![Subject::execution(batch.number, id)];
-                            if let Operation::Signal(_) = selection.operation {
-                                done.push(Subject::customer(batch.number));
+                    None => {
+                        let targets = self.targets(selection, record, execution).await?;
+                        match self.draft_item(&input, execution, &targets).await? {
+                            Ok(mut draft) => {
+                                let mut marks = vec![
+                                    Subject::execution(batch.number, id).mark(BatchOutcome::Done),
+                                ];
+                                if let Operation::Signal(_) = selection.operation {
+                                    marks.push(
+                                        Subject::customer(batch.number).mark(BatchOutcome::Done),
+                                    );
+                                    let others = targets[1..]
+                                        .iter()
+                                        .filter(|other| refusal_in(&draft, other).is_none());
+                                    marks.extend(others.map(|other| {
+                                        Subject::execution(
+                                            batch.number,
+                                            other.id(&self.me.workspace),
+                                        )
+                                        .reached()
+                                    }));
+                                }
+                                add_marks(&mut draft, marks);
+                                return self.propose(request, draft);
                             }
-                            let marks = done.into_iter().map(|one| one.mark(BatchOutcome::Done));
-                            add_marks(&mut draft, marks.collect());
-                            return self.propose(request, draft);
+                            Err(answer) => answer,
                         }
-                        Err(answer) => answer,
-                    },
+                    }
                 };
                 if execution.origin.is_some() {
                     self.record_refusal(&request, batch, id, &answer)?;
@@ -145,6 +178,40 @@ impl AwakeCustomer {
         };
         self.answer(request, Reply::Link(answer));
         Ok(())
+    }
+
+    /// The executions that an item changes, starting with the listed one. A customer gets a signal only once, so it also goes
+    /// to their other selected executions.
+    async fn targets(
+        &self,
+        selection: &Arc<Selection>,
+        record: &CustomerState,
+        listed: &Arc<Execution>,
+    ) -> Result<Vec<Arc<Execution>>, Fault> {
+        let mut targets = vec![listed.clone()];
+        if !matches!(selection.operation, Operation::Signal(_)) {
+            return Ok(targets);
+        }
+        let now = self.session.at();
+        let mut others = record.executions.to_vec();
+        others.retain(|e| {
+            !Arc::ptr_eq(e, listed) && selection.excludes(&record.customer, e, now).is_none()
+        });
+        if others.is_empty() || !selection.asks_about_past() {
+            targets.extend(others);
+            return Ok(targets);
+        }
+        let (context, selection) = (self.context.clone(), selection.clone());
+        let (hash, customer) = (self.me.hash, record.customer.clone());
+        let read = self.context.env.executor.blocking(move || {
+            for other in others {
+                if selection.matches_past(&context, (hash, &customer), &other)? {
+                    targets.push(other);
+                }
+            }
+            Ok::<_, ReadError>(targets)
+        });
+        Ok(read.await??)
     }
 
     /// The ordinary signal or command that carries out a batch's operation.
@@ -186,12 +253,17 @@ impl AwakeCustomer {
         &mut self,
         input: &Arc<Input>,
         execution: &Execution,
+        targets: &[Arc<Execution>],
     ) -> Result<Result<Draft, Answer>, Fault> {
         if self.has_replay_timers() {
             Box::pin(self.catch_up(input)).await?;
         }
         let now = Moment::now(self.session.at());
-        let answer = match self.draft(input, now).await {
+        let drafted = match &**input {
+            Input::Signal { .. } => self.signal(input, Some(targets), now.at).await,
+            _ => self.draft(input, now).await,
+        };
+        let answer = match drafted {
             Ok(draft) => match refusal_in(&draft, execution) {
                 Some(why) => Answer::Refused(why),
                 None => return Ok(Ok(draft)),

@@ -16,7 +16,6 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::owed::owes_release;
 use sojourn_journey::plan;
 use sojourn_journey::receipt::Fate;
-use sojourn_journey::signal::Signal;
 use sojourn_journey::tally::Engagement;
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
@@ -58,24 +57,46 @@ fn note_assignments(customer: &mut Arc<Customer>, part: &DecisionPart) {
 }
 
 impl AwakeCustomer {
+    /// Drafts the decision on a signal. With `only`, it reaches no other running execution, but can still start new ones.
     pub(super) async fn signal(
         &mut self,
         input: &Arc<Input>,
-        signal: &Signal,
-        sent: &v1::Signal,
-        content: u64,
+        only: Option<&[Arc<Execution>]>,
         at: Time,
     ) -> Result<Draft, Reply> {
+        let Input::Signal {
+            signal,
+            sent,
+            content,
+            ..
+        } = &**input
+        else {
+            return Err(Reply::Internal("the input is not a signal".into()));
+        };
         let moment = Moment::of(signal, at);
         let time_ahead = signal.time.is_some_and(|t| t > at);
         let view = self.context.view();
         let empty = WorkspaceView::default();
         let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        if self.is_redundant_open(workspace, signal) {
+            return Err(Reply::Receipt(v1::Receipt {
+                signal_id: sent.id.clone(),
+                source: sent.source.clone(),
+                customer: Some(crate::convert::value::identifier_to(&self.me.key)),
+                at: at.0,
+                occurred: moment.occurred.0,
+                duplicate: true,
+                ..v1::Receipt::default()
+            }));
+        }
         let (signal, linking_notes, conflicts) = self.linked(workspace, input, signal, at);
         let signal = &*signal;
         let mut plan = self
             .plan(workspace, view.position, signal, moment.clock())
             .await?;
+        if let Some(only) = only {
+            plan.parts.retain(|part| super::batch::reaches(only, part));
+        }
         self.check_backlog(workspace, &plan, signal, moment)?;
         if !conflicts.is_empty() {
             let change = CustomerChange {
@@ -218,13 +239,16 @@ impl AwakeCustomer {
             self.context.no_match(&self.me.workspace, sent, at);
         }
         Ok(Draft {
-            cause: stored::cause::Cause::Signal(sent.clone()),
+            cause: stored::cause::Cause::Signal(v1::Signal {
+                exact_time: false,
+                ..v1::Signal::clone(sent)
+            }),
             moment,
             customer,
             change: plan.change,
             parts,
             afters,
-            content,
+            content: *content,
             time_ahead,
             notes,
             engagement,

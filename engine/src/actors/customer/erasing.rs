@@ -1,6 +1,7 @@
 //! Decides the steps of an erasure, and refuses signals that would bring an erased customer back.
 
 use super::draft::Draft;
+use super::time_unit::Reading;
 use super::{AwakeCustomer, Fault, Unread};
 use crate::erasure::mentions::Mentions;
 use crate::erasure::{RecordId, tombstone};
@@ -11,7 +12,6 @@ use crate::shard::customer::CustomerState;
 use crate::shard::read::{self, ReadError};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
-use sojourn_journey::signal::Signal;
 use sojourn_proto::stored::{self, link_step};
 use sojourn_proto::v1;
 
@@ -34,7 +34,7 @@ impl AwakeCustomer {
         };
         let reply = match &*request.input {
             Input::Evict if self.is_vacant => Reply::Receipt(v1::Receipt::default()),
-            Input::Signal { signal, .. } if self.predates_erasure(known, signal)? => refusal(),
+            Input::Signal { sent, .. } if self.predates_erasure(known, sent)? => refusal(),
             Input::Link(step) if self.is_vacant && matches!(**step, Step::Conflicts(_)) => {
                 Reply::Link(Answer::Yes)
             }
@@ -45,12 +45,18 @@ impl AwakeCustomer {
     }
 
     /// Whether a signal occurred before the erasure or repeats one from then, within the deduplication window.
-    fn predates_erasure(&self, known: &CustomerState, signal: &Signal) -> Result<bool, ReadError> {
+    fn predates_erasure(
+        &self,
+        known: &CustomerState,
+        signal: &v1::Signal,
+    ) -> Result<bool, ReadError> {
         let is_recent = |at: &_| self.session.at().since(*at) <= self.context.dedup_window;
         let Some(erased_at) = known.erased_at.filter(is_recent) else {
             return Ok(false);
         };
-        if signal.time.is_some_and(|time| time <= erased_at) {
+        let reading = Reading::of(signal, self.session.at());
+        let time = reading.map(|reading| reading.time.0).or(signal.time);
+        if time.is_some_and(|time| time <= erased_at.0) {
             return Ok(true);
         }
         let hash = id_hash(self.me.hash, &signal.source, &signal.id);

@@ -13,7 +13,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::plan::{Catalog, Plan, PlanPart, plan_capped};
 use sojourn_journey::signal::Signal;
-use sojourn_journey::tally::Engagement;
+use sojourn_journey::tally::{Engagement, FROM_CLICK};
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
@@ -151,6 +151,18 @@ impl AwakeCustomer {
             }
         }
         Ok(activity)
+    }
+
+    /// Whether a signal is the open that a click implies, for an email that is already known to have been opened.
+    pub(super) fn is_redundant_open(&self, catalog: &dyn Catalog, signal: &Signal) -> bool {
+        let is_first = |known: &Activity| Engagement::of(catalog, known, signal).is_some();
+        signal.kind == "email.opened"
+            && signal.data.contains_key(FROM_CLICK)
+            && is_first(&Activity::default())
+            && self
+                .known
+                .as_ref()
+                .is_some_and(|known| !is_first(&known.customer.activity))
     }
 
     /// Adds the first open or click of an email to a plan, and returns it for counting.

@@ -37,6 +37,7 @@ pub(crate) async fn who_am_i(
         }
     });
     Ok(v1::WhoAmIResponse {
+        feature_level: api.catalog.level().get(),
         cluster: api.membership.cluster.clone(),
         guarded: state.guarded,
         kind: kind.into(),

@@ -2,6 +2,7 @@
 
 use super::BatchesService;
 use super::{find, read, validate};
+use crate::executions::filter::require_level;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::{Control, has_ended, operation};
@@ -18,6 +19,15 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
+
+/// Runs on the receiving node, because the catalog's owner may run an earlier release.
+pub(crate) async fn can_start(
+    api: &BatchesService,
+    _: &CallContext,
+    request: &v1::StartBatchRequest,
+) -> Result<(), Status> {
+    require_level(api, request.filter.as_ref())
+}
 
 pub(crate) async fn start(
     api: &BatchesService,

@@ -1,6 +1,7 @@
 //! `Batches.Preview`, which counts the executions that a batch would list.
 
 use super::validate;
+use crate::executions::filter::require_level;
 use crate::executions::{reading, unreadable};
 use sojourn_engine::batch::selection::{Selection, Snapshot};
 use sojourn_engine::owner::Shard;
@@ -22,6 +23,7 @@ pub(crate) async fn preview(
     call: CallContext,
     request: v1::PreviewBatchRequest,
 ) -> Result<v1::PreviewBatchResponse, Status> {
+    require_level(api, request.filter.as_ref())?;
     let batch = validate::record(request.clone()).await?;
     if !call.forwarded {
         validate::against_catalog(api, &batch)?;

@@ -14,7 +14,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     };
     rpcs!(registry, service.clone() => batches {
         Preview => preview::preview, Receiver, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
-        Start => change::start, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
+        Start => change::start, CatalogOwner, ExecutionsAct, needs Batches, check change::can_start, limit SMALL_MESSAGE_BYTES;
         Get => read::get, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
         List => read::list, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
         Pause => change::pause, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;

@@ -100,6 +100,15 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
     for stage in &filter.stages {
         require_stage(&journeys, "filter.stages", stage)?;
     }
+    let view = api.catalog.newest();
+    for number in &filter.batches {
+        if !view.batches.of(space).any(|known| known.number == *number) {
+            let text = format!(
+                "the workspace has no batch {number}; `sojourn batch list` shows those that are kept"
+            );
+            return Err(invalid_field("filter.batches", text));
+        }
+    }
     match sojourn_engine::catalog::batches::operation(batch) {
         None => Err(invalid_field(
             "operation",

@@ -1,6 +1,6 @@
 //! Counts the executions that match a filter, optionally by stage. Counts are computed on demand.
 
-use super::filter::Filter;
+use super::filter::{Filter, require_level};
 use super::list::walk;
 use super::{reading, unreadable};
 use sojourn_engine::owner::Shard;
@@ -25,6 +25,7 @@ pub(crate) async fn count(
     request: &v1::CountExecutionsRequest,
     call: &CallContext,
 ) -> Result<v1::CountExecutionsResponse, Status> {
+    require_level(api, request.filter.as_ref())?;
     let filter = Filter::of(&request.workspace, request.filter.clone()).await?;
     let filter = &Arc::new(filter.with_linked(api, call).await?);
     let by_stage = request.by_stage;

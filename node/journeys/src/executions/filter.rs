@@ -1,6 +1,7 @@
 //! Filters for executions.
 
 use crate::linking::{customer_or_empty, is_on};
+use sojourn_engine::batch::mark::was_changed_by;
 use sojourn_engine::convert::event::status_from;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{Bucket, customer_of};
@@ -10,6 +11,7 @@ use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_engine::shard::read_stages::stages_of;
 use sojourn_journey::execution::{Execution, Status as Stands};
 use sojourn_journey::expr::Expression;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{identifier, workspace};
@@ -131,7 +133,26 @@ impl Filter {
         };
         let now = sojourn_engine::clock::wall();
         let mut parts = self.parts.iter();
-        Ok(parts.all(|part| part.customer(&found.customer, e, now)))
+        Ok(parts.all(|part| {
+            let (batches, record) = (&part.wire.batches, (hash, &*found.customer));
+            part.customer(&found.customer, e, now)
+                && (batches.is_empty()
+                    || was_changed_by(batches, &shard.context, record, e.id(&self.workspace)))
+        }))
+    }
+}
+
+/// Checks that every node understands a filter. An earlier release would ignore a new field and select too much.
+///
+/// # Errors
+/// The cluster's feature level is too low.
+pub(crate) fn require_level(
+    api: &ApiContext,
+    filter: Option<&v1::ExecutionFilter>,
+) -> Result<(), Status> {
+    match filter {
+        Some(filter) if !filter.batches.is_empty() => api.require(Feature::BatchSelection),
+        _ => Ok(()),
     }
 }
 

@@ -70,6 +70,15 @@ pub(crate) async fn plan(
     let before = journey.and_then(|j| j.live());
     let compiled = before.and_then(|v| v.compiled.as_ref().ok());
     let changes = changes(compiled.map(Arc::as_ref), &checked.compiled);
+    let rollout = journey.filter(|j| !j.deleted).and_then(|j| j.rollout);
+    let mut summary = inside.summary(&number);
+    if let Some(v1::Rollout { share, .. }) = rollout {
+        summary += &format!(
+            "; publishing without a share ends the rollout of version {live} to {share}% of entering customers, and gives \
+             all of them version {}",
+            number.version
+        );
+    }
     Ok(v1::PlanPublishResponse {
         journey: name.clone(),
         problems: checked.warnings.iter().map(problem_to).collect(),
@@ -78,7 +87,8 @@ pub(crate) async fn plan(
         version: number.version,
         published_before: number.exists,
         live_version: live,
-        summary: inside.summary(&number),
+        summary,
+        rollout,
         inside: inside.versions.values().sum(),
         versions: versions_to(&inside.versions),
         changes: changes.journey.iter().map(change_to).collect(),

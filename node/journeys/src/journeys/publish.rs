@@ -82,7 +82,7 @@ impl JourneysService {
         let sha = sha2::Sha256::digest(request.text.as_bytes()).to_vec();
         let key = (space.to_owned(), name.clone());
         let (mut version, mut unchanged, mut other) = (0, false, None);
-        let mut rollout = None;
+        let (mut rollout, mut earlier_rollout) = (None, None);
         let position = self
             .api
             .catalog
@@ -95,7 +95,8 @@ impl JourneysService {
                 let deleted = journey.is_some_and(|j| j.deleted);
                 version = number.version;
                 rollout = rollout::after_publishing(journey, version, request.share)?;
-                let is_same_share = rollout == journey.and_then(|j| j.rollout);
+                earlier_rollout = journey.filter(|j| !j.deleted).and_then(|j| j.rollout);
+                let is_same_share = rollout == earlier_rollout;
                 unchanged = number.unchanged && !deleted && is_same_share;
                 let same = versions.iter().find(|v| v.version == version);
                 let says = |new: &String, kept: &String| new.is_empty() || new == kept;
@@ -147,6 +148,7 @@ impl JourneysService {
             version,
             unchanged,
             rollout,
+            ended_rollout: earlier_rollout.filter(|_| rollout.is_none()),
             live: lagging.is_empty(),
             lagging,
             problems: checked.warnings.iter().map(problem_to).collect(),

@@ -2,7 +2,7 @@
 
 use super::summary::{self, Summary};
 use super::{CheckedMigration, required, validate};
-use crate::executions::filter::Filter;
+use crate::executions::filter::{Filter, require_level};
 use crate::executions::list::walk;
 use crate::executions::{reading, unreadable};
 use crate::journeys::{JourneysService, published};
@@ -36,6 +36,7 @@ impl JourneysService {
         request: v1::PlanMigrationRequest,
     ) -> Result<v1::PlanMigrationResponse, Status> {
         let space = workspace(&request.workspace)?;
+        require_level(&self.api, request.filter.as_ref())?;
         let checked = &Arc::new(self.check_migration(space, &request).await?);
         let mut wanted = request.filter.clone().unwrap_or_default();
         if wanted.statuses.is_empty() {

@@ -11,12 +11,13 @@ use axum::response::{Html, IntoResponse, Response};
 use sojourn_engine::actions::email::links::{LinkKind, MailLink};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::tally::FROM_CLICK;
 use sojourn_journey::template::{escape_html, url};
 use sojourn_journey::value::Value;
 use sojourn_node_journeys::executions::ExecutionsService;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::signals::send_own;
+use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::v1;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
@@ -55,7 +56,7 @@ pub async fn opened(
     if let Some(link) = read(&api, LinkKind::Opened, &token)
         && method == Method::GET
     {
-        report(&api, link, "email.opened", &headers).await;
+        report(&api, link, LinkKind::Opened, &headers).await;
     }
     (HEADERS, [(header::CONTENT_TYPE, "image/gif")], PIXEL).into_response()
 }
@@ -72,7 +73,7 @@ pub async fn clicked(
     };
     let to = [(header::LOCATION, url::normalize(&link.destination()))];
     if method == Method::GET {
-        report(&api, link, "email.clicked", &headers).await;
+        report(&api, link, LinkKind::Clicked, &headers).await;
     }
     (StatusCode::FOUND, HEADERS, to).into_response()
 }
@@ -84,30 +85,27 @@ pub async fn preview() -> Response {
     page(StatusCode::OK, "This was a test email", body)
 }
 
-/// Sends the signal for an open or a click. The reader gets their answer even if that fails.
-async fn report(api: &Arc<ApiContext>, link: MailLink, kind: &str, headers: &HeaderMap) {
+/// Sends the signals for an open or a click. The reader gets their answer even if that fails.
+async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: &HeaderMap) {
     let agent = headers.get(header::USER_AGENT);
     let agent = String::from_utf8_lossy(agent.map_or(&[][..], |agent| agent.as_bytes()));
     let agent: String = agent.chars().take(USER_AGENT_CHARS).collect();
     let mut data = link.about.clone();
     // Repeats have the same id and count once. A scanner must not use up the id of the reader's own visit, so the id also
     // depends on who visits, and on whether the message has only just arrived.
-    let mut visit = link.url.clone();
+    let mut visitor = String::new();
     if let Some(sent_at) = link.sent_at() {
         let seconds = clock::wall().since(sent_at).0.max(0) / 1_000_000;
         data.insert("seconds_since_sent".to_owned(), Value::Int(seconds));
-        visit = format!("{visit}\n{agent}\n{}", seconds < SCANNER_SECONDS);
+        visitor = format!("\n{agent}\n{}", seconds < SCANNER_SECONDS);
     } else if let Some(sender) = sender(api, &link).await {
         let instance = sender.instance.map_or(Value::Null, Value::String);
         data.insert("instance".to_owned(), instance);
         data.insert("run".to_owned(), Value::Int(sender.run.into()));
     }
     data.insert("user_agent".to_owned(), Value::String(agent));
-    if !link.url.is_empty() {
-        data.insert("url".to_owned(), Value::String(link.destination()));
-    }
-    let signal = v1::Signal {
-        id: match visit.as_str() {
+    let signal = |kind: &str, visit: &str, data| v1::Signal {
+        id: match visit {
             "" => format!("{}.{kind}", link.key),
             visit => format!("{}.{kind}.{:016x}", link.key, xxh3_64(visit.as_bytes())),
         },
@@ -117,7 +115,21 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: &str, headers: &Hea
         data: Value::Map(data).to_json().into_bytes().into(),
         ..v1::Signal::default()
     };
-    send_own(api, &link.workspace, signal).await;
+    let signals = if matches!(kind, LinkKind::Clicked) {
+        // Many readers block images, so a click implies an open. The customer ignores it if the email has been opened.
+        let mut implied = data.clone();
+        implied.insert(FROM_CLICK.to_owned(), Value::Bool(true));
+        data.insert("url".to_owned(), Value::String(link.destination()));
+        vec![
+            signal("email.opened", &visitor, implied),
+            signal("email.clicked", &format!("{}{visitor}", link.url), data),
+        ]
+    } else {
+        vec![signal("email.opened", &visitor, data)]
+    };
+    let workspace = link.workspace.clone();
+    let request = v1::SendBatchRequest { workspace, signals };
+    let _ = send_batch(api, CallContext::internal(), request).await;
 }
 
 /// The execution that sent an email. Links from earlier versions name it only in their idempotency key.

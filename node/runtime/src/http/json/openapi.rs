@@ -118,6 +118,9 @@ impl Schemas {
     fn field(&mut self, field: &FieldDescriptor) -> Value {
         let schema = match field.kind() {
             _ if schema::holds_json(field) => json!({}),
+            _ if schema::is_signal_time(field) => {
+                json!({ "type": ["integer", "string"], "format": "int64" })
+            }
             Kind::Message(entry) if field.is_map() => {
                 let values = self.value(&entry.map_entry_value_field().kind());
                 json!({ "type": "object", "additionalProperties": values })

@@ -13,6 +13,7 @@ use prost_reflect::{
 };
 use serde::Deserialize;
 use serde_json::value::RawValue;
+use sojourn_journey::time::Time;
 use sojourn_proto::list_limits::REQUEST_ITEMS;
 use std::collections::{BTreeMap, HashMap};
 use std::str::FromStr;
@@ -104,6 +105,7 @@ impl Reader {
             ("null", true) => Value::Bytes(bytes::Bytes::new()),
             ("null", false) => return Ok(()),
             (text, true) => Value::Bytes(text.to_owned().into()),
+            _ if schema::is_signal_time(&field) => signal_time(message, json)?,
             _ => self.field(&field, json, depth)?,
         };
         let rivals: Vec<_> = match field.containing_oneof() {
@@ -188,6 +190,23 @@ impl Reader {
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a RawValue, expected: &str) -> Result<T, Invalid> {
     serde_json::from_str(json.get()).map_err(|_| Invalid::new(format!("expected {expected}")))
+}
+
+/// Reads a signal's time. A date has no unit to guess, so it also sets the signal's `exact_time`.
+fn signal_time(signal: &mut DynamicMessage, json: &RawValue) -> Result<Value, Invalid> {
+    if let Ok(number) = integer(&Kind::Int64, json.get().trim_matches('"')) {
+        return Ok(number);
+    }
+    let text = serde_json::from_str::<String>(json.get()).unwrap_or_default();
+    let time = Time::parse(&text).map_err(|_| {
+        Invalid::new(
+            "expected an integer of microseconds since 1970, or an RFC 3339 time such as 2026-03-01T09:30:00Z",
+        )
+    })?;
+    signal
+        .try_set_field_by_name("exact_time", Value::Bool(true))
+        .map_err(|error| Invalid::new(error.to_string()))?;
+    Ok(Value::I64(time.0))
 }
 
 fn integer(kind: &Kind, digits: &str) -> Result<Value, Invalid> {

@@ -89,6 +89,11 @@ pub fn holds_json(field: &FieldDescriptor) -> bool {
     name.is_some_and(|name| JSON_FIELDS.contains(&name))
 }
 
+/// Whether a field is a signal's time, which a request may also give in RFC 3339.
+pub fn is_signal_time(field: &FieldDescriptor) -> bool {
+    field.full_name() == "sojourn.v1.Signal.time"
+}
+
 /// The known name that a mistyped one most resembles.
 pub fn closest<S: AsRef<str>>(given: &str, known: impl Iterator<Item = S>) -> Option<S> {
     const MAX_LENGTH: usize = 100;
