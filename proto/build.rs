@@ -18,6 +18,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     tonic_prost_build::configure()
         .bytes(".")
         .btree_map(".")
+        // This rare event would otherwise make every event larger.
+        .boxed(".sojourn.v1.Event.what.unrendered")
         .codec_path("crate::codec::NamingCodec")
         .compile_fds_with_config(set, config)?;
     Ok(())

@@ -4,7 +4,9 @@
 mod activity;
 pub mod api;
 pub mod event;
+mod fate;
 pub mod hourly;
+mod inherited;
 pub mod linking;
 pub mod migration;
 pub mod signal;
@@ -12,6 +14,7 @@ pub mod split;
 pub mod state;
 pub mod tally;
 pub mod trial;
+mod unrendered;
 pub mod value;
 
 /// A stored or sent message that this version cannot read: damage, or a newer format.

@@ -3,21 +3,44 @@
 //! Both customers may have a run 1 of the same journey. An adopted run therefore gets the next free number at its new
 //! customer, and its [`Origin`] preserves its ID and idempotency keys.
 
+mod past;
+mod settle;
+mod survivor;
+
+pub use past::{Milestone, Past};
+pub use settle::settle;
+pub use survivor::Position;
+
 use crate::action_kind::Destination;
-use crate::compiled::Reentry;
 use crate::customer::{Customer, Run};
-use crate::decide::{self, Gate, Input, Moment};
 use crate::early::EarlyFact;
-use crate::event::Event;
-use crate::evolve::evolve;
 use crate::execution::Execution;
+use crate::feature::Feature;
 use crate::identifier::{ExecutionId, Origin};
-use crate::linking::{Link, end_merged, inherit};
-use crate::plan::{Catalog, JourneyState};
+use crate::linking::Link;
+use crate::plan::Catalog;
 use crate::signal::Identifier;
 use crate::time::Time;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use survivor::Contest;
+
+/// The circumstances of a merge.
+#[derive(Clone, Debug)]
+pub struct Merge<'a> {
+    /// The workspace.
+    pub workspace: &'a str,
+    /// The link from the key that is given up to the one that remains.
+    pub link: Link,
+    /// The cluster's feature level.
+    pub level: u32,
+    /// The time of the imported row that causes the merge, if one does.
+    pub history: Option<Time>,
+    /// An identifier of the customer whose addresses win, if an operator has chosen one.
+    pub target: Option<&'a Identifier>,
+    /// The positions of both customers' active runs.
+    pub positions: &'a [Position],
+}
 
 /// The result of merging two customers, before any events.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -28,9 +51,12 @@ pub struct Adoption {
     pub superseded: Vec<Superseded>,
     /// The attributes and early facts that did not fit.
     pub left_out: Vec<String>,
+    workspace: String,
+    /// The goals that either customer has reached, by journey and instance.
+    milestones: BTreeMap<(String, Option<String>), Vec<Milestone>>,
 }
 
-/// An active run that ends with the outcome `merged`. Run numbers are those of the merged customer.
+/// An active run that ends with the outcome `merged`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Superseded {
     /// The journey.
@@ -38,9 +64,11 @@ pub struct Superseded {
     /// The instance key.
     pub instance: Option<String>,
     /// The run that ends.
-    pub ends: u32,
-    /// The older run that continues; `None` if the journey's only permitted run has ended.
-    pub continues: Option<u32>,
+    pub ends: ExecutionId,
+    /// The run that continues, if any.
+    pub continues: Option<ExecutionId>,
+    /// Whether it lost to that run. Otherwise, an ending on the other side ends it.
+    pub is_rival: bool,
 }
 
 /// A journey and an instance key.
@@ -92,6 +120,20 @@ impl Customer {
         runs.max_by_key(|run| run.run)
     }
 
+    /// Makes a run the latest of its journey and instance, and gives it the past of both customers.
+    fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: Past) {
+        let key = &self.key;
+        let mut runs = self.runs.iter_mut();
+        let Some(latest) = runs.find(|run| Some(run.id(workspace, key)) == id) else {
+            return;
+        };
+        let lapsed = latest.past.lapsed;
+        latest.past = Past { lapsed, ..past };
+        let latest = latest.clone();
+        self.runs
+            .retain(|run| run.slot() != latest.slot() || run.run <= latest.run);
+    }
+
     fn last_number(&self, fact: &EarlyFact) -> u32 {
         let last = self.last_run((&fact.journey, fact.instance.as_deref()));
         last.map_or(0, |run| run.run)
@@ -109,27 +151,60 @@ pub fn adopt(
     into: &mut Customer,
     from: &Customer,
     executions: &[Arc<Execution>],
-    link: Link,
+    merge: &Merge<'_>,
 ) -> Adoption {
+    let before = into.clone();
     let sides = [&*into, from].map(|side| side.early.iter().filter(|fact| side.awaits(fact)));
     let awaited: Vec<EarlyFact> = sides.into_iter().flatten().cloned().collect();
     let mut adoption = Adoption {
-        left_out: into.absorb(from, link),
+        left_out: into.absorb(from, merge.link.clone()),
+        workspace: merge.workspace.to_owned(),
         ..Adoption::default()
     };
+    if Feature::CurrentAddress.is_available_at(merge.level) {
+        let mut sides = [&before, from].into_iter();
+        let target = merge
+            .target
+            .and_then(|target| sides.find(|side| side.owns(target)));
+        into.settle_addresses(from, target, merge.link.at);
+    }
     let slots = from.runs.iter().map(Run::slot);
     let slots: BTreeSet<Slot<'_>> = slots.chain(executions.iter().map(|e| e.slot())).collect();
     let mut reserved = into.forgotten;
     for slot in slots {
         let ours = into.last_run(slot).map_or(0, |run| run.run);
-        let highest = ours.max(adopt_slot(
-            catalog,
-            into,
-            from,
-            executions,
-            slot,
-            &mut adoption,
-        ));
+        let contest = Contest::new(catalog, merge, [&before, from], |run| run.slot() == slot);
+        let verdict = contest.verdict();
+        let survivor = verdict.as_ref().and_then(|verdict| verdict.survivor);
+        let mut runs = before.runs.iter().chain(&from.runs);
+        let all_continue = verdict.is_none() && runs.any(|r| r.slot() == slot && r.is_active());
+        // Re-entry and lookups by customer go by the run with the highest number.
+        let latest = survivor.or(contest.last_ended().filter(|_| !all_continue));
+        let is_listed =
+            |run: &Run| run.is_active() || Some(run.id(merge.workspace, &from.key)) == latest;
+        let adopted = adopt_slot(into, from, executions, slot, is_listed, &mut adoption);
+        let highest = ours.max(adopted);
+        let runs = before.runs.iter().chain(&from.runs);
+        let mut past = Past::before_next(runs.filter(|run| run.slot() == slot));
+        if let Some(verdict) = verdict {
+            let ended = verdict
+                .ended
+                .into_iter()
+                .map(|(ends, is_rival)| Superseded {
+                    journey: slot.0.to_owned(),
+                    instance: slot.1.map(str::to_owned),
+                    ends,
+                    continues: survivor,
+                    is_rival,
+                });
+            adoption.superseded.extend(ended);
+            let key = (slot.0.to_owned(), slot.1.map(str::to_owned));
+            adoption.milestones.insert(key, past.milestones.clone());
+        }
+        if Feature::MergeInheritance.is_available_at(merge.level) {
+            past.settled = contest.settled();
+        }
+        into.make_latest(merge.workspace, latest, past);
         // A number that no listed run has must still never be used again.
         if into.last_run(slot).map_or(0, |run| run.run) < highest {
             reserved = reserved.max(highest);
@@ -151,23 +226,15 @@ pub fn adopt(
 
 /// Adopts the runs of one journey and instance. Returns the highest number that it assigned, or 0.
 fn adopt_slot(
-    catalog: &dyn Catalog,
     into: &mut Customer,
     from: &Customer,
     executions: &[Arc<Execution>],
     slot: Slot<'_>,
+    is_listed: impl Fn(&Run) -> bool,
     adoption: &mut Adoption,
 ) -> u32 {
-    let all = into.runs.iter().chain(&from.runs);
-    let (active, ended): (Vec<&Run>, Vec<&Run>) = all
-        .filter(|run| run.slot() == slot)
-        .partition(|run| run.is_active());
-    let first_ended = ended.iter().map(|run| run.started).min();
-    // Re-entry depends on the run with the highest number, so an ended run is listed only if it ended last.
-    let last_end = ended.iter().map(|run| run.ended).max();
-    let ended_last = |run: &Run| active.is_empty() && Some(run.ended) == last_end;
     let theirs = from.runs.iter().filter(|run| run.slot() == slot);
-    let listed: Vec<&Run> = theirs.filter(|r| r.is_active() || ended_last(r)).collect();
+    let listed: Vec<&Run> = theirs.filter(|run| is_listed(run)).collect();
     let moving = executions.iter().filter(|e| e.slot() == slot);
     let numbers = listed.iter().map(|run| run.run);
     let numbers: BTreeSet<u32> = numbers.chain(moving.clone().map(|e| e.run)).collect();
@@ -200,7 +267,6 @@ fn adopt_slot(
             adoption.executions.push(Arc::new(moved));
         }
     }
-    supersede(catalog, into, slot, first_ended, &mut adoption.superseded);
     highest
 }
 
@@ -210,97 +276,4 @@ fn pin_recipients(execution: &mut Execution, key: &Identifier) {
     for action in owed.filter(|a| a.kind.goes_to(Destination::Journeys) && a.to.trim().is_empty()) {
         action.to = format!("{}={}", key.name, key.value);
     }
-}
-
-/// Finds the active runs that the journey's re-entry rule would not have allowed for a single customer.
-fn supersede(
-    catalog: &dyn Catalog,
-    customer: &mut Customer,
-    slot: Slot<'_>,
-    first_ended: Option<Time>,
-    superseded: &mut Vec<Superseded>,
-) {
-    let runs = customer.runs.iter();
-    let mut active: Vec<&Run> = runs.filter(|r| r.slot() == slot && r.is_active()).collect();
-    active.sort_by_key(|run| (run.started, run.run));
-    let Some(oldest) = active.first() else { return };
-    let live = catalog
-        .entering(slot.0, &customer.key)
-        .map(|(_, compiled)| compiled);
-    let compiled = live.or_else(|| catalog.version(slot.0, oldest.version));
-    let continues = match compiled.map(|compiled| compiled.reentry) {
-        None | Some(Reentry::Concurrent) => return,
-        Some(Reentry::Never) if first_ended.is_some_and(|first| first < oldest.started) => None,
-        Some(Reentry::Never | Reentry::AfterExit { .. }) => Some(oldest.run),
-    };
-    let numbers = active.iter().map(|run| run.run);
-    superseded.extend(
-        numbers
-            .filter(|run| Some(*run) != continues)
-            .map(|ends| Superseded {
-                journey: slot.0.to_owned(),
-                instance: slot.1.map(str::to_owned),
-                ends,
-                continues,
-            }),
-    );
-    if let Some(continues) = continues {
-        // The run that continues must remain the latest, for re-entry and for lookups by customer.
-        let runs = &mut customer.runs;
-        runs.retain(|run| run.slot() != slot || run.run <= continues);
-    }
-}
-
-/// Decides what a merge does to the merged customer's executions: superseded ones end, and the others try their
-/// conditions again. Returns the new state and the events of each execution that changes.
-pub fn settle(
-    catalog: &dyn Catalog,
-    customer: &Customer,
-    executions: &[Arc<Execution>],
-    superseded: &[Superseded],
-    moment: Moment,
-) -> Vec<(Execution, Vec<Event>)> {
-    let mut changed = Vec::new();
-    let mut assigned: Option<Customer> = None;
-    for before in executions.iter().filter(|e| !e.is_ended()) {
-        let customer = assigned.as_ref().unwrap_or(customer);
-        let held = matches!(
-            catalog.state(&before.journey),
-            JourneyState::Held | JourneyState::Dropped
-        );
-        let gate = if held { Gate::Held } else { Gate::Open };
-        let moment = Moment { gate, ..moment };
-        let in_slot = |s: &&Superseded| (&*s.journey, s.instance.as_deref()) == before.slot();
-        let ours = superseded.iter().filter(in_slot);
-        let (mut state, mut all) = ((**before).clone(), Vec::new());
-        let mut record = |state: &mut Execution, events: Vec<Event>| {
-            for event in &events {
-                evolve(state, event);
-            }
-            all.extend(events);
-        };
-        if ours.clone().any(|s| s.ends == before.run) {
-            let events = end_merged(&state, moment);
-            record(&mut state, events);
-        } else if let Some(compiled) = catalog.version(&before.journey, before.version) {
-            for ended in ours.filter(|s| s.continues == Some(before.run)) {
-                let is_it = |e: &&Arc<Execution>| e.slot() == before.slot() && e.run == ended.ends;
-                if let Some(later) = executions.iter().find(is_it) {
-                    let events = inherit(&compiled, &state, later, customer, moment);
-                    record(&mut state, events);
-                }
-            }
-            if !state.is_ended() {
-                let events = decide::decide(&compiled, &state, customer, Input::Customer, moment);
-                record(&mut state, events.unwrap_or_default());
-            }
-        }
-        if let Some(after) = customer.with_assignments(&before.journey, &all) {
-            assigned = Some(after);
-        }
-        if !all.is_empty() {
-            changed.push((state, all));
-        }
-    }
-    changed
 }

@@ -59,6 +59,8 @@ pub struct Known {
     pub identity: Option<crate::linking::Settings>,
     /// The names that signals have had; `None`: offline, names are not checked.
     pub seen: Option<crate::seen::Seen>,
+    /// The present; `None` if dates are not checked.
+    pub now: Option<crate::time::Time>,
 }
 
 /// A journey without errors.
@@ -135,6 +137,9 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
     let mut problems = builder.problems;
     if let Some(compiled) = &compiled {
         lint::lint(&definition, compiled, &mut problems);
+        if let Some(now) = known.now {
+            lint::dates::lint(&definition, compiled, now, &mut problems);
+        }
         if let Some(seen) = &known.seen {
             lint::seen::lint(&builder.texts.uses, compiled, seen, &mut problems);
         }

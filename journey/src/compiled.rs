@@ -197,6 +197,17 @@ pub struct Transition {
     pub keep: Vec<(String, Expression)>,
     /// Actions of the transition.
     pub actions: Vec<Action>,
+    /// Whether it is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
+    pub otherwise: bool,
+    /// Whether it has `if_past: skip`.
+    pub skips_past: bool,
+}
+
+impl Transition {
+    /// Whether its wait is not armed, because `due` has passed.
+    pub(crate) fn skips(&self, due: Time, now: Time) -> bool {
+        self.skips_past && due < now
+    }
 }
 
 /// What may open a transition.

@@ -2,8 +2,10 @@
 
 pub mod consent;
 pub mod message;
+pub mod screen;
 
 use crate::customer::{Customer, CustomerChange};
+use crate::limits;
 use crate::signal::Signal;
 use crate::time::{Span, Time};
 use crate::wait;
@@ -23,6 +25,14 @@ pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> 
     let ignored =
         |customer| consent::apply(customer, signal, occurred, &mut CustomerChange::default());
     let mut remarks = customer.map(ignored).unwrap_or_default();
+    for (name, value) in &signal.attributes {
+        if customer.is_some_and(|customer| customer.keeps_address(name, value)) {
+            remarks.push(format!(
+                "`{name}` was not changed: {:?} is not a usable address",
+                crate::problem::short(&value.to_text())
+            ));
+        }
+    }
     let zone = signal.attributes.get(TIME_ZONE).map(|zone| zone.to_text());
     if let Some(zone) = zone.filter(|zone| !zone.is_empty() && wait::zone(zone).is_err()) {
         remarks.push(format!(
@@ -148,19 +158,23 @@ impl ContactPolicy {
     /// What is wrong with it.
     pub fn read(text: &str) -> Result<ContactPolicy, String> {
         let policy: ContactPolicy = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
-        let of = policy.caps.iter().map(|cap| &cap.of);
-        let mut of = of.chain(policy.quiet.iter().map(|quiet| &quiet.of));
+        policy.check().map(|()| policy)
+    }
+
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let of = self.caps.iter().map(|cap| &cap.of);
+        let mut of = of.chain(self.quiet.iter().map(|quiet| &quiet.of));
         if of.any(Vec::is_empty) {
             return Err(
                 "`of` is empty: expected email, or the names of endpoints or calls".to_owned(),
             );
         }
-        if policy.quiet.iter().any(|quiet| quiet.from == quiet.to) {
+        if self.quiet.iter().any(|quiet| quiet.from == quiet.to) {
             return Err(
                 "`from` and `to` are the same time, so the whole day would be quiet".to_owned(),
             );
         }
-        Ok(policy)
+        Ok(())
     }
 
     fn names(&self) -> impl Iterator<Item = &String> {
@@ -213,26 +227,40 @@ impl ContactPolicy {
         own: Option<&TimeZone>,
     ) -> Verdict {
         let is = |of: &[String], what: &str| of.iter().any(|one| one == what);
-        for cap in self.caps.iter().filter(|cap| is(&cap.of, what)) {
-            let counts =
-                |(kind, at): &&(String, Time)| is(&cap.of, kind) && now.since(*at) < cap.within;
-            let count = sent.iter().filter(counts).count();
-            if count >= cap.at_most {
-                let days = cap.within.seconds() / 86_400.0;
-                let why = format!(
-                    "the customer got {count} of {} within {days} d: at most {} are allowed",
-                    cap.of.join(", "),
-                    cap.at_most
-                );
-                return Verdict::Skip { why };
-            }
-        }
+        // Caps are judged when the message could leave, which is after quiet hours.
         let waits = self.quiet.iter().filter(|quiet| is(&quiet.of, what));
         let ends = waits.filter_map(|quiet| quiet.ends(now, own));
-        match ends.max_by_key(|(until, _)| *until) {
-            Some((until, why)) => Verdict::Wait { until, why },
-            None => Verdict::Send,
+        if let Some((until, why)) = ends.max_by_key(|(until, _)| *until) {
+            return Verdict::Wait { until, why };
         }
+        let mut wait: Option<(Time, String)> = None;
+        for cap in self.caps.iter().filter(|cap| is(&cap.of, what)) {
+            let counted = sent.iter().filter(|(kind, _)| is(&cap.of, kind));
+            let mut expiries: Vec<Time> = counted.map(|(_, at)| at.plus(cap.within)).collect();
+            expiries.retain(|expires| *expires > now);
+            expiries.sort_unstable();
+            let Some(excess) = expiries.len().checked_sub(cap.at_most) else {
+                continue;
+            };
+            let why = format!(
+                "the customer got {} of {} within {}: at most {} are allowed",
+                expiries.len(),
+                cap.of.join(", "),
+                cap.within,
+                cap.at_most
+            );
+            let patience = limits::CAP_WAIT.min(Span(cap.within.0 / 4));
+            match expiries.get(excess) {
+                Some(clears) if clears.since(now) <= patience => {
+                    wait = wait.max(Some((*clears, why)));
+                }
+                _ => return Verdict::Skip { why },
+            }
+        }
+        wait.map_or(Verdict::Send, |(until, why)| Verdict::Wait {
+            until,
+            why: format!("waiting for a cap to clear: {why}"),
+        })
     }
 }
 
@@ -296,12 +324,12 @@ quiet:
     fn what_is_over_a_cap_is_skipped() {
         let noon = "2026-01-10T12:00:00Z";
         let old = ("email", "2026-01-03T12:00:00Z");
-        let recent = ("email", "2026-01-03T12:00:01Z");
+        let recent = ("email", "2026-01-03T14:00:01Z");
         assert_eq!(judge("email", &[old, recent], noon, None), Verdict::Send);
         let Verdict::Skip { why } = judge("email", &[recent, recent], noon, None) else {
             panic!("a third one");
         };
-        assert!(why.contains("2 of email within 7 d"), "{why}");
+        assert!(why.contains("2 of email within 7d"), "{why}");
         // an endpoint has the caps that name it, and what else they count
         let today = ("email", "2026-01-10T09:00:00Z");
         assert_eq!(judge("sms", &[today, today], noon, None), Verdict::Send);
@@ -313,6 +341,19 @@ quiet:
             judge("crm", &[today, today, today], noon, None),
             Verdict::Send
         );
+    }
+
+    #[test]
+    fn a_message_waits_for_a_cap_that_is_about_to_clear() {
+        let sent = [
+            ("email", "2026-01-05T12:00:00Z"),
+            ("email", "2026-01-03T12:00:01Z"),
+        ];
+        let verdict = judge("email", &sent, "2026-01-10T12:00:00Z", None);
+        let clears = at("2026-01-10T12:00:01Z");
+        assert!(matches!(verdict, Verdict::Wait { until, .. } if until == clears));
+        let verdict = judge("email", &sent, "2026-01-10T12:00:01Z", None);
+        assert_eq!(verdict, Verdict::Send);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //! decision chain are kept by the engine.
 
 use crate::activity::Activity;
+use crate::adoption::Past;
 use crate::contact::consent;
 use crate::early::EarlyFact;
 use crate::event::{Event, EventKind};
@@ -70,6 +71,8 @@ pub struct Run {
     pub started: Time,
     /// When it ended (`at`).
     pub ended: Option<Time>,
+    /// How it ended, and what the runs before it achieved. A merge needs both.
+    pub past: Past,
 }
 
 /// What one signal changed in the customer record (not the runs: those follow from the executions' events).
@@ -111,8 +114,11 @@ impl CustomerChange {
             let known = before.attributes.get(name);
             known.is_none_or(|known| !known.value.same(&new.value))
         };
-        let replaces =
-            |(name, new): (&String, &Latest)| before.identifier(name) != Some(new.value.as_str());
+        let replaces = |(name, new): (&String, &Latest)| {
+            let known = before.links.latest.get(name);
+            before.identifier(name) != Some(new.value.as_str())
+                || known.and_then(|known| known.since) != new.since
+        };
         !self.identifiers.is_empty()
             || self.attributes.iter().any(another)
             || self.latest.iter().any(replaces)
@@ -174,7 +180,7 @@ impl Customer {
             let known = self.attributes.get(name);
             let older = known.is_some_and(|k| k.occurred > occurred);
             let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);
-            if older || same {
+            if older || same || self.keeps_address(name, value) {
                 continue;
             }
             let room = known.map_or(0, |k| name.len() + k.value.size());
@@ -224,6 +230,7 @@ impl Customer {
                 | EventKind::Held { .. }
                 | EventKind::Resumed { .. }
                 | EventKind::Assigned(_)
+                | EventKind::GoalReached { stage: Some(_), .. }
                 | EventKind::Ended { .. }
         )
     }
@@ -244,6 +251,8 @@ impl Customer {
         if let EventKind::Started { version, .. } = &event.what {
             self.runs
                 .retain(|r| r.run != run || !r.is_of(journey, instance));
+            let earlier = self.runs.iter().filter(|r| r.is_of(journey, instance));
+            let past = Past::before_next(earlier.filter(|r| !r.is_active()));
             self.runs.push(Run {
                 journey: journey.to_owned(),
                 instance: instance.map(str::to_owned),
@@ -254,6 +263,7 @@ impl Customer {
                 outcome: None,
                 started: event.at,
                 ended: None,
+                past,
             });
             self.forget_older(journey, instance);
             self.forget_beyond();
@@ -264,6 +274,7 @@ impl Customer {
             .iter_mut()
             .find(|r| r.run == run && r.is_of(journey, instance));
         let Some(found) = found else { return };
+        found.past.note(event);
         match &event.what {
             EventKind::Migrated(migrated) => found.version = migrated.version,
             EventKind::Held { .. } => found.status = Status::Held,

@@ -6,6 +6,7 @@ mod all;
 mod command;
 mod facts;
 mod failed;
+mod goal;
 mod history;
 mod incident;
 pub(crate) mod merged;
@@ -18,6 +19,7 @@ mod signal;
 mod split;
 mod task;
 mod timer;
+mod unrendered;
 
 use crate::compiled::{Compiled, Stage};
 use crate::customer::Customer;
@@ -33,7 +35,7 @@ pub use command::check_outcome;
 pub(crate) use history::HISTORY_IMPORT;
 use history::Replay;
 pub use migrate::migrate;
-pub(crate) use migrate::{rehearse, replay_facts};
+pub(crate) use migrate::{rehearse, replay_signal};
 pub(crate) use moves::stalled_place;
 pub use release::backlog_ends;
 use std::fmt;
@@ -66,7 +68,8 @@ pub enum Input<'a> {
     },
     /// Something done by hand.
     Command(&'a Command),
-    /// Takes one waiting signal or timer after a hold ended.
+    /// Takes one waiting signal or timer after a hold ended. If nothing waits, tries the conditions, which also wakes an
+    /// execution after a history import.
     Release,
 }
 
@@ -335,7 +338,10 @@ pub fn decide_and_evolve(
     let mut deciding = Deciding::new(compiled, customer, state.clone(), moment);
     match input {
         Input::Signal(signal) => deciding.signal(signal),
-        Input::Customer => deciding.customer_changed(),
+        Input::Customer => {
+            deciding.customer_changed();
+            deciding.render_late();
+        }
         Input::Timer {
             visit,
             place,
@@ -373,15 +379,22 @@ pub(crate) struct Deciding<'a> {
     customer_new: bool,
     /// Timers that wait for a hold to end came due before what is decided now: they fire when it goes on.
     due_stays: bool,
+    /// A timer is firing, so an ending now is not the customer's doing.
+    by_timer: bool,
 }
 
 /// An expression could not be computed: recorded, and nothing moves because of this input.
 pub(crate) struct Broken;
 
 impl<'a> Deciding<'a> {
+    /// Whether the cluster may use a feature.
+    fn has(&self, feature: Feature) -> bool {
+        feature.is_available_at(self.level)
+    }
+
     /// Refuses the input unless the cluster may use the feature.
     fn require(&self, feature: Feature) -> Result<(), Refusal> {
-        if feature.is_available_at(self.level) {
+        if self.has(feature) {
             return Ok(());
         }
         Err(Refusal::new(feature.unavailable_at(self.level)))
@@ -407,6 +420,7 @@ impl<'a> Deciding<'a> {
             changed: false,
             customer_new: false,
             due_stays: false,
+            by_timer: false,
         };
         if moment.history {
             let replay = Replay {

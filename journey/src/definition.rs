@@ -276,6 +276,10 @@ document! {
         "after" after: Option<Span>,
         /// A point in time.
         "at" at: Option<Condition>,
+        /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes the transition at once.
+        "if_past" if_past: Option<Prose>,
+        /// Taken when none of the stage's conditions is true, including when the values that they test are missing.
+        "otherwise" otherwise: Option<bool>,
         /// Tests each signal by itself.
         "where" where_: Option<Condition>,
         /// Tests what is known; without a trigger, opens the transition when it comes to hold.

@@ -2,12 +2,14 @@
 //! events must stay readable, so add variants but never edit them.
 
 use crate::action_kind::ActionKind;
-use crate::execution::{Status, Timer};
+use crate::execution::{RecentSignal, Status, Timer, Unrendered};
+use crate::identifier::Origin;
 use crate::migration::Migrated;
 use crate::signal::{Identifier, Signal};
 use crate::split::Assigned;
 use crate::time::Time;
 use crate::value::Value;
+use std::collections::BTreeMap;
 
 /// One event of one execution. All events of a decision have the same two timestamps.
 #[derive(Clone, Debug, PartialEq)]
@@ -150,6 +152,28 @@ pub enum EventKind {
     GoalReached {
         /// Whether within its window.
         within: bool,
+        /// The goal's stage; `None` below feature level 9.
+        stage: Option<String>,
+    },
+    /// The customer reached the goal of an assignment in time, which counts for the group that it names.
+    Credited {
+        /// The split's name.
+        split: String,
+        /// The group.
+        group: String,
+        /// The version that assigned it.
+        version: u32,
+    },
+    /// The execution took over from one that a merge ended.
+    Inherited(Box<Inherited>),
+    /// An action could not be rendered. It is kept as a failed action, whose number is this event's.
+    Unrendered {
+        /// The action, without a recipient or body.
+        action: Action,
+        /// Why it could not be rendered.
+        error: String,
+        /// What rendering it again needs.
+        context: Box<Unrendered>,
     },
     /// A stage deadline passed: the flag is set until the visit ends.
     Overdue {
@@ -174,7 +198,7 @@ pub enum EventKind {
         /// Who and why, when by hand; otherwise its cause is gone.
         by: Option<By>,
     },
-    /// A failed action is owed again, by hand: it gets as many attempts as it had, numbered on.
+    /// A failed action gets a new series of attempts. One that was never rendered is replaced by the action that follows.
     Retried {
         /// The number of the event that owed it first.
         action: u64,
@@ -243,7 +267,20 @@ pub enum EventKind {
         outcome: Option<String>,
         /// Who and why, when by hand.
         by: Option<By>,
+        /// Whether a timer ended it before it converted or reached its goal; `None` below feature level 9.
+        lapsed: Option<bool>,
     },
+}
+
+/// The part of a merged execution's state that no other event can pass on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Inherited {
+    /// The customer key and run under which the other execution began.
+    pub from: Origin,
+    /// Its assignments, which are added to [`crate::execution::Execution::experiments`].
+    pub experiments: Vec<Assigned>,
+    /// Entries that replace those of [`crate::execution::Execution::patterns`]. Each ends the wait at its place.
+    pub patterns: BTreeMap<String, Vec<RecentSignal>>,
 }
 
 /// Who did something by hand, and why.

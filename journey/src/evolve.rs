@@ -3,9 +3,11 @@
 
 use crate::event::{Action, ActionOutcome, Cause, Event, EventKind};
 use crate::execution::{
-    Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit, acted_key,
+    ACTED, Execution, Fact, Failed, Incident, Owed, RecentSignal, Stamp, Status, Timer, Visit,
+    acted_key,
 };
 use crate::migration::{self, pins};
+use crate::split::Assigned;
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -225,6 +227,41 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             }
         }
         EventKind::GoalReached { .. } => state.goal = Some(event.occurred),
+        EventKind::Credited {
+            split,
+            group,
+            version,
+        } => {
+            let mut all = state.experiments.iter_mut();
+            let is_it = |a: &Assigned| (&a.split, &a.group, &a.version) == (split, group, version);
+            if let Some(assigned) = all.find(|a| is_it(a) && a.open_target().is_some()) {
+                assigned.credited = true;
+            }
+        }
+        EventKind::Inherited(inherited) => {
+            let experiments = inherited.experiments.iter().cloned();
+            state.experiments.extend(experiments);
+            for (key, seen) in &inherited.patterns {
+                let place = key.strip_suffix(ACTED).unwrap_or(key);
+                state.timers.retain(|t| t.place != place);
+                state.patterns.remove(place);
+                state.patterns.insert(key.clone(), seen.clone());
+            }
+        }
+        EventKind::Unrendered {
+            action,
+            error,
+            context,
+        } => state.failed.push(Failed {
+            number: event.number,
+            key: event.number,
+            action: action.clone(),
+            attempts: 0,
+            error: error.clone(),
+            at: event.at,
+            carried: None,
+            unrendered: Some(context.clone()),
+        }),
         EventKind::Overdue { .. } => state.overdue = true,
         EventKind::Stalled => state.stalled = true,
         EventKind::Incident {
@@ -338,6 +375,7 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
             error: error.to_owned(),
             at,
             carried: owed.carried,
+            unrendered: None,
         });
     }
 }
@@ -346,6 +384,10 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
 fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);
+        if failed.unrendered.is_some() {
+            resolve(state);
+            continue;
+        }
         let owed = Owed {
             number,
             key: new_key.unwrap_or(failed.key),

@@ -121,8 +121,8 @@ pub struct Visit {
 }
 
 /// The prefix of facts that are the rules' own notes. No signal sets them and no expression reads them. `vars.NAME` has the
-/// event time of a variable's value, and `vars.stage/…` the progress of the reminder or `all` trigger at that place. They
-/// are facts because replicas of every version apply facts in the same way.
+/// event time of a variable's value, and `vars.stage/…` the progress of the reminder or `all` trigger at that place. Others
+/// are described in `notes.rs`. They are facts because replicas of every version apply facts in the same way.
 pub const VARIABLE_SINCE: &str = "vars.";
 
 /// The name under which expressions read the round of a repeat or reminder.
@@ -163,9 +163,12 @@ impl Execution {
     }
 }
 
+/// The suffix of [`acted_key`].
+pub(crate) const ACTED: &str = "/acted";
+
 /// The key in [`Execution::patterns`] that marks a transition without `to` as taken.
 pub(crate) fn acted_key(place: &str) -> String {
-    format!("{place}/acted")
+    format!("{place}{ACTED}")
 }
 
 /// The value of a fact.
@@ -253,8 +256,21 @@ pub struct Owed {
     pub carried: Option<Box<Carried>>,
 }
 
+/// What is needed to render an action again.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Unrendered {
+    /// The visit in which the action was due.
+    pub visit: u32,
+    /// The signal that caused it, if its texts read that.
+    pub signal: Option<Signal>,
+    /// The round of its repeat or reminder.
+    pub round: Option<u32>,
+    /// Whether it failed only because a value had not arrived.
+    pub lacks_value: bool,
+}
+
 /// An action that failed: no attempt follows by itself.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Failed {
     /// The number of the event that made it: its name in a command.
     pub number: u64,
@@ -270,6 +286,8 @@ pub struct Failed {
     pub at: Time,
     /// Where it was created, if the execution has been migrated since.
     pub carried: Option<Box<Carried>>,
+    /// Set if the action could not be rendered, so that a retry must render it first.
+    pub unrendered: Option<Box<Unrendered>>,
 }
 
 /// Something that a person should look at.

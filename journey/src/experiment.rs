@@ -3,6 +3,7 @@
 //! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so people may check the
 //! report as often as they like and stop at the first winner.
 
+use crate::compiled::Compiled;
 use crate::draw::DRAWS;
 use crate::split::{Group, Split};
 use crate::tally::{GroupTally, SplitTally};
@@ -20,9 +21,27 @@ const CHI_SQUARED: [f64; 9] = [
 /// The chi-squared test needs this many expected customers in every group.
 const MIN_EXPECTED: f64 = 5.0;
 
-/// The results of consecutive versions whose groups have the same shares.
+/// What counts as a success in a period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Measure {
+    /// Reaching the journey's goal.
+    Goal {
+        /// The goal's stage.
+        stage: String,
+        /// Its window, as written.
+        within: Option<String>,
+    },
+    /// Ending with the outcome [`crate::split::CONVERTED`], in a journey without a goal.
+    Converted,
+    /// Nothing: the journey had no goal, and the customers were assigned below feature level 9.
+    Nothing,
+}
+
+/// The results of consecutive versions that have the same groups, shares and goal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Period {
+    /// What counts as a success.
+    pub measure: Measure,
     /// The versions, in ascending order.
     pub versions: Vec<u32>,
     /// The groups whose share is above 0, in the author's order.
@@ -65,23 +84,32 @@ pub struct Difference {
     pub significant: bool,
 }
 
-/// Reports on a split, given each version that has it with that version's counts, in ascending order.
+/// Reports on the split `name`, given the journey's versions with their counts, in ascending order.
 pub fn periods<'a>(
-    versions: impl IntoIterator<Item = (u32, &'a Split, SplitTally)>,
+    name: &str,
+    versions: impl IntoIterator<Item = (u32, &'a Compiled, SplitTally)>,
 ) -> Vec<Period> {
-    let mut joined: Vec<(Vec<u32>, &Split, SplitTally)> = Vec::new();
-    for (version, split, counts) in versions {
-        match joined.last_mut() {
-            Some((versions, last, total)) if allocation(last) == allocation(split) => {
-                versions.push(version);
-                total.merge(&counts);
+    let mut joined: Vec<(Vec<u32>, &Split, Measure, SplitTally)> = Vec::new();
+    for (version, compiled, counts) in versions {
+        let Some(split) = compiled.split(name) else {
+            continue;
+        };
+        for (measure, counts) in measured(compiled, counts) {
+            match joined.last_mut() {
+                Some((versions, last, measured, total))
+                    if allocation(last) == allocation(split) && *measured == measure =>
+                {
+                    versions.push(version);
+                    total.merge(&counts);
+                }
+                _ => joined.push((vec![version], split, measure, counts)),
             }
-            _ => joined.push((vec![version], split, counts)),
         }
     }
-    let report = |(versions, split, counts): (Vec<u32>, &Split, SplitTally)| {
+    let report = |(versions, split, measure, counts): (Vec<u32>, &Split, Measure, SplitTally)| {
         let groups = compare(split, &counts);
         Period {
+            measure,
             versions,
             winner: winner(&groups).map(|group| group.name.clone()),
             sample_mismatch: is_mismatched(split, &counts),
@@ -90,6 +118,32 @@ pub fn periods<'a>(
         }
     };
     joined.into_iter().map(report).collect()
+}
+
+/// Divides a version's counts by what they measure.
+fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitTally)> {
+    if let Some(goal) = &compiled.goal {
+        let measure = Measure::Goal {
+            stage: compiled.stages[goal.stage].name.clone(),
+            within: goal.within.as_ref().map(|within| within.source.clone()),
+        };
+        return vec![(measure, counts)];
+    }
+    if counts.groups.values().all(|g| g.customers == g.targeted) {
+        return vec![(Measure::Converted, counts)];
+    }
+    // These customers' conversions were never counted, so they must not look like failures.
+    let mut unmeasured = SplitTally::default();
+    for (name, group) in &mut counts.groups {
+        let earlier = unmeasured.groups.entry(name.clone()).or_default();
+        earlier.customers = group.customers.saturating_sub(group.targeted);
+        group.customers = group.targeted;
+    }
+    if counts.groups.values().all(|group| group.customers == 0) {
+        unmeasured.merges_across = counts.merges_across;
+        return vec![(Measure::Nothing, unmeasured)];
+    }
+    vec![(Measure::Nothing, unmeasured), (Measure::Converted, counts)]
 }
 
 /// Each open group's name and share, and whether it is the baseline.

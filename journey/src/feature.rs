@@ -107,6 +107,24 @@ pub enum Feature {
     DailyCounts,
     /// The filter that selects the executions that a batch changed.
     BatchSelection,
+    /// The progress and experiments that a merge passes on, and what runs remember about their endings.
+    MergeInheritance,
+    /// Assignments that carry their own goal, and the event that credits it.
+    ExperimentGoals,
+    /// The times of customers' addresses, with or without linking.
+    CurrentAddress,
+    /// The note that imported history leaves on a live run, and waking that run.
+    HistoryWake,
+    /// Migrations that update pending actions and the goals of assignments.
+    MigratedActions,
+    /// The note of the newest action with each `await` name.
+    NewestResult,
+    /// Actions that could not be rendered and are kept for a retry.
+    UnrenderedActions,
+    /// The transition key `otherwise`.
+    Otherwise,
+    /// The transition key `if_past`.
+    IfPast,
 }
 
 impl Feature {
@@ -187,6 +205,15 @@ impl Feature {
             Feature::MessageCounts => (8, "message counts"),
             Feature::DailyCounts => (9, "daily counts"),
             Feature::BatchSelection => (9, "a filter by batch"),
+            Feature::MergeInheritance => (9, "inheriting progress in a merge"),
+            Feature::ExperimentGoals => (9, "goals of assignments"),
+            Feature::CurrentAddress => (9, "the times of addresses"),
+            Feature::HistoryWake => (9, "waking executions after an import"),
+            Feature::MigratedActions => (9, "updating actions in a migration"),
+            Feature::NewestResult => (9, "tracking the newest awaited action"),
+            Feature::UnrenderedActions => (9, "retrying actions that could not be rendered"),
+            Feature::Otherwise => (9, "`otherwise`"),
+            Feature::IfPast => (9, "`if_past`"),
         }
     }
 }

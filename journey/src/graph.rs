@@ -120,7 +120,11 @@ pub(crate) fn trigger(way: &Transition) -> String {
             within,
         } => format!("no {kind} within {} after {after}", within.source),
         Trigger::After(wait) => format!("after {}", wait.source),
+        Trigger::At(expression) if way.skips_past => {
+            format!("at {}, unless that has passed", short(&expression.source))
+        }
         Trigger::At(expression) => format!("at {}", short(&expression.source)),
+        Trigger::Condition if way.otherwise => "otherwise".to_owned(),
         Trigger::Condition => String::new(),
         Trigger::ByHand => "by hand".to_owned(),
     }

@@ -101,6 +101,8 @@ pub mod action_kind;
 #[cfg(feature = "rules")]
 pub mod activity;
 #[cfg(feature = "rules")]
+pub mod address;
+#[cfg(feature = "rules")]
 pub mod adoption;
 #[cfg(feature = "rules")]
 pub mod changes;
@@ -160,7 +162,10 @@ pub mod marks;
 #[cfg(feature = "rules")]
 pub mod migration;
 #[cfg(feature = "rules")]
+mod notes;
+#[cfg(feature = "rules")]
 pub mod owed;
+mod placeholder;
 #[cfg(feature = "rules")]
 pub mod plan;
 #[cfg(feature = "rules")]

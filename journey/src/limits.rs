@@ -45,6 +45,15 @@ pub const FAILED_ACTIONS: usize = 64;
 /// Bytes of the bodies of all failed actions that one execution keeps; beyond it as with [`FAILED_ACTIONS`].
 pub const FAILED_BYTES: usize = 256 * 1024;
 
+/// How long after an action could not be rendered the arrival of its missing value still sends it.
+pub const LATE_VALUE: Span = Span::from_seconds(3_600);
+
+/// The longest that a message waits for a cap to clear. It also never waits more than a quarter of the cap's period.
+pub const CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
+
+/// Goals and conversions that a customer's record remembers per journey and instance. Beyond this, the oldest are forgotten.
+pub const MILESTONES: usize = 8;
+
 /// Bytes of one rendered body of an action.
 pub const ACTION_BYTES: usize = 64 * 1024;
 

@@ -2,14 +2,13 @@
 //!
 //! [`Settings`] says which identifiers belong to a person and when two customers must stay apart.
 //! [`Customer::absorb`] and [`Customer::unlink`] change customer records. They read no definitions, so every replica
-//! gets the same result. If both customers were in one journey, [`inherit`] and [`end_merged`] join their executions.
+//! gets the same result. If both customers were in one journey, [`crate::adoption`] joins their executions.
 
 mod conflict;
 mod merge;
 mod seen;
 mod settings;
 
-pub use crate::decide::merged::{end_merged, inherit};
 pub use conflict::exceeds_limits;
 pub use settings::{Route, Settings};
 
@@ -23,7 +22,7 @@ use std::collections::BTreeMap;
 /// The outcome of an execution that a merge made redundant.
 pub const MERGED: &str = "merged";
 
-/// The part of a customer record that linking maintains. Empty unless the workspace has identity settings.
+/// The part of a customer record that linking maintains. Without identity settings, only `latest` is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Links {
     /// The identifiers other than the key that lead to this customer. Each comes after the one that it points to.
@@ -87,8 +86,11 @@ pub struct Conflict {
 pub struct Latest {
     /// The value.
     pub value: String,
-    /// The event time of the signal that carried it.
+    /// The event time of the latest signal that carried it.
     pub occurred: Time,
+    /// The event time since which the customer has had it, so that repeating it does not undo a later edit. `None` below
+    /// feature level 9.
+    pub since: Option<Time>,
 }
 
 impl Conflict {
@@ -146,7 +148,7 @@ impl Customer {
         std::iter::once(&self.key).chain(linked)
     }
 
-    /// The value of `customer.<name>`: the newest that arrived beside a stronger identifier, or else the first.
+    /// The identifier of a name: the newest that arrived beside a stronger identifier, or else the first.
     pub fn identifier(&self, name: &str) -> Option<&str> {
         if let Some(latest) = self.links.latest.get(name) {
             return Some(&latest.value);

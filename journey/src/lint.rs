@@ -4,7 +4,9 @@
 //! loop that never waits, a condition that can never be true or an action that can never run.
 
 mod action;
-mod flow;
+mod branches;
+pub(crate) mod dates;
+pub(crate) mod flow;
 mod happened;
 mod names;
 mod order;
@@ -27,6 +29,7 @@ pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         );
     }
     flow::lint(definition, compiled, problems);
+    branches::lint(definition, compiled, problems);
     split::lint(definition, compiled, problems);
     order::lint(definition, compiled, problems);
     names::lint(definition, compiled, problems);

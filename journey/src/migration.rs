@@ -4,18 +4,20 @@
 pub(crate) mod backfill;
 mod carried;
 pub(crate) mod counterparts;
+mod losses;
 pub(crate) mod pins;
 mod preview;
 
 pub use backfill::{Backfill, Filled};
 pub use carried::Carried;
 pub(crate) use carried::apply;
+pub use losses::losses;
 pub use preview::{Preview, TimerChange, TimerFate, describe_timer, preview};
 
 use crate::compiled::{Compiled, Stage};
 use crate::decide::Refusal;
 use crate::draw::is_in_share;
-use crate::event::By;
+use crate::event::{Action, By};
 use crate::execution::{Execution, RecentSignal, Timer};
 use crate::identifier::Origin;
 use crate::problem::{nearest, short};
@@ -71,6 +73,21 @@ pub struct Migrated {
     pub overdue: bool,
     /// Replaces [`Execution::stalled`].
     pub stalled: bool,
+    /// The new names of the stages that were renamed. Empty below feature level 9, like the next two.
+    pub stages: BTreeMap<String, String>,
+    /// The new place of each repeat that has a pending action, by its previous place.
+    pub repeats: BTreeMap<String, String>,
+    /// Replacements for open tasks and for actions that could not be rendered, by number.
+    pub actions: BTreeMap<u64, Action>,
+}
+
+impl Migrated {
+    /// Changes the name of a stage to the one that it has in the new version.
+    pub(crate) fn rename(&self, stage: &mut String) {
+        if let Some(new) = self.stages.get(stage) {
+            stage.clone_from(new);
+        }
+    }
 }
 
 /// A note that follows its reminder or trigger to a new place; see [`crate::execution::VARIABLE_SINCE`].

@@ -57,7 +57,18 @@ pub fn next_replay(
         .min_by_key(|t| t.due)
 }
 
-/// When that timer is due.
+/// The earliest timer that imported history left overdue by `until`, among a customer's executions. A held execution's
+/// timers are marked as waiting, and its release fires them.
+pub fn earliest_replay<'a>(
+    executions: impl Iterator<Item = &'a Execution>,
+    until: Time,
+) -> Option<(&'a Execution, &'a Timer)> {
+    executions
+        .filter_map(|e| Some((e, next_replay(e, until, |timer| !timer.waits)?)))
+        .min_by_key(|(_, timer)| timer.due)
+}
+
+/// When the scheduler's next timer is due.
 pub fn next_due(state: &Execution) -> Option<Time> {
     next_timer(state).map(|t| t.due)
 }
@@ -66,12 +77,19 @@ pub fn next_due(state: &Execution) -> Option<Time> {
 /// Different lists do not wait for each other, nor do rounds of a repeat, or visits: one delivery that fails for hours
 /// holds up nothing but what the author put behind it.
 pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
-    state.owed.iter().enumerate().filter_map(move |(n, owed)| {
-        let waits = in_list(owed).is_some_and(|(list, place)| {
-            let mut before = state.owed[..n].iter();
-            before.any(|before| is_behind(before, owed, list, place))
-        });
-        (!waits).then_some(owed)
+    let all = state.owed.iter();
+    all.filter(|owed| predecessors(state, owed).next().is_none())
+}
+
+/// The pending actions that come before `owed` in its list.
+pub(crate) fn predecessors<'a>(
+    state: &'a Execution,
+    owed: &'a Owed,
+) -> impl Iterator<Item = &'a Owed> {
+    let position = in_list(owed);
+    let earlier = state.owed.iter().take_while(|o| o.number < owed.number);
+    earlier.filter(move |before| {
+        position.is_some_and(|(list, place)| is_behind(before, owed, list, place))
     })
 }
 

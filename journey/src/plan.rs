@@ -4,7 +4,9 @@
 use crate::activity::Occurrences;
 use crate::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
 use crate::customer::{Customer, CustomerChange, Run};
+use crate::execution::Status;
 use crate::expr::{Miss, Scope};
+use crate::feature::{Feature, NEWEST_LEVEL};
 use crate::limits;
 use crate::linking::Settings;
 use crate::signal::{Identifier, Signal};
@@ -75,7 +77,7 @@ pub enum JourneyState {
 pub struct Plan {
     /// One for every execution that it concerns, starts, or cannot start. None: `no_match`.
     pub parts: Vec<PlanPart>,
-    /// Active executions that it does not concern, whose journeys ask about the customer that it changes: each decides on
+    /// Executions that it does not concern, but that may need the customer values that it changes: each decides on
     /// [`crate::decide::Input::Customer`], and has a part in the decision if, and only if, that gives events.
     pub touched: Vec<Touched>,
     /// What it changes in the customer record.
@@ -152,16 +154,23 @@ pub fn plan(
     signal: &Signal,
     at: Time,
 ) -> Plan {
-    plan_capped(catalog, customer, key, signal, at, &|_, _| false)
+    plan_capped(
+        catalog,
+        customer,
+        key,
+        signal,
+        (at, NEWEST_LEVEL),
+        &|_, _| false,
+    )
 }
 
-/// Like [`plan`], but skips the entry rules whose caps are full.
+/// Like [`plan`], but at a given feature level, and skipping the entry rules whose caps are full.
 pub fn plan_capped(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
     key: &Identifier,
     signal: &Signal,
-    at: Time,
+    (at, level): (Time, u32),
     is_full: IsFull<'_>,
 ) -> Plan {
     let mut customer = customer
@@ -172,10 +181,9 @@ pub fn plan_capped(
     if catalog.remembers(&signal.kind) && customer.activity.lacks(&signal.kind, occurred) {
         change.activity.record(&signal.kind, occurred);
     }
-    if let Some(identity) = catalog.identity() {
-        let occurred = signal.time.map_or(at, |time| time.min(at));
-        change.latest = identity.latest(&customer, &signal.identifiers, occurred);
-    }
+    let time = signal.time.map_or(at, |time| time.min(at));
+    change.latest =
+        customer.newest_identifiers(catalog.identity(), &signal.identifiers, time, level);
     let changes = change.is_felt(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);
@@ -209,6 +217,9 @@ pub fn plan_capped(
     };
     for journey in &journeys {
         planning.journey(&customer, journey);
+    }
+    if changes && !signal.history && Feature::UnrenderedActions.is_available_at(level) {
+        planning.touch_completed(&customer);
     }
     Plan {
         parts: planning.parts,
@@ -286,6 +297,28 @@ impl Planning<'_> {
         }
         if !concerned {
             self.ended(&runs, &instance);
+        }
+    }
+
+    /// Tells the runs that have just completed about the change, which may be the value that their last message lacked.
+    fn touch_completed(&mut self, customer: &Customer) {
+        for run in customer
+            .runs
+            .iter()
+            .filter(|r| r.status == Status::Completed)
+        {
+            let restarts = self.parts.iter().any(|part| {
+                matches!(part, PlanPart::Enter { journey, instance, .. }
+                    if *journey == run.journey && *instance == run.instance)
+            });
+            let is_recent = |ended| self.at.since(ended) <= limits::LATE_VALUE;
+            if run.ended.is_some_and(is_recent) && !restarts {
+                self.touched.push(Touched {
+                    journey: run.journey.clone(),
+                    instance: run.instance.clone(),
+                    run: run.run,
+                });
+            }
         }
     }
 

@@ -130,6 +130,7 @@ pub fn fate(events: &[Event]) -> Fate {
             EventKind::Fact { changed: true, .. }
             | EventKind::Variable { changed: true, .. }
             | EventKind::Acted { .. }
+            | EventKind::Retried { .. }
             | EventKind::Migrated(_)
                 if other == Fate::Unmatched =>
             {

@@ -5,8 +5,8 @@
 
 use crate::compiled::{Action, Compiled};
 use crate::customer::Customer;
-use crate::event::{self, EventKind};
-use crate::execution::{Execution, VARIABLE_SINCE};
+use crate::event::EventKind;
+use crate::execution::{Execution, Owed, VARIABLE_SINCE};
 use crate::expr::{Base, Expression, Miss, Scope};
 use crate::problem::short;
 use crate::time::{Span, Time};
@@ -176,6 +176,16 @@ impl Reminder {
         }
     }
 
+    /// Whether a message of this reminder is waiting that a new date would withdraw.
+    pub(crate) fn has_unsent(&self, state: &Execution) -> bool {
+        let is_tied =
+            |a: &Action| a.kind.can_be_message() && a.options.only_in_stage != Some(false);
+        let is_ours = |owed: &Owed| {
+            owed.action.kind.can_be_message() && owed.recurring_place() == Some(&self.place)
+        };
+        state.owed.iter().any(is_ours) && self.actions.iter().any(is_tied)
+    }
+
     /// The event that notes these rounds as sent for `date`. It precedes the actions of the last one.
     pub(crate) fn note(&self, date: Time, rounds: &[u32]) -> EventKind {
         let rounds = rounds.iter().map(|round| Value::Int(i64::from(*round)));
@@ -200,11 +210,11 @@ pub fn outdated(
     compiled: &Compiled,
     execution: &Execution,
     customer: &Customer,
-    action: &event::Action,
+    owed: &Owed,
     now: Time,
 ) -> Option<&'static str> {
     let stage = compiled.by_name.get(&execution.visit.stage)?;
-    let tied = |a: &Action| a.place == action.place && a.options.only_in_stage != Some(false);
+    let tied = |a: &Action| a.place == owed.action.place && a.options.only_in_stage != Some(false);
     let mut reminders = compiled.stages.get(*stage)?.reminders.iter();
     let reminder = reminders.find(|r| r.actions.iter().any(tied))?;
     let scope = Scope {
@@ -217,12 +227,11 @@ pub fn outdated(
         return Some("the reminder's date is no longer set");
     };
     let noted = execution.facts.get(&reminder.note_path())?;
-    let owed = execution.owed.iter().rfind(|o| o.action == *action);
     if reminder.sent(execution, schedule.date).is_empty() {
         Some("the reminder's date has moved")
     } else if now >= schedule.expires {
         Some("the reminder's date has passed")
-    } else if owed.is_some_and(|owed| owed.number < noted.position) {
+    } else if owed.number < noted.position {
         Some("a later reminder has replaced it")
     } else {
         None

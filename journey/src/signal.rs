@@ -33,3 +33,8 @@ pub struct Signal {
     /// Whether it is imported history, which is decided as of its own time and causes no actions.
     pub history: bool,
 }
+
+/// Opens the note in an imported signal's receipt that names a live execution which has yet to react to it. The execution's
+/// ID follows. Clients read it, so it must not change.
+pub const AWAITS_WAKE: &str =
+    "the imported values take effect at the next live input of execution ";

@@ -1,16 +1,16 @@
 //! Runs journeys on a virtual clock that only inputs advance. `journey test`, `simulate` and the sandbox are built on
 //! it, and it calls the same `plan`, `enter` and `decide` as a server. Actions are recorded and settled as skipped
-//! instead of being run, except for awaited actions, which wait for [`Simulation::result`].
+//! instead of being run, except for awaited actions, which wait for [`Simulation::result`], and for messages
+//! if there is an [outbox](Simulation::use_outbox).
 
 use crate::compiled::{Compiled, EntryCap};
 use crate::customer::Customer;
 use crate::decide::{AttemptResult, Command, Input, Moment, Refusal, decide};
-use crate::enter::{Start, start};
 use crate::event::{Action, Event, EventKind};
 use crate::evolve::evolve;
-use crate::execution::{Execution, Timer};
-use crate::plan::{Catalog, PlanPart, Touched, plan_capped};
-use crate::receipt::{Fate, fate};
+use crate::execution::Execution;
+use crate::feature::NEWEST_LEVEL;
+use crate::plan::{Catalog, plan_capped};
 use crate::signal::{Identifier, Signal};
 use crate::split::Assigned;
 use crate::time::Time;
@@ -19,14 +19,21 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
 mod groups;
+mod history;
 mod journeys;
 mod linking;
+mod outbox;
 mod outcome;
+mod parts;
 mod settle;
+mod versions;
 mod watch;
 
 use journeys::Journeys;
+pub use outbox::Message;
+use outbox::Outbox;
 pub use outcome::{Key, PartOutcome, Recorded, SignalOutcome};
+use versions::Timelines;
 pub use watch::{ActionCheck, Happened, Stop, Watcher};
 
 /// The reason with which actions are settled that nothing waits for.
@@ -54,6 +61,9 @@ pub struct Simulation<'w> {
     entries: BTreeMap<(String, String), u32>,
     /// The groups that a test has chosen, with their journeys.
     groups: Vec<(String, Assigned)>,
+    level: u32,
+    outbox: Option<Outbox>,
+    timelines: Option<Timelines>,
 }
 
 struct SimulatedCustomer {
@@ -79,7 +89,8 @@ type Slot = (String, Option<String>, u32);
 struct Due {
     due: Time,
     key: Key,
-    armed: u64,
+    /// The number of the event that armed it, and its position in that event.
+    armed: (u64, usize),
     visit: u32,
     place: String,
     round: u32,
@@ -106,7 +117,15 @@ impl<'w> Simulation<'w> {
             troubles: Vec::new(),
             entries: BTreeMap::new(),
             groups: Vec::new(),
+            level: NEWEST_LEVEL,
+            outbox: None,
+            timelines: None,
         }
+    }
+
+    /// Decides as a cluster at this feature level would.
+    pub fn set_level(&mut self, level: u32) {
+        self.level = level;
     }
 
     /// Tells `watcher` of every event from now on.
@@ -135,6 +154,8 @@ impl<'w> Simulation<'w> {
         self.fired.clear();
         self.troubles.clear();
         self.entries.clear();
+        self.outbox.iter_mut().for_each(Outbox::clear);
+        self.timelines.iter_mut().for_each(Timelines::clear);
     }
 
     /// The time; `None` before the first input.
@@ -144,8 +165,15 @@ impl<'w> Simulation<'w> {
 
     /// Takes one signal. The clock goes to its time, and timers due by then fire first; one that is earlier than the
     /// clock is taken now, with its own time as `occurred`. Ids are remembered for the whole run: a file of years is read
-    /// in seconds, and a server that reads it has not forgotten the first line at the last.
+    /// in seconds, and a server that reads it has not forgotten the first line at the last. After imported
+    /// history, call [`Simulation::end_history`].
     pub fn signal(&mut self, signal: &Signal) -> SignalOutcome {
+        let outcome = self.take_signal(signal);
+        self.deliver();
+        outcome
+    }
+
+    fn take_signal(&mut self, signal: &Signal) -> SignalOutcome {
         let at = self.reach(signal.time);
         let mut cleaned = self.identity().map(|_| signal.clone());
         let route = self.identity().zip(cleaned.as_mut());
@@ -164,7 +192,12 @@ impl<'w> Simulation<'w> {
                 parts,
             };
         }
-        let linked = route.map(|route| self.link(&route, signal, at));
+        let moment = self.at_level(Moment::of(signal, at));
+        let until = if signal.history { moment.occurred } else { at };
+        for identifier in &signal.identifiers {
+            self.replay_timers(identifier, until);
+        }
+        let linked = route.map(|route| self.link_route(&route, Some(signal), moment));
         let (key, conflicts) = match &linked {
             Some((key, conflicts)) => (key, conflicts.as_slice()),
             None => (start, &[][..]),
@@ -174,7 +207,14 @@ impl<'w> Simulation<'w> {
             let taken = self.entries.get(&(journey.to_owned(), cap.counter.clone()));
             taken.is_some_and(|taken| *taken >= cap.at_most)
         };
-        let mut planned = plan_capped(&self.journeys, known, key, signal, at, &is_full);
+        let mut planned = plan_capped(
+            &self.journeys,
+            known,
+            key,
+            signal,
+            (moment.clock(), self.level),
+            &is_full,
+        );
         if !conflicts.is_empty() {
             planned.change.conflicts = planned.customer.links.new_conflicts(conflicts);
             Arc::make_mut(&mut planned.customer).apply(&planned.change);
@@ -192,7 +232,7 @@ impl<'w> Simulation<'w> {
         // Every part is decided on the customer as the signal leaves it.
         simulated.customer = planned.customer;
         self.assign_chosen(key, at);
-        let moment = Moment::of(signal, at);
+        self.check_messages(key);
         let mut parts: Vec<PartOutcome> = planned
             .parts
             .into_iter()
@@ -211,7 +251,11 @@ impl<'w> Simulation<'w> {
 
     /// Lets time pass: every timer due by then fires, at its own due time, in the order of due time, execution, arming.
     pub fn advance(&mut self, to: Time) {
-        while let Some(first) = self.queue.first().filter(|d| d.due <= to) {
+        loop {
+            self.deliver_until(to);
+            let Some(first) = self.queue.first().filter(|d| d.due <= to) else {
+                break;
+            };
             if let Some(why) = self.stop.as_ref().and_then(|stop| stop()) {
                 self.troubles.push(why);
                 return;
@@ -247,20 +291,37 @@ impl<'w> Simulation<'w> {
     /// Gives the result of the oldest action of this name, or at this place, that an execution still owes. Whether there
     /// was one.
     pub fn result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
-        let Some(state) = self.execution(key) else {
-            return false;
-        };
         let is = |a: &Action| a.awaited.as_deref() == Some(action) || a.place == action;
-        let Some(owed) = state.owed.iter().find(|o| is(&o.action)) else {
+        let mut owed = self
+            .execution(key)
+            .into_iter()
+            .flat_map(|state| &state.owed);
+        let number = owed.find(|o| is(&o.action)).map(|owed| owed.number);
+        number.is_some_and(|number| self.result_of_number(key, number, result))
+    }
+
+    /// Gives the result of the pending action with this number. Returns whether there was one.
+    pub fn result_of_number(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
+        self.reach(None);
+        let was_pending = self.attempted(key, number, result);
+        self.deliver();
+        was_pending
+    }
+
+    fn attempted(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
+        let mut owed = self
+            .execution(key)
+            .into_iter()
+            .flat_map(|state| &state.owed);
+        let Some(owed) = owed.find(|owed| owed.number == number) else {
             return false;
         };
         let input = Input::ActionResult {
-            action: owed.number,
+            action: number,
             attempt: owed.attempts.saturating_add(1),
             result,
         };
-        let at = self.reach(None);
-        self.input(key, input, Moment::now(at)).is_ok()
+        self.input(key, input, Moment::now(self.now())).is_ok()
     }
 
     /// Gives a command.
@@ -269,7 +330,9 @@ impl<'w> Simulation<'w> {
     /// When the execution refuses it, or there is none.
     pub fn command(&mut self, key: &Key, command: &Command) -> Result<(), Refusal> {
         let at = self.reach(None);
-        self.input(key, Input::Command(command), Moment::now(at))
+        self.input(key, Input::Command(command), Moment::now(at))?;
+        self.deliver();
+        Ok(())
     }
 
     /// One execution.
@@ -285,7 +348,12 @@ impl<'w> Simulation<'w> {
         self.customers.get(key).map(|p| &*p.customer)
     }
 
-    /// One journey.
+    /// One version of a journey.
+    pub fn version(&self, name: &str, version: u32) -> Option<Arc<Compiled>> {
+        self.journeys.version(name, version)
+    }
+
+    /// The live version of a journey.
     pub fn journey(&self, name: &str) -> Option<&Arc<Compiled>> {
         self.journeys.named(name)
     }
@@ -321,6 +389,15 @@ impl<'w> Simulation<'w> {
         self.queue.first().map(|d| d.due)
     }
 
+    fn now(&self) -> Time {
+        self.clock.unwrap_or_default()
+    }
+
+    fn at_level(&self, moment: Moment) -> Moment {
+        let level = self.level;
+        Moment { level, ..moment }
+    }
+
     /// Advances the clock to an input's time, firing the timers that are due by then.
     fn reach(&mut self, time: Option<Time>) -> Time {
         let now = self.clock.unwrap_or_default();
@@ -338,127 +415,6 @@ impl<'w> Simulation<'w> {
         now
     }
 
-    fn part(
-        &mut self,
-        customer: &Identifier,
-        part: PlanPart,
-        signal: &Signal,
-        moment: Moment,
-    ) -> PartOutcome {
-        let (journey, instance, run, fate) = match part {
-            PlanPart::Refused {
-                journey,
-                instance,
-                reason,
-            } => (journey, instance, 0, Fate::Refused { reason }),
-            PlanPart::Ended {
-                journey,
-                instance,
-                run,
-            } => (journey, instance, run, Fate::Ended),
-            PlanPart::Existing {
-                journey,
-                instance,
-                run,
-                ..
-            } => {
-                let key = Key {
-                    customer: customer.clone(),
-                    journey,
-                    instance,
-                    run,
-                };
-                let events = self
-                    .decide(&key, Input::Signal(signal), moment)
-                    .unwrap_or_default();
-                let fate = fate(&events);
-                self.commit(&key, events, &Input::Signal(signal));
-                (key.journey, key.instance, run, fate)
-            }
-            PlanPart::Enter {
-                journey,
-                version,
-                instance,
-                run,
-                stage,
-                cap,
-            } => {
-                if let Some(cap) = cap {
-                    *self
-                        .entries
-                        .entry((journey.clone(), cap.counter))
-                        .or_default() += 1;
-                }
-                let key = Key {
-                    customer: customer.clone(),
-                    journey,
-                    instance,
-                    run,
-                };
-                let events = match (
-                    self.journeys.version(&key.journey, version),
-                    self.customers.get(customer),
-                ) {
-                    (Some(compiled), Some(simulated)) => {
-                        let instance = key.instance.clone();
-                        let entry = Start {
-                            version,
-                            instance,
-                            run,
-                            stage,
-                        };
-                        start(&compiled, entry, &simulated.customer, signal, moment)
-                    }
-                    _ => Vec::new(),
-                };
-                let fate = fate(&events);
-                self.commit(&key, events, &Input::Signal(signal));
-                (key.journey, key.instance, run, fate)
-            }
-        };
-        PartOutcome {
-            journey,
-            instance,
-            run,
-            fate,
-            woken: false,
-        }
-    }
-
-    /// The part of an execution that only learns of a change of the customer; none where nothing comes of it.
-    fn touched(
-        &mut self,
-        customer: &Identifier,
-        touched: Touched,
-        signal: &Signal,
-        moment: Moment,
-    ) -> Option<PartOutcome> {
-        let Touched {
-            journey,
-            instance,
-            run,
-        } = touched;
-        let key = Key {
-            customer: customer.clone(),
-            journey,
-            instance,
-            run,
-        };
-        let events = self.decide(&key, Input::Customer, moment).ok()?;
-        if events.is_empty() {
-            return None;
-        }
-        let fate = fate(&events);
-        self.commit(&key, events, &Input::Signal(signal));
-        Some(PartOutcome {
-            journey: key.journey,
-            instance: key.instance,
-            run,
-            fate,
-            woken: true,
-        })
-    }
-
     fn decide(&self, key: &Key, input: Input<'_>, moment: Moment) -> Result<Vec<Event>, Refusal> {
         let simulated = self.customers.get(&key.customer);
         let found = simulated.and_then(|p| p.executions.get(&key.slot()).map(|e| (p, e)));
@@ -474,7 +430,13 @@ impl<'w> Simulation<'w> {
                 key.journey
             )));
         };
-        decide(&compiled, state, &simulated.customer, input, moment)
+        decide(
+            &compiled,
+            state,
+            &simulated.customer,
+            input,
+            self.at_level(moment),
+        )
     }
 
     fn input(&mut self, key: &Key, input: Input<'_>, moment: Moment) -> Result<(), Refusal> {
@@ -511,23 +473,24 @@ impl<'w> Simulation<'w> {
             key.run,
             event,
         );
-        if let EventKind::TimerArmed(Timer {
-            visit,
-            place,
-            due,
-            round,
-            ..
-        }) = &event.what
-        {
-            self.queue.insert(Due {
-                due: *due,
+        let armed = match &event.what {
+            EventKind::TimerArmed(timer) => std::slice::from_ref(timer),
+            EventKind::Migrated(migrated) => {
+                self.queue.retain(|due| due.key != *key);
+                &migrated.timers
+            }
+            _ => &[],
+        };
+        let live = armed.iter().filter(|timer| timer.replay_at.is_none());
+        self.queue
+            .extend(live.enumerate().map(|(index, timer)| Due {
+                due: timer.due,
                 key: key.clone(),
-                armed: event.number,
-                visit: *visit,
-                place: place.clone(),
-                round: *round,
-            });
-        }
+                armed: (event.number, index),
+                visit: timer.visit,
+                place: timer.place.clone(),
+                round: timer.round,
+            }));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Estimates the size and depth of values and signals for `limits`. The estimates are the same on every machine.
 
-use crate::execution::Execution;
+use crate::execution::{Execution, Failed};
 use crate::signal::Signal;
 use crate::value::Value;
 
@@ -78,5 +78,13 @@ impl Execution {
             .iter()
             .map(|(name, value)| name.len() + value.size());
         facts.chain(vars).chain(kept).sum()
+    }
+}
+
+impl Failed {
+    /// The bytes of its body, or of the signal that is kept for rendering it.
+    pub(crate) fn size(&self) -> usize {
+        let signal = self.unrendered.as_ref().and_then(|u| u.signal.as_ref());
+        self.action.body.len() + signal.map_or(0, Signal::size)
     }
 }

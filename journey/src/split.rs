@@ -97,6 +97,47 @@ pub struct Assigned {
     pub version: u32,
     /// Whether this run counts in the experiment. Only a customer's first pass does, not counting imported history.
     pub counted: bool,
+    /// What counts as a success. `None` below feature level 9, where the run's own goal does.
+    pub target: Option<Target>,
+    /// Whether its success has been counted.
+    pub credited: bool,
+}
+
+/// The outcome that counts as a success in a journey without a goal.
+pub const CONVERTED: &str = "converted";
+
+/// The goal of one assignment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Target {
+    /// The stage to reach; `None` for the outcome [`CONVERTED`].
+    pub stage: Option<String>,
+    /// The event time of the split.
+    pub from: Time,
+    /// The last event time that counts, if the goal has a window.
+    pub until: Option<Time>,
+}
+
+impl Assigned {
+    /// The goal, unless it has been reached already.
+    pub fn open_target(&self) -> Option<&Target> {
+        self.target.as_ref().filter(|_| !self.credited)
+    }
+
+    /// The event that counts its success.
+    pub(crate) fn credit(&self) -> EventKind {
+        EventKind::Credited {
+            split: self.split.clone(),
+            group: self.group.clone(),
+            version: self.version,
+        }
+    }
+}
+
+impl Target {
+    /// Whether reaching this stage, or converting if there is none, at this event time meets the goal.
+    pub(crate) fn is_met_by(&self, stage: Option<&str>, occurred: Time) -> bool {
+        self.stage.as_deref() == stage && self.until.is_none_or(|until| occurred <= until)
+    }
 }
 
 /// A customer's group in one split.

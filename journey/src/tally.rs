@@ -378,6 +378,7 @@ mod tests {
             stage: "one".to_owned(),
             outcome: None,
             by: None,
+            lapsed: None,
         };
         let events = [
             event(0, 5_000_000, started),

@@ -18,19 +18,30 @@ pub(crate) const OUTCOMES: &str = "outcomes";
 /// The key that cancels a task when the customer leaves the stage.
 pub(crate) const CANCEL_ON_LEAVE: &str = "cancel_on_leave";
 
-/// Opens the reason with which a task is skipped because of `cancel_on_leave`. It is read back from timelines.
-const CANCELLED: &str = "cancelled: the customer left the stage";
+/// Opens the reason with which the journey cancels a task. It is read back from timelines.
+const CANCELLED: &str = "cancelled: the customer ";
 
 /// The event that cancels `owed` when the customer leaves `stage`, if it is a task with `cancel_on_leave`.
 pub(crate) fn cancellation(owed: &Owed, stage: &str) -> Option<EventKind> {
     let task = Task::of(&owed.action)?;
-    (task.keys.get(CANCEL_ON_LEAVE) == Some(&Value::Bool(true))).then(|| EventKind::Settled {
+    (task.keys.get(CANCEL_ON_LEAVE) == Some(&Value::Bool(true)))
+        .then(|| cancel(owed, &format!("left the stage `{stage}`")))
+}
+
+/// The event that cancels `owed` when a merge ends its execution, if it is a task that is awaited or tied to the stage.
+pub(crate) fn cancellation_by_merge(owed: &Owed, stage: &str) -> Option<EventKind> {
+    let is_awaited = owed.action.kind.goes_to(Destination::Person) && owed.action.awaited.is_some();
+    cancellation(owed, stage).or_else(|| is_awaited.then(|| cancel(owed, "was merged")))
+}
+
+fn cancel(owed: &Owed, why: &str) -> EventKind {
+    EventKind::Settled {
         action: owed.number,
         attempt: owed.attempts.saturating_add(1),
         outcome: ActionOutcome::Skipped {
-            reason: format!("{CANCELLED} `{stage}`"),
+            reason: format!("{CANCELLED}{why}"),
         },
-    })
+    }
 }
 
 /// Whether the journey itself cancelled the action, so that its outcome is not an input from outside.

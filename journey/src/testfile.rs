@@ -22,11 +22,7 @@
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
 //! ```
 //!
-//! `expect` accepts `receipt`, `stage`, `status`, `outcome`, `actions` (all of this step's actions in order, by kind or
-//! place), `waits` (the signal types that transitions are waiting for), `due` (the next timer, as a time or a duration
-//! from the start of the test), `vars`, `facts` and `kept` (values by name), `goal` (`in_time`, `late` or `none`),
-//! `incident` (part of its place or message), `refused`, and `instance` (which selects one of several executions). An
-//! unexpected incident fails the test, unless it comes from an action that the test itself failed.
+//! docs/journey-tests.md describes every key, including those for versions, merges, history and messages.
 
 use crate::compiled::Compiled;
 use crate::decide::{ByHand, Command};
@@ -50,13 +46,18 @@ use std::sync::Arc;
 mod compare;
 mod form;
 mod found;
+mod messages;
 mod next;
+mod operations;
 mod result;
+mod setting;
 mod trial;
 mod write;
 
 use form::{Step, Test};
 pub use next::{Next, NextSignal};
+pub use setting::Load;
+use setting::Setting;
 pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out, try_out_checked};
 
 /// The time at which a test begins, when it does not say.
@@ -122,11 +123,23 @@ pub const TEST_FILE_BYTES: usize = 1024 * 1024;
 /// # Errors
 /// When the text is no test file: what is wrong and where. What is not as expected is no error but in the report.
 pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> {
+    run_with(text, compiled, &setting::no_files)
+}
+
+/// Like [`run`], with a way to read the journey files that `versions` names.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with(
+    text: &str,
+    compiled: &Arc<Compiled>,
+    load: Load<'_>,
+) -> Result<TestReport, Problem> {
     let file = read(text)?;
-    let identity = file.identity()?;
+    let setting = Setting::of(&file, compiled, load)?;
     let mut tests = Vec::new();
     for test in &file.tests {
-        tests.push(TestRun::run(test, text, compiled, identity.as_ref())?);
+        tests.push(TestRun::run(test, text, &setting)?);
     }
     Ok(TestReport { tests })
 }
@@ -158,7 +171,9 @@ fn problem(line: u64, column: u64, message: String) -> Problem {
 struct TestRun<'c> {
     /// The text of the file, which has the values as they were written.
     text: &'c str,
-    compiled: &'c Arc<Compiled>,
+    setting: &'c Setting,
+    /// The live version.
+    compiled: Arc<Compiled>,
     simulation: Simulation<'static>,
     start: Time,
     identifiers: Vec<Identifier>,
@@ -177,6 +192,8 @@ struct Did {
     concerned: Vec<Key>,
     /// The incidents that it made, but for actions that the test itself had fail: `place: message`.
     incidents: Vec<String>,
+    /// The index of its first message in the outbox.
+    first_message: usize,
 }
 
 /// What is noted of the events of a test.
@@ -191,15 +208,14 @@ struct Noted {
 
 impl<'c> TestRun<'c> {
     /// A test before its first step.
-    fn begin(
-        test: &Spanned<Test>,
-        text: &'c str,
-        compiled: &'c Arc<Compiled>,
-        identity: Option<&Settings>,
-    ) -> Result<Self, Problem> {
+    fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c Setting) -> Result<Self, Problem> {
         let (line, column) = (test.referenced.line(), test.referenced.column());
         let here = |message: String| problem(line, column, message);
         let start = time(test.value.start.as_deref().unwrap_or(DEFAULT_START)).map_err(here)?;
+        let compiled = setting
+            .version(test.value.version.as_deref())
+            .map_err(here)?;
+        let identity = setting.identity.as_ref();
         let identifiers = identifiers(&test.value.customer, compiled, identity).map_err(here)?;
         if identifiers.is_empty() {
             return Err(here(
@@ -209,6 +225,17 @@ impl<'c> TestRun<'c> {
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
             simulation.link_identifiers(settings.clone());
+        }
+        if let Some(policy) = setting.contact_policy(&test.value) {
+            simulation.use_outbox(policy);
+        }
+        if test
+            .value
+            .steps
+            .iter()
+            .any(|step| step.value.migrate.is_some())
+        {
+            simulation.keep_timelines();
         }
         for (split, group) in &test.value.groups {
             let chosen = simulation.choose_group(&compiled.name, split, group);
@@ -229,7 +256,7 @@ impl<'c> TestRun<'c> {
                 } if action.is_none() || !message.ends_with(BY_THE_TEST) => {
                     notes.incidents.push(format!("{place}: {message}"))
                 }
-                EventKind::GoalReached { within } => {
+                EventKind::GoalReached { within, .. } => {
                     let key = happened
                         .before
                         .map_or_else(|| happened.key.clone(), Key::at_start);
@@ -240,7 +267,8 @@ impl<'c> TestRun<'c> {
         });
         let mut running = TestRun {
             text,
-            compiled,
+            setting,
+            compiled: compiled.clone(),
             simulation,
             start,
             identifiers,
@@ -254,10 +282,9 @@ impl<'c> TestRun<'c> {
     fn run(
         test: &Spanned<Test>,
         text: &'c str,
-        compiled: &'c Arc<Compiled>,
-        identity: Option<&Settings>,
+        setting: &'c Setting,
     ) -> Result<TestResult, Problem> {
-        let mut running = TestRun::begin(test, text, compiled, identity)?;
+        let mut running = TestRun::begin(test, text, setting)?;
         let mut failures = Vec::new();
         for (number, step) in test.value.steps.iter().enumerate() {
             let (line, column) = (step.referenced.line(), step.referenced.column());
@@ -292,10 +319,17 @@ impl<'c> TestRun<'c> {
             step.hold.is_some(),
             step.resume.is_some(),
             step.stop.is_some(),
+            step.retry,
+            step.migrate.is_some(),
+            step.link.is_some(),
+            step.merge.is_some(),
+            step.unlink.is_some(),
+            step.history.is_some(),
         ];
         let does = kinds.iter().filter(|k| **k).count();
         if does > 1 {
-            return Err("a step can do only one thing: expected one of signal, result, override, hold, resume, stop".to_owned());
+            return Err("a step can do only one thing: expected one of signal, result, override, hold, resume, stop, \
+                 retry, migrate, link, merge, unlink, history".to_owned());
         }
         if step.after.is_some() && step.at.is_some() {
             return Err("a step has `after` or `at`, not both".to_owned());
@@ -306,6 +340,10 @@ impl<'c> TestRun<'c> {
                     .to_owned(),
             );
         }
+        let mut did = Did {
+            first_message: self.simulation.messages().len(),
+            ..Did::default()
+        };
         let now = self.simulation.clock().unwrap_or(self.start);
         if let Some(after) = &step.after {
             self.simulation.advance(now.plus(span(after)?));
@@ -319,9 +357,8 @@ impl<'c> TestRun<'c> {
             }
             self.simulation.advance(at);
         }
-        let mut did = Did::default();
         if let Some(kind) = &step.signal {
-            let outcome = self.signal(step, kind)?;
+            let outcome = self.signal(step, kind, false)?;
             did.receipt = Some(self.receipt(&outcome));
             did.parts.clone_from(&outcome.parts);
             did.concerned = self.concerned(step, outcome)?;
@@ -341,13 +378,16 @@ impl<'c> TestRun<'c> {
         if let Some(command) = by_hand(step) {
             did.refused = self.command(step, command)?;
         }
+        if let Some(refusal) = self.operate(step)? {
+            did.refused = Some(refusal);
+        }
         if let Some(trouble) = self.simulation.troubles().first() {
             return Err(trouble.clone());
         }
         Ok(did)
     }
 
-    fn signal(&mut self, step: &Step, kind: &str) -> Result<SignalOutcome, String> {
+    fn signal(&mut self, step: &Step, kind: &str, history: bool) -> Result<SignalOutcome, String> {
         self.signals += 1;
         let now = self.simulation.clock().unwrap_or(self.start);
         let source = kind.split('.').next().unwrap_or(kind);
@@ -361,11 +401,11 @@ impl<'c> TestRun<'c> {
             time: Some(step.time.as_deref().map_or(Ok(now), time)?),
             identifiers: step.customer.as_ref().map_or_else(
                 || Ok(self.identifiers.clone()),
-                |c| identifiers(c, self.compiled, self.simulation.identity()),
+                |c| identifiers(c, &self.compiled, self.simulation.identity()),
             )?,
             data: object("data", step.data.as_ref(), self.text)?,
             attributes: object("attributes", step.attributes.as_ref(), self.text)?,
-            history: false,
+            history,
         };
         if let Err(wrong) = signal.check() {
             let texts: Vec<String> = wrong
@@ -429,10 +469,16 @@ impl<'c> TestRun<'c> {
             .map(|refusal| refusal.text))
     }
 
+    /// The version that an execution is on.
+    fn version_of(&self, state: &Execution) -> Arc<Compiled> {
+        let version = self.simulation.version(&state.journey, state.version);
+        version.unwrap_or_else(|| self.compiled.clone())
+    }
+
     /// The key of the customer that a step is about.
     fn customer(&self, step: &Step) -> Result<Identifier, String> {
         let named = match &step.customer {
-            Some(customer) => identifiers(customer, self.compiled, self.simulation.identity())?,
+            Some(customer) => identifiers(customer, &self.compiled, self.simulation.identity())?,
             None => Vec::new(),
         };
         let sent = if named.is_empty() {
@@ -470,6 +516,9 @@ fn by_hand(step: &Step) -> Option<ByHand> {
             to: to.clone(),
             run_actions: false,
         });
+    }
+    if step.retry {
+        return Some(ByHand::RetryFailed { new_key: false });
     }
     if step.hold.is_some() {
         return Some(ByHand::Hold);

@@ -235,6 +235,10 @@ impl Asking<'_> {
             way.text
                 .push_str("; this time was kept from an earlier version");
         }
+        if transition.otherwise {
+            way.text
+                .push_str(": otherwise, once no date or result of this stage is pending");
+        }
         let seen = self.state.patterns.get(&transition.place);
         if let (Trigger::Any(kinds), Some(early)) =
             (&transition.trigger, seen.and_then(|s| s.first()))

@@ -13,6 +13,7 @@ mod rows;
 mod source;
 pub(super) mod summary;
 mod titles;
+mod wake;
 
 use super::exit::{CliError, Exit};
 use super::incidents::{Incidents, Touched};
@@ -31,6 +32,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use summary::Summary;
 use titles::Titles;
+use wake::Unwoken;
 
 /// `sojourn signal import FILE…`.
 #[derive(Debug, clap::Args)]
@@ -43,6 +45,15 @@ pub struct ImportArgs {
     /// Import past events: rebuild state and paths as of each row's time, without sending email or running other actions
     #[arg(long)]
     history: bool,
+    /// After importing history, let the live executions whose customers it changed react, with actions, unless there are
+    /// more than N
+    #[arg(
+        long,
+        value_name = "N",
+        requires = "history",
+        conflicts_with = "resume"
+    )]
+    wake_at_most: Option<usize>,
     /// Send rows more than a day old without asking or warning, even if they trigger actions
     #[arg(long, short)]
     yes: bool,
@@ -114,6 +125,7 @@ pub(super) async fn run(
     let mut titles = Titles::default();
     let mut seen = Seen {
         touched: Touched::default(),
+        unwoken: Unwoken::default(),
         old: OldRows::new(args.history || args.yes),
         linked: Linked::scan(client.with_deadline(args.patience), &args.files, &mapping).await?,
     };
@@ -163,6 +175,13 @@ pub(super) async fn run(
             break;
         }
     }
+    if exit == Exit::Done {
+        let client = client.with_deadline(args.patience);
+        exit = seen
+            .unwoken
+            .finish(&client, args.wake_at_most, output)
+            .await?;
+    }
     let incidents = if exit == Exit::Done {
         seen.touched.incidents(&client, output).await
     } else {
@@ -173,6 +192,7 @@ pub(super) async fn run(
         value["files"] = files.into();
         value["kept_for_paths"] = total.kept_for_paths().into();
         value["incidents"] = incidents.json();
+        value["live_executions"] = seen.unwoken.json();
         output.value(&value);
     } else {
         output.data(total.text());
@@ -196,6 +216,7 @@ pub(super) async fn run(
 /// What the import has seen so far, across all files.
 struct Seen {
     touched: Touched,
+    unwoken: Unwoken,
     old: OldRows,
     linked: Option<Linked>,
 }
@@ -216,8 +237,10 @@ async fn send(
         // History is sent group by group, so a row count is valid only for the same groups.
         fingerprint.push_str(&format!("-{:x}", linked.people.fingerprint()));
     }
+    // Only the receipts of all rows show how many executions would be woken.
+    let can_resume = !args.no_resume && args.wake_at_most.is_none();
     let mut resume = match &batch.files[..] {
-        [path] if !args.no_resume && path.as_os_str() != "-" => Some(Resume::open(
+        [path] if can_resume && path.as_os_str() != "-" => Some(Resume::open(
             path,
             args.resume.as_deref(),
             &fingerprint,

@@ -129,6 +129,13 @@ pub(super) fn execution(e: &v1::Execution) -> Value {
     }))
 }
 
+fn assigned(a: &v1::event::Assigned) -> Value {
+    let target = a.target.as_ref();
+    let target = target
+        .map(|t| json!({ "stage": t.stage, "from": time(Some(t.from)), "until": time(t.until) }));
+    json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted, "target": target, "credited": a.credited })
+}
+
 fn by(by: &v1::By) -> Value {
     json!({ "actor": by.actor, "reason": by.reason })
 }
@@ -351,11 +358,25 @@ fn event(e: &v1::Event) -> Value {
             )
         }
         Some(W::Unmatched(u)) => ("unmatched", json!({ "type": u.r#type })),
-        Some(W::Assigned(a)) => (
-            "assigned",
-            json!({ "split": a.split, "group": a.group, "version": a.version, "counted": a.counted }),
+        Some(W::Assigned(a)) => ("assigned", assigned(a)),
+        Some(W::GoalReached(g)) => (
+            "goal_reached",
+            json!({ "within": g.within, "stage": g.stage }),
         ),
-        Some(W::GoalReached(g)) => ("goal_reached", json!({ "within": g.within })),
+        Some(W::Credited(c)) => (
+            "credited",
+            json!({ "split": c.split, "group": c.group, "version": c.version }),
+        ),
+        Some(W::Inherited(i)) => (
+            "inherited",
+            json!({ "customer": show::identifier(i.customer.as_ref()), "run": i.run,
+                "experiments": i.experiments.iter().map(assigned).collect::<Value>(),
+                "patterns": i.patterns.iter().map(|p| p.place.as_str()).collect::<Value>() }),
+        ),
+        Some(W::Unrendered(u)) => (
+            "unrendered",
+            json!({ "place": u.action.as_ref().map(|a| &a.place), "kind": u.action.as_ref().map(|a| &a.kind), "error": u.error }),
+        ),
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),
         Some(W::Incident(i)) => (
@@ -385,7 +406,7 @@ fn event(e: &v1::Event) -> Value {
         Some(W::SignalTaken(_)) => ("signal_taken", json!({})),
         Some(W::Ended(x)) => (
             "ended",
-            json!({ "status": show::status(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(by) }),
+            json!({ "status": show::status(x.status), "outcome": x.outcome, "by": x.by.as_ref().map(by), "lapsed": x.lapsed }),
         ),
         None => ("other", json!({})),
     };

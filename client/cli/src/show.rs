@@ -241,6 +241,21 @@ pub(super) fn event(event: &v1::Event) -> String {
         Some(W::Unmatched(e)) => format!("unmatched {}", e.r#type),
         Some(W::Assigned(e)) => format!("in group {} of split {}", e.group, e.split),
         Some(W::GoalReached(e)) => format!("goal reached{}", if e.within { "" } else { ", late" }),
+        Some(W::Credited(e)) => format!("goal counted for group {} of split {}", e.group, e.split),
+        Some(W::Inherited(e)) => {
+            format!(
+                "took over from run {} of {}, which was merged",
+                e.run,
+                identifier(e.customer.as_ref())
+            )
+        }
+        Some(W::Unrendered(e)) => {
+            let place = e.action.as_ref().map_or("", |action| action.place.as_str());
+            format!(
+                "action {} at {place} could not be rendered: {}",
+                event.number, e.error
+            )
+        }
         Some(W::Overdue(e)) => format!("overdue: {}", e.place),
         Some(W::Stalled(_)) => "stalled".to_owned(),
         Some(W::Retried(e)) => {

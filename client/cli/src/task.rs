@@ -143,9 +143,11 @@ pub(super) async fn run(
                 return Ok(Exit::Done);
             }
             let done = client.complete_task(&args.task.id, result, &command);
-            let execution = done.await?.execution.unwrap_or_default();
+            let done = done.await?;
+            let execution = done.execution.unwrap_or_default();
             format!(
-                "the task is settled; {} is in stage {}",
+                "the task is settled{}; {} is in stage {}",
+                if done.outdated { DECIDES_NOTHING } else { "" },
                 show::identifier(execution.customer.as_ref()),
                 execution.stage
             )
@@ -155,6 +157,8 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
+const DECIDES_NOTHING: &str = ", but it decides nothing, because a newer task has replaced it";
+
 fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
     let PreviewTaskResponse { stage, outcome, .. } = preview;
     if output.json() {
@@ -163,10 +167,12 @@ fn show_preview(preview: &PreviewTaskResponse, output: &mut Output) {
             "moves": preview.moves,
             "status": show::status(preview.status),
             "outcome": outcome,
+            "outdated": preview.outdated,
         }));
         return;
     }
     output.data(match (preview.status(), preview.moves) {
+        _ if preview.outdated => format!("the task would be settled{DECIDES_NOTHING}"),
         (Status::Held, _) => format!("the customer would stay in {stage} until the hold ends"),
         (Status::Active, true) => format!("the customer would move to {stage}"),
         (Status::Active, false) => format!("the customer would stay in {stage}"),
@@ -196,6 +202,7 @@ fn list(tasks: &[Task], output: &mut Output) {
             show::time(task.due),
             task.queue.clone(),
             match task.stale_reason.as_str() {
+                _ if task.outdated => format!("{} (outdated: decides nothing)", task.title),
                 "" => task.title.clone(),
                 reason => format!("{} ({reason})", task.title),
             },
@@ -227,5 +234,6 @@ fn to_json(task: &Task) -> Value {
         "claimed_by": task.claimed_by,
         "outcomes": task.outcomes,
         "stale_reason": task.stale_reason,
+        "outdated": task.outdated,
     })
 }

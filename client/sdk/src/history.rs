@@ -2,9 +2,10 @@
 
 use crate::client::Client;
 use crate::error::{Code, Error};
-use crate::receipt::Outcome;
+use crate::receipt::{Outcome, Receipt};
 use crate::signal::{Identifier, Signal};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::signal::AWAITS_WAKE;
 use sojourn_proto::v1;
 use std::sync::atomic::Ordering;
 
@@ -46,6 +47,23 @@ impl Signal {
         signal.wire.set_history(v1::History::End);
         signal
     }
+
+    /// The request that wakes a customer's live executions. It is not recorded as a signal.
+    #[doc(hidden)]
+    pub fn wake_after_history(customer: &Identifier) -> Signal {
+        let mut signal = Signal::end_of_history(customer);
+        signal.wire.set_history(v1::History::Wake);
+        signal
+    }
+}
+
+impl Receipt {
+    /// For imported history, the IDs of the customer's live executions that have yet to react to it.
+    pub fn awaiting_wake(&self) -> impl Iterator<Item = &str> {
+        self.notes
+            .iter()
+            .filter_map(|note| note.strip_prefix(AWAITS_WAKE))
+    }
 }
 
 impl Client {
@@ -56,6 +74,18 @@ impl Client {
     /// As [`Client::send`].
     pub async fn end_history(&self, customer: &Identifier) -> Result<(), Error> {
         match self.send(Signal::end_of_history(customer)).await? {
+            Outcome::Done(_) => Ok(()),
+            Outcome::Refused(error) | Outcome::Unknown(error) => Err(error),
+        }
+    }
+
+    /// Has a customer's live executions react once, with actions, to the values that imported history has left.
+    /// [`Receipt::awaiting_wake`] names those executions. Without this call, they react at their next live input.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn wake_after_history(&self, customer: &Identifier) -> Result<(), Error> {
+        match self.send(Signal::wake_after_history(customer)).await? {
             Outcome::Done(_) => Ok(()),
             Outcome::Refused(error) | Outcome::Unknown(error) => Err(error),
         }

@@ -13,12 +13,12 @@ use crate::linking::Records;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::context::{Remote, ShardContext};
 use futures::future::BoxFuture;
-use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::action_kind::{ActionKind, Destination};
 use sojourn_journey::contact::message::Standing;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::Action;
-use sojourn_journey::execution::Execution;
+use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::identifier::{ExecutionId, Origin};
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::EntryReservation;
@@ -27,6 +27,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 /// An attempt to be made.
+#[derive(Clone)]
 pub struct Attempt {
     /// The customer.
     pub customer: CustomerKey,
@@ -106,7 +107,7 @@ pub trait ActionRunner: Remote {
         _view: &View,
         _workspace: &str,
         _who: (&Customer, &Execution),
-        _action: &Action,
+        _owed: &Owed,
     ) -> Standing {
         Standing::Wanted
     }
@@ -174,9 +175,9 @@ impl ActionRunner for ActionContext {
         view: &View,
         workspace: &str,
         who: (&Customer, &Execution),
-        action: &Action,
+        owed: &Owed,
     ) -> Standing {
-        gate::screen(self, view, workspace, who, action).1
+        gate::screen(self, view, workspace, who, owed).standing
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {
@@ -206,6 +207,12 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
 }
 
 async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
+    let is_email = attempt.action.kind.goes_to(Destination::Relay);
+    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
+    let attempt = readdressed
+        .as_ref()
+        .and_then(Option::as_deref)
+        .unwrap_or(attempt);
     if context.is_sandbox(&attempt.customer.workspace)
         && let Some(captured) = Box::pin(sandbox::run(context, attempt)).await
     {

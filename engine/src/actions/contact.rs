@@ -9,10 +9,10 @@ use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
 use crate::shard::read::{self, ReadError};
 use parking_lot::Mutex;
-use sojourn_journey::action_kind::Destination;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::contact::message;
-use sojourn_journey::contact::{ContactPolicy, EMAIL, TIME_ZONE, Verdict};
+use sojourn_journey::contact::screen::channel;
+use sojourn_journey::contact::{ContactPolicy, TIME_ZONE, Verdict};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::{Action, ActionOutcome, EventKind};
@@ -47,15 +47,6 @@ pub struct Contacts {
     reservations: Mutex<Reservations>,
     /// Each workspace's parsed policy, with its revision.
     policies: Mutex<HashMap<String, (u64, Arc<ContactPolicy>)>>,
-}
-
-/// The name that a policy has for an action's channel.
-fn channel(action: &Action) -> Option<&str> {
-    match action.kind.destination() {
-        Destination::Relay => Some(EMAIL),
-        Destination::Endpoint | Destination::Worker => Some(&action.to),
-        Destination::Person | Destination::Journeys | Destination::Log => None,
-    }
 }
 
 /// The channel of an action that counts towards a customer's caps. Messages to staff do not.

@@ -5,21 +5,21 @@
 //! full check, made after the message has waited for its turn. It first asks the cluster, so it sees every opt-out and exit
 //! that has been acknowledged, even if this node has just lost the shard.
 
-use super::attempt::{ActionContext, Attempt};
+use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use super::email;
 use crate::catalog::View;
 use crate::catalog::suppressions::{is_in_force, normalize};
 use crate::clock;
 use futures::future::BoxFuture;
-use sojourn_journey::action_kind::{ActionKind, Destination};
+use sojourn_journey::action_kind::Destination;
 use sojourn_journey::contact::consent;
-use sojourn_journey::contact::message::{self, Standing};
+use sojourn_journey::contact::message::Standing;
+pub use sojourn_journey::contact::screen::Audience;
+use sojourn_journey::contact::screen::{Screen, Screened};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::Action;
-use sojourn_journey::execution::Execution;
-use sojourn_journey::plan::Catalog;
-use sojourn_journey::reminder;
+use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::time::Span;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 
@@ -59,99 +59,48 @@ pub trait Authority: Send + Sync {
     ) -> BoxFuture<'a, Result<(), String>>;
 }
 
-/// Which checks apply to an action.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audience {
-    /// A message to the customer: all of them.
-    Customer,
-    /// A message that the customer needs: holds and undeliverable addresses only.
-    Required,
-    /// An email to staff: undeliverable addresses only.
-    Staff,
-    /// A record update at an endpoint that the contact policy names: caps and quiet hours only.
-    Record,
-    /// Anything else: none.
-    System,
-}
-
-/// The audience of an action and whether it may go out, as far as this node's memory can tell.
+/// The audience of a pending action, whether it may go out and to which address, as far as this node's memory can tell.
 pub fn screen(
     context: &ActionContext,
     view: &View,
     workspace: &str,
     (customer, execution): (&Customer, &Execution),
-    action: &Action,
-) -> (Audience, Standing) {
+    owed: &Owed,
+) -> Screened {
     let space = view.workspace(workspace);
     let allowance = space.and_then(|space| space.allowance.as_ref());
     if allowance.is_some_and(|allowance| allowance.closed) {
         let paused = Standing::Paused("paused: the workspace has been deleted");
-        return (Audience::System, paused);
+        return Screened::new(Audience::System, paused);
     }
     // A view that does not have the journey yet may not know that its workspace is a sandbox either.
     let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
-    if action.kind.is_outgoing() && !is_known {
+    if owed.action.kind.is_outgoing() && !is_known {
         let paused = Standing::Paused("paused: this node does not have the journey yet");
-        return (Audience::System, paused);
+        return Screened::new(Audience::System, paused);
     }
-    let is_channel = || {
-        context.contacts.is_channel(context, workspace, &action.to)
-            || recipient(view, workspace, action).is_some()
+    let Some(catalog) = space else {
+        return Screened::new(Audience::System, Standing::Wanted);
     };
-    match action.kind {
-        ActionKind::Email => {}
-        ActionKind::Webhook | ActionKind::Call if is_channel() => {}
-        ActionKind::Update | ActionKind::Create | ActionKind::Convert | ActionKind::Tag
-            if is_channel() =>
-        {
-            return (Audience::Record, Standing::Wanted);
-        }
-        ActionKind::Webhook
-        | ActionKind::Call
-        | ActionKind::Update
-        | ActionKind::Create
-        | ActionKind::Convert
-        | ActionKind::Tag
-        | ActionKind::Log
-        | ActionKind::Task
-        | ActionKind::Signal => return (Audience::System, Standing::Wanted),
-    }
-    let execution = &*execution.as_seen_by(action);
-    let compiled = space.and_then(|space| space.version(&execution.journey, execution.version));
-    let defined = compiled
-        .as_deref()
-        .and_then(|c| message::action_at(c, &action.place));
-    let (Some(space), Some(compiled), Some(defined)) = (space, &compiled, defined) else {
-        return (
-            Audience::Customer,
-            Standing::Paused("paused: this node cannot read the journey's version"),
-        );
-    };
-    if message::is_internal(defined, customer) {
-        return (Audience::Staff, Standing::Wanted);
-    }
-    let standing = message::standing_for(
+    let screen = Screen {
+        catalog,
         customer,
-        compiled,
-        defined,
         execution,
-        space.state(&execution.journey),
-    );
-    let outdated = reminder::outdated(compiled, execution, customer, action, clock::wall());
-    let standing = match (standing, outdated) {
-        (Standing::Wanted, Some(why)) => Standing::Withdrawn(format!("withdrawn: {why}")),
-        (standing, _) => standing,
+        is_channel: &|action| {
+            context.contacts.is_channel(context, workspace, &action.to)
+                || recipient(view, workspace, action).is_some()
+        },
+        now: clock::wall(),
     };
-    if defined.options.required {
-        (Audience::Required, standing)
-    } else if consent::unsubscribed_at(customer).is_some() {
-        (
-            Audience::Customer,
-            Standing::Withdrawn("the customer has unsubscribed".to_owned()),
-        )
-    } else {
-        (Audience::Customer, standing)
-    }
+    screen.of(owed)
+}
+
+/// An attempt at an email with the customer's current address, if that is no longer the one in the action.
+pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<Attempt> {
+    let to = screen_known(context, attempt, &attempt.snapshot()?)?.readdressed?;
+    let mut readdressed = attempt.clone();
+    readdressed.action.to = to;
+    Some(readdressed)
 }
 
 /// The address that an action sends to, if it calls an endpoint operation that is a message.
@@ -250,18 +199,26 @@ pub fn release(context: &ActionContext, attempt: &Attempt) {
 
 /// Whom an attempt is for; `None` if its execution no longer exists.
 pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<Audience> {
-    let (view, known) = (attempt.shard.as_ref()?.view(), attempt.snapshot()?);
+    Some(screen_known(context, attempt, &attempt.snapshot()?)?.audience)
+}
+
+/// Screens an attempt. An email's recipient is reported as changed if it differs from the attempt's own.
+fn screen_known(
+    context: &ActionContext,
+    attempt: &Attempt,
+    known: &CustomerSnapshot,
+) -> Option<Screened> {
+    let view = attempt.shard.as_ref()?.view();
     let who = (&*known.customer, &*known.execution);
-    Some(
-        screen(
-            context,
-            &view,
-            &attempt.customer.workspace,
-            who,
-            &attempt.action,
-        )
-        .0,
-    )
+    let mut all = known.execution.owed.iter();
+    let Some(owed) = all.find(|owed| owed.number == attempt.number) else {
+        let settled = Standing::Withdrawn("withdrawn: the action is no longer pending".to_owned());
+        return Some(Screened::new(Audience::Customer, settled));
+    };
+    let mut screened = screen(context, &view, &attempt.customer.workspace, who, owed);
+    let to = screened.readdressed.as_ref().unwrap_or(&owed.action.to);
+    screened.readdressed = (*to != attempt.action.to).then(|| to.clone());
+    Some(screened)
 }
 
 /// Screens an attempt against the state that is applied now.
@@ -270,23 +227,23 @@ fn screen_attempt(
     attempt: &Attempt,
 ) -> Result<(Audience, std::sync::Arc<Customer>), AttemptResult> {
     let known = attempt.snapshot().filter(|known| !known.is_frozen);
-    let (Some(shard), Some(known)) = (&attempt.shard, known) else {
+    let screened = known
+        .as_ref()
+        .and_then(|known| screen_known(context, attempt, known));
+    let (Some(screened), Some(known)) = (screened, known) else {
         return Err(postpone(
             "the customer is being merged, or the execution cannot be read",
         ));
     };
-    let who = (&*known.customer, &*known.execution);
-    match screen(
-        context,
-        &shard.view(),
-        &attempt.customer.workspace,
-        who,
-        &attempt.action,
-    ) {
-        (audience, Standing::Wanted) => Ok((audience, known.customer)),
-        (_, Standing::Withdrawn(reason)) => Err(AttemptResult::Skipped { reason }),
+    match screened.standing {
+        Standing::Withdrawn(reason) => Err(AttemptResult::Skipped { reason }),
+        _ if screened.readdressed.is_some() => {
+            Err(postpone("the customer's address has just changed"))
+        }
+        // The order of messages was checked when the attempt began.
+        Standing::Wanted | Standing::Queued => Ok((screened.audience, known.customer)),
         // The scheduler makes no further attempt while the hold lasts.
-        (_, Standing::Paused(why)) => Err(AttemptResult::Deferred {
+        Standing::Paused(why) => Err(AttemptResult::Deferred {
             error: why.to_owned(),
             next: clock::wall().plus(RETRY_CHECK),
         }),

@@ -405,9 +405,7 @@ impl Scheduler {
                 owed.action.kind.is_outgoing() && view.is_sandbox(&customer.workspace);
             let is_work = owed.action.kind.is_work() && !is_captured;
             let who = (&*customer.customer, execution);
-            let standing = self
-                .runner
-                .screen(&view, &customer.workspace, who, &owed.action);
+            let standing = self.runner.screen(&view, &customer.workspace, who, owed);
             let postponed = owed
                 .next
                 .filter(|at| *at > now && !self.hurried.contains(&action));
@@ -442,6 +440,8 @@ impl Scheduler {
                 }
                 // A worker is sending it already, so its result tells the truth.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
+                // The customer is examined again when the earlier message has a result.
+                (Standing::Queued, _) => {}
                 (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
                 (Standing::Withdrawn(reason), _) => self.withdraw(&ours, owed, reason),
             }

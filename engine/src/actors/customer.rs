@@ -171,6 +171,7 @@ impl AwakeCustomer {
             v1::History::Unspecified | v1::History::More => self.decide(request).await.map(drop),
             v1::History::Last => Box::pin(self.last_of_history(request)).await,
             v1::History::End => Box::pin(self.end_history(request)).await,
+            v1::History::Wake => Box::pin(self.wake_after_history(request)).await,
         }
     }
 

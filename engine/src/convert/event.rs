@@ -1,14 +1,16 @@
-//! Converts events, actions, timers and fates.
+//! Converts events, actions and timers.
 
+pub use super::fate::fate_to;
+use super::inherited::{inherited_from, inherited_to};
 use super::migration::{migrated_from, migrated_to};
 use super::signal::{signal_from_stored, signal_to};
 use super::split::{assigned_from, assigned_to};
+use super::unrendered::{context_from, context_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
 use sojourn_journey::action_kind::ActionKind;
 use sojourn_journey::event::{Action, ActionOutcome, By, Cause, Event, EventKind};
 use sojourn_journey::execution::{Status, Timer, TimerKind};
-use sojourn_journey::receipt::Fate;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use v1::event as wire;
@@ -149,9 +151,29 @@ fn what_to(what: &EventKind) -> wire::What {
             r#type: kind.clone(),
         }),
         EventKind::Assigned(assigned) => wire::What::Assigned(assigned_to(assigned)),
-        EventKind::GoalReached { within } => {
-            wire::What::GoalReached(wire::GoalReached { within: *within })
-        }
+        EventKind::GoalReached { within, stage } => wire::What::GoalReached(wire::GoalReached {
+            within: *within,
+            stage: stage.clone(),
+        }),
+        EventKind::Credited {
+            split,
+            group,
+            version,
+        } => wire::What::Credited(wire::Credited {
+            split: split.clone(),
+            group: group.clone(),
+            version: *version,
+        }),
+        EventKind::Inherited(inherited) => wire::What::Inherited(inherited_to(inherited)),
+        EventKind::Unrendered {
+            action,
+            error,
+            context,
+        } => wire::What::Unrendered(Box::new(wire::Unrendered {
+            action: Some(action_to(action)),
+            error: error.clone(),
+            context: Some(context_to(context)),
+        })),
         EventKind::Overdue { place } => wire::What::Overdue(wire::Overdue {
             place: place.clone(),
         }),
@@ -209,7 +231,9 @@ fn what_to(what: &EventKind) -> wire::What {
             stage,
             outcome,
             by,
+            lapsed,
         } => wire::What::Ended(wire::Ended {
+            lapsed: *lapsed,
             status: status_to(*status) as i32,
             outcome: outcome.clone(),
             by: by.as_ref().map(by_to),
@@ -285,7 +309,21 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
         },
         wire::What::Unmatched(u) => EventKind::Unmatched { kind: u.r#type },
         wire::What::Assigned(assigned) => EventKind::Assigned(assigned_from(assigned)),
-        wire::What::GoalReached(g) => EventKind::GoalReached { within: g.within },
+        wire::What::GoalReached(g) => EventKind::GoalReached {
+            within: g.within,
+            stage: g.stage,
+        },
+        wire::What::Credited(c) => EventKind::Credited {
+            split: c.split,
+            group: c.group,
+            version: c.version,
+        },
+        wire::What::Inherited(i) => EventKind::Inherited(Box::new(inherited_from(i)?)),
+        wire::What::Unrendered(u) => EventKind::Unrendered {
+            action: action_from(need(u.action, "an unrendered action")?)?,
+            error: u.error,
+            context: context_from(need(u.context, "the context of an unrendered action")?)?,
+        },
         wire::What::Overdue(o) => EventKind::Overdue { place: o.place },
         wire::What::Stalled(_) => EventKind::Stalled,
         wire::What::Incident(i) => EventKind::Incident {
@@ -330,6 +368,7 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             status: status_from(e.status)?,
             stage: e.stage,
             outcome: e.outcome,
+            lapsed: e.lapsed,
             by: e.by.map(by_from),
         },
         wire::What::Refused(r) => EventKind::Refused {
@@ -525,32 +564,4 @@ fn outcome_from(outcome: wire::ActionOutcome) -> Result<ActionOutcome, Unreadabl
         Outcome::Failed(error) => ActionOutcome::Failed { error },
         Outcome::Skipped(reason) => ActionOutcome::Skipped { reason },
     })
-}
-
-/// To the wire.
-pub fn fate_to(fate: &Fate) -> v1::Fate {
-    use v1::fate as w;
-    let fate = match fate {
-        Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved {
-            from: from.clone(),
-            to: to.clone(),
-            via: via.clone(),
-        }),
-        Fate::Recorded => w::Fate::Recorded(w::Recorded {}),
-        Fate::Started { stage, via } => w::Fate::Started(w::Started {
-            stage: stage.clone(),
-            via: via.clone(),
-        }),
-        Fate::Exited { stage, outcome } => w::Fate::Exited(w::Exited {
-            stage: stage.clone(),
-            outcome: outcome.clone().unwrap_or_default(),
-        }),
-        Fate::Unmatched => w::Fate::Unmatched(w::Unmatched {}),
-        Fate::Ended => w::Fate::Ended(w::Ended {}),
-        Fate::Refused { reason } => w::Fate::Refused(w::Refused {
-            reason: reason.clone(),
-        }),
-        Fate::Held => w::Fate::Held(w::Held {}),
-    };
-    v1::Fate { fate: Some(fate) }
 }

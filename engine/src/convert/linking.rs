@@ -157,6 +157,7 @@ pub fn latest_to(latest: &BTreeMap<String, Latest>) -> Vec<stored::LatestValue> 
         name: name.clone(),
         value: latest.value.clone(),
         occurred: latest.occurred.0,
+        since: latest.since.map(|since| since.0),
     };
     latest.iter().map(convert).collect()
 }
@@ -165,7 +166,15 @@ pub fn latest_to(latest: &BTreeMap<String, Latest>) -> Vec<stored::LatestValue> 
 pub fn latest_from(list: Vec<stored::LatestValue>) -> BTreeMap<String, Latest> {
     let convert = |latest: stored::LatestValue| {
         let (value, occurred) = (latest.value, Time(latest.occurred));
-        (latest.name, Latest { value, occurred })
+        let since = latest.since.map(Time);
+        (
+            latest.name,
+            Latest {
+                value,
+                occurred,
+                since,
+            },
+        )
     };
     list.into_iter().map(convert).collect()
 }

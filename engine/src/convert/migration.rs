@@ -1,6 +1,6 @@
 //! Converts migrations, their events, and the origin of actions that were carried over.
 
-use super::event::{by_from, by_to, timer_from, timer_to};
+use super::event::{action_from, action_to, by_from, by_to, timer_from, timer_to};
 use super::value::{value_from, value_to};
 use super::{Unreadable, need};
 use sojourn_journey::execution::RecentSignal;
@@ -20,11 +20,24 @@ pub fn migration_from(migration: &v1::Migration) -> Migration {
     }
 }
 
-pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
-    let pattern = |(place, seen): (&String, &Vec<RecentSignal>)| wire::Pattern {
+pub(super) fn pattern_to((place, seen): (&String, &Vec<RecentSignal>)) -> wire::Pattern {
+    wire::Pattern {
         place: place.clone(),
         steps: seen.iter().map(|signal| signal.step).collect(),
         times: seen.iter().map(|signal| signal.at.0).collect(),
+    }
+}
+
+pub(super) fn pattern_from(pattern: wire::Pattern) -> (String, Vec<RecentSignal>) {
+    let seen = pattern.steps.into_iter().zip(pattern.times);
+    let seen = seen.map(|(step, at)| RecentSignal { step, at: Time(at) });
+    (pattern.place, seen.collect())
+}
+
+pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
+    let action = |(number, action): (&u64, _)| wire::Redefined {
+        number: *number,
+        action: Some(action_to(action)),
     };
     let note = |note: &MovedNote| wire::Note {
         from: note.from.clone(),
@@ -38,7 +51,10 @@ pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
         stage: event.stage.clone(),
         by: Some(by_to(&event.by)),
         timers: event.timers.iter().map(timer_to).collect(),
-        patterns: event.patterns.iter().map(pattern).collect(),
+        patterns: event.patterns.iter().map(pattern_to).collect(),
+        stages: event.stages.clone(),
+        repeats: event.repeats.clone(),
+        actions: event.actions.iter().map(action).collect(),
         notes: event.notes.iter().map(note).collect(),
         overdue: event.overdue,
         stalled: event.stalled,
@@ -46,10 +62,11 @@ pub(super) fn migrated_to(event: &Migrated) -> v1::event::Migrated {
 }
 
 pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unreadable> {
-    let pattern = |pattern: wire::Pattern| {
-        let seen = pattern.steps.into_iter().zip(pattern.times);
-        let seen = seen.map(|(step, at)| RecentSignal { step, at: Time(at) });
-        (pattern.place, seen.collect::<Vec<_>>())
+    let action = |changed: wire::Redefined| -> Result<_, Unreadable> {
+        Ok((
+            changed.number,
+            action_from(need(changed.action, "a redefined action")?)?,
+        ))
     };
     let note = |note: wire::Note| -> Result<MovedNote, Unreadable> {
         Ok(MovedNote {
@@ -66,7 +83,14 @@ pub(super) fn migrated_from(event: v1::event::Migrated) -> Result<Migrated, Unre
         stage: event.stage,
         by: by_from(need(event.by, "the author of a migration")?),
         timers: timers.map(timer_from).collect::<Result<_, _>>()?,
-        patterns: event.patterns.into_iter().map(pattern).collect(),
+        patterns: event.patterns.into_iter().map(pattern_from).collect(),
+        stages: event.stages,
+        repeats: event.repeats,
+        actions: event
+            .actions
+            .into_iter()
+            .map(action)
+            .collect::<Result<_, _>>()?,
         notes: notes.map(note).collect::<Result<_, _>>()?,
         overdue: event.overdue,
         stalled: event.stalled,
@@ -79,6 +103,7 @@ pub(super) fn carried_to(carried: &Carried) -> stored::Carried {
         visit: carried.visit,
         stage: carried.stage.clone(),
         reminder: carried.reminder.clone(),
+        stages: carried.stages.clone(),
     }
 }
 
@@ -88,5 +113,6 @@ pub(super) fn carried_from(carried: stored::Carried) -> Box<Carried> {
         visit: carried.visit,
         stage: carried.stage,
         reminder: carried.reminder,
+        stages: carried.stages,
     })
 }

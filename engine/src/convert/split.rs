@@ -1,7 +1,7 @@
 //! Converts assignments to groups, their counters, and experiment reports.
 
-use sojourn_journey::experiment::{GroupResult, Period};
-use sojourn_journey::split::{Assigned, Assignment, Assignments};
+use sojourn_journey::experiment::{GroupResult, Measure, Period};
+use sojourn_journey::split::{Assigned, Assignment, Assignments, CONVERTED, Target};
 use sojourn_journey::tally::{GroupTally, SplitTally};
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
@@ -12,6 +12,15 @@ pub(super) fn assigned_to(assigned: &Assigned) -> v1::event::Assigned {
         group: assigned.group.clone(),
         version: assigned.version,
         counted: assigned.counted,
+        target: assigned
+            .target
+            .as_ref()
+            .map(|target| v1::event::assigned::Target {
+                stage: target.stage.clone(),
+                from: target.from.0,
+                until: target.until.map(|until| until.0),
+            }),
+        credited: assigned.credited,
     }
 }
 
@@ -21,6 +30,12 @@ pub(super) fn assigned_from(assigned: v1::event::Assigned) -> Assigned {
         group: assigned.group,
         version: assigned.version,
         counted: assigned.counted,
+        target: assigned.target.map(|target| Target {
+            stage: target.stage,
+            from: Time(target.from),
+            until: target.until.map(Time),
+        }),
+        credited: assigned.credited,
     }
 }
 
@@ -58,6 +73,7 @@ pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::Spl
         group: group.clone(),
         customers: counts.customers,
         goals: counts.goals,
+        targeted: counts.targeted,
     });
     stored::SplitCounter {
         split: split.clone(),
@@ -68,8 +84,12 @@ pub(super) fn counter_to((split, counts): (&String, &SplitTally)) -> stored::Spl
 
 pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally) {
     let groups = stored.groups.into_iter().map(|one| {
-        let (customers, goals) = (one.customers, one.goals);
-        (one.group, GroupTally { customers, goals })
+        let counts = GroupTally {
+            customers: one.customers,
+            goals: one.goals,
+            targeted: one.targeted,
+        };
+        (one.group, counts)
     });
     let counts = SplitTally {
         groups: groups.collect(),
@@ -80,7 +100,14 @@ pub(super) fn counter_from(stored: stored::SplitCounter) -> (String, SplitTally)
 
 /// Converts one period of an experiment. The caller fills in what the catalog knows about its versions.
 pub fn period_to(period: Period) -> v1::ExperimentPeriod {
+    let (goal, outcome) = match period.measure {
+        Measure::Goal { stage, .. } => (stage, ""),
+        Measure::Converted => (String::new(), CONVERTED),
+        Measure::Nothing => (String::new(), ""),
+    };
     v1::ExperimentPeriod {
+        goal,
+        outcome: outcome.to_owned(),
         versions: period.versions,
         groups: period.groups.into_iter().map(group_to).collect(),
         winner: period.winner.unwrap_or_default(),
@@ -91,7 +118,9 @@ pub fn period_to(period: Period) -> v1::ExperimentPeriod {
 }
 
 fn group_to(group: GroupResult) -> v1::ExperimentGroup {
-    let GroupTally { customers, goals } = group.counts;
+    let GroupTally {
+        customers, goals, ..
+    } = group.counts;
     v1::ExperimentGroup {
         group: group.name,
         share: group.share,

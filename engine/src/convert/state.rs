@@ -4,6 +4,7 @@ use super::activity::{activity_from, activity_to};
 use super::event::{
     action_from, action_to, by_from, by_to, status_from, status_to, timer_from, timer_to,
 };
+use super::inherited::{milestone_from, milestone_to};
 use super::linking::{
     conflict_to, conflicts_from, latest_from, latest_to, links_from, links_to, origin_from,
     origin_to,
@@ -11,8 +12,10 @@ use super::linking::{
 use super::migration::{carried_from, carried_to};
 use super::signal::{signal_from_stored, signal_to};
 use super::split::{assigned_from, assigned_to, assignments_from, assignments_to};
+use super::unrendered::{context_from, context_to};
 use super::value::{identifier_from, identifier_to, value_from, value_to};
 use super::{Unreadable, need};
+use sojourn_journey::adoption::Past;
 use sojourn_journey::customer::{Attribute, Customer, CustomerChange, Run};
 use sojourn_journey::early::EarlyFact;
 use sojourn_journey::execution::{
@@ -237,6 +240,7 @@ fn failed_to(f: &Failed) -> stored::Failed {
         }),
         error: f.error.clone(),
         at: f.at.0,
+        unrendered: f.unrendered.as_deref().map(context_to),
     }
 }
 
@@ -250,6 +254,7 @@ fn failed_from(f: stored::Failed) -> Result<Failed, Unreadable> {
         error: f.error,
         carried: owed.carried,
         at: Time(f.at),
+        unrendered: f.unrendered.map(context_from).transpose()?,
     })
 }
 
@@ -265,6 +270,9 @@ pub fn run_to(run: &Run) -> stored::Run {
         outcome: run.outcome.clone(),
         started: run.started.0,
         ended: run.ended.map(|t| t.0),
+        lapsed: run.past.lapsed,
+        settled: run.past.settled.map(|t| t.0),
+        milestones: run.past.milestones.iter().map(milestone_to).collect(),
     }
 }
 
@@ -279,6 +287,11 @@ fn run_from(run: stored::Run) -> Result<Run, Unreadable> {
         outcome: run.outcome,
         started: Time(run.started),
         ended: run.ended.map(Time),
+        past: Past {
+            lapsed: run.lapsed,
+            settled: run.settled.map(Time),
+            milestones: run.milestones.into_iter().map(milestone_from).collect(),
+        },
     })
 }
 

@@ -122,6 +122,7 @@ pub(crate) fn apply(
             occurred: decision.at,
             what: EventKind::Ended {
                 status: Status::Stopped,
+                lapsed: None,
                 stage: execution.visit.stage.clone(),
                 outcome: Some(OUTCOME.to_owned()),
                 by: None,

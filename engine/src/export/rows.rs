@@ -291,7 +291,8 @@ pub(super) fn execution(
         return None;
     }
     let ended = e.ended.map(|ended| ended.occurred);
-    let groups = e.experiments.iter();
+    // A run's own group comes first, and must not be replaced by one that it inherited in a merge.
+    let groups = e.experiments.iter().rev();
     let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
     Some(row(execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),

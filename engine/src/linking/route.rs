@@ -295,6 +295,7 @@ impl<'a> Router<'a> {
         let freeze = stored::Freeze {
             cause: Some(cause_to(&LinkCause::Manual(by))),
             command_id: command_id.to_owned(),
+            target: Some(crate::convert::value::identifier_to(into)),
             ..Default::default()
         };
         loop {

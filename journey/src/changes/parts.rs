@@ -217,12 +217,14 @@ pub(super) fn deadline_ways<'a>(journey: &'a Compiled, list: &[Deadline]) -> Vec
 fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
     let to = way.to.and_then(|to| journey.stages.get(to));
     let opens = match (&way.trigger, trigger(way)) {
-        (Trigger::Condition, _) => plain("as soon as its condition holds".to_owned()),
+        (Trigger::Condition, _) if !way.otherwise => {
+            plain("as soon as its condition holds".to_owned())
+        }
         (Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. }, text) => {
             plain(format!("on {text}"))
         }
         (Trigger::At(expression), text) => Field {
-            value: format!("at {}", expression.source),
+            value: format!("at {} {}", expression.source, way.skips_past),
             text,
         },
         (_, text) => plain(text),

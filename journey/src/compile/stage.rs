@@ -5,6 +5,7 @@ use crate::compiled::{Repeat, Stage, Transition, Trigger};
 use crate::definition::{self, Span};
 use crate::execution::ROUND;
 use crate::feature::Feature;
+use crate::problem::short;
 use std::collections::BTreeSet;
 
 impl Builder<'_> {
@@ -24,6 +25,14 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, way)| self.transition(format!("{prefix}transition/{i}"), way))
             .collect();
+        for extra in ways
+            .iter()
+            .filter(|way| way.otherwise == Some(true))
+            .skip(1)
+        {
+            let message = "a stage can have only one `otherwise`";
+            self.problems.error(&extra.place, message);
+        }
         let split = self.split(stage);
         if stage.end.is_some() {
             self.an_end_has_no_ways(stage);
@@ -115,7 +124,7 @@ impl Builder<'_> {
             Some(to) => self.stage_named(to).map(Some),
             None => self.stay(way).then_some(None),
         };
-        let trigger = self.trigger(way);
+        let (trigger, skips_past) = (self.trigger(way), self.skips_past(way));
         let (where_, when) = (self.test(way.where_.as_ref()), self.test(way.when.as_ref()));
         let keep: Vec<_> = way
             .keep
@@ -158,7 +167,37 @@ impl Builder<'_> {
             when,
             keep: keep.into_iter().collect::<Option<_>>()?,
             actions: actions?,
+            otherwise: way.otherwise == Some(true),
+            skips_past: skips_past?,
         })
+    }
+
+    /// Reads `if_past`.
+    fn skips_past(&mut self, way: &definition::Transition) -> Option<bool> {
+        let Some(word) = &way.if_past else {
+            return Some(false);
+        };
+        self.features.insert(Feature::IfPast);
+        let message = match (word.text.as_str(), &way.at) {
+            (_, None) => "`if_past` applies only to `at`".to_owned(),
+            ("skip", _) => return Some(true),
+            ("continue", _) => return Some(false),
+            (other, _) => format!("`if_past` is `{}`: expected skip or continue", short(other)),
+        };
+        self.problems.error(&word.place, message);
+        None
+    }
+
+    fn otherwise(&mut self, way: &definition::Transition, has_trigger: bool) -> Option<Trigger> {
+        if has_trigger || way.when.is_some() || way.to.is_none() {
+            self.problems.error_with_help(
+                &way.place,
+                "`otherwise` needs `to`, and cannot have a trigger or `when`",
+                "write `{ to: STAGE, otherwise: true }` after the transitions that have conditions",
+            );
+            return None;
+        }
+        Some(Trigger::Condition)
     }
 
     /// Checks that a transition without `to` does something.
@@ -219,6 +258,12 @@ impl Builder<'_> {
                 ),
             );
             return None;
+        }
+        if way.otherwise.is_some() {
+            self.features.insert(Feature::Otherwise);
+        }
+        if way.otherwise == Some(true) {
+            return self.otherwise(way, !present.is_empty() || way.within.is_some());
         }
         let bounded = matches!(present.first(), Some(&("all" | "sequence" | "absent")));
         if let (Some(within), false) = (&way.within, bounded) {
@@ -284,7 +329,7 @@ impl Builder<'_> {
                 {
                     self.problems.error_with_help(
                         &kind.place,
-                        format!("`{}` is not a signal type; with `absent`, `after` names the signal that starts the wait", crate::problem::short(&kind.text)),
+                        format!("`{}` is not a signal type; with `absent`, `after` names the signal that starts the wait", short(&kind.text)),
                         "put the duration in `within`",
                     );
                     return None;

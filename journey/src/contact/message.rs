@@ -6,6 +6,7 @@ use crate::action_kind::Destination;
 use crate::compiled::{Action, Compiled, Stage, Trigger};
 use crate::customer::Customer;
 use crate::execution::{Execution, Status};
+use crate::linking::MERGED;
 use crate::plan::JourneyState;
 use crate::value::Value;
 
@@ -25,6 +26,8 @@ pub struct MessageOptions {
 pub enum Standing {
     /// It may.
     Wanted,
+    /// It waits for the first attempt of an earlier message.
+    Queued,
     /// It waits for a hold to end, for this reason.
     Paused(&'static str),
     /// It must never be sent, for this reason.
@@ -93,29 +96,6 @@ pub fn standing(
     }
 }
 
-/// Like [`standing`], except that an execution which a merge has ended still sends the messages that are not tied to its stage.
-pub fn standing_for(
-    customer: &Customer,
-    compiled: &Compiled,
-    action: &Action,
-    execution: &Execution,
-    journey: JourneyState,
-) -> Standing {
-    let is_merged = execution.status == Status::Stopped
-        && execution.outcome.as_deref() == Some(crate::linking::MERGED)
-        && !customer.links.linked.is_empty();
-    let list = || stage_of(compiled, &action.place).map(|(_, list)| list);
-    let is_reminder = || matches!(list(), Some("repeat" | "remind"));
-    if !is_merged || action.options.only_in_stage.unwrap_or_else(is_reminder) {
-        return standing(compiled, action, execution, journey);
-    }
-    let completed = Execution {
-        status: Status::Completed,
-        ..execution.clone()
-    };
-    standing(compiled, action, &completed, journey)
-}
-
 fn withdrawn(
     compiled: &Compiled,
     action: &Action,
@@ -140,6 +120,9 @@ fn withdrawn(
     let on_leaving = origin.is_some_and(|(stage, list)| list == "leave" && stage.name == *here);
     let why = match execution.status {
         _ if journey == JourneyState::Dropped => "the journey was deactivated",
+        Status::Stopped if execution.outcome.as_deref() == Some(MERGED) => {
+            "the customer was merged, which ended the execution"
+        }
         Status::Stopped => "the execution was stopped",
         Status::Exited if !on_leaving => "the customer has exited the journey",
         Status::Expired if !on_leaving && origin.is_some() => "the journey's deadline has passed",

@@ -19,6 +19,7 @@ impl Deciding<'_> {
         let Some(owed) = self.state.owed.iter().find(current).cloned() else {
             return;
         };
+        let is_outdated = self.state.is_outdated(number);
         let mut given = None;
         let (outcome, status) = match result {
             AttemptResult::Retry { error, next } => {
@@ -67,7 +68,7 @@ impl Deciding<'_> {
                 action: Some(number),
             });
         }
-        if self.state.is_ended() {
+        if self.state.is_ended() || is_outdated {
             return;
         }
         if let Some(name) = &owed.action.awaited {

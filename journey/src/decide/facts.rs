@@ -4,7 +4,7 @@ use super::Deciding;
 use crate::compiled::{Variable, VariableKind};
 use crate::early::{counted, facts_of};
 use crate::event::EventKind;
-use crate::execution::VARIABLE_SINCE;
+use crate::execution::{Execution, VARIABLE_SINCE};
 use crate::expr::Miss;
 use crate::limits;
 use crate::signal::Signal;
@@ -96,7 +96,7 @@ impl Deciding<'_> {
         self.note_change(changed);
     }
 
-    fn note_change(&mut self, changed: bool) {
+    pub(super) fn note_change(&mut self, changed: bool) {
         self.changed |= changed;
         self.unsettled |= changed;
     }
@@ -156,12 +156,8 @@ impl Deciding<'_> {
         }
     }
 
-    /// The event time of the value of a variable; `None`: it has none. The fact [`since_path`] has it, unless it is that of
-    /// the start: most values come with the entry and stay.
     fn since(&self, name: &str) -> Option<Time> {
-        self.state.vars.get(name)?;
-        let noted = self.state.facts.get(&since_path(name));
-        Some(noted.map_or(self.state.started.occurred, |fact| fact.occurred))
+        value_since(&self.state, name)
     }
 
     /// Notes that the value of a variable is as new as what is decided.
@@ -221,8 +217,16 @@ impl Deciding<'_> {
     }
 }
 
+/// The event time of a variable's value, if it has one. Most values come with the entry and stay, so only later ones have
+/// a note.
+pub(super) fn value_since(state: &Execution, name: &str) -> Option<Time> {
+    state.vars.get(name)?;
+    let noted = state.facts.get(&since_path(name));
+    Some(noted.map_or(state.started.occurred, |fact| fact.occurred))
+}
+
 /// The path of the fact that has the event time of a variable's value.
-fn since_path(name: &str) -> String {
+pub(super) fn since_path(name: &str) -> String {
     format!("{VARIABLE_SINCE}{name}")
 }
 

@@ -9,8 +9,8 @@ use crate::execution::{Failed, Owed};
 use crate::limits;
 use crate::value::Value;
 
-/// The actor that skips what there is no room for.
-const SYSTEM: &str = "sojourn";
+/// The actor of the retries and skips that the rules make themselves.
+pub(super) const SYSTEM: &str = "sojourn";
 
 impl Deciding<'_> {
     /// A failed action is owed again.
@@ -22,6 +22,10 @@ impl Deciding<'_> {
     ) -> Result<(), Refusal> {
         self.give_up(number, &by, false);
         let failed = self.failed_action(number)?;
+        if failed.unrendered.is_some() {
+            return self.render_again(&failed, by);
+        }
+        let is_outdated = self.state.is_outdated(number);
         if let Some(full) = self.owes_too_much(failed.action.body.len()) {
             return Err(Refusal::new(format_args!(
                 "{full}: retry it when some of them are settled"
@@ -32,7 +36,9 @@ impl Deciding<'_> {
             new_key,
             by,
         });
-        self.tell(&failed, "pending");
+        if !is_outdated {
+            self.tell(&failed, "pending");
+        }
         Ok(())
     }
 
@@ -40,8 +46,11 @@ impl Deciding<'_> {
     pub(super) fn skip_action(&mut self, number: u64, by: By) -> Result<(), Refusal> {
         self.give_up(number, &by, true);
         let failed = self.failed_action(number)?;
+        let is_outdated = self.state.is_outdated(number);
         self.emit(EventKind::Skipped { action: number, by });
-        self.tell(&failed, "skipped");
+        if !is_outdated {
+            self.tell(&failed, "skipped");
+        }
         Ok(())
     }
 
@@ -61,7 +70,7 @@ impl Deciding<'_> {
     pub(super) fn forget_failed(&mut self) {
         loop {
             let failed = &self.state.failed;
-            let bytes: usize = failed.iter().map(|f| f.action.body.len()).sum();
+            let bytes: usize = failed.iter().map(Failed::size).sum();
             let full = failed.len() > limits::FAILED_ACTIONS || bytes > limits::FAILED_BYTES;
             let Some(first) = failed.first().filter(|_| full && failed.len() > 1) else {
                 return;
@@ -120,28 +129,16 @@ impl Deciding<'_> {
         }))
     }
 
-    /// Where the journey awaits the action, it learns the new status, unless the same action was owed again since:
-    /// then that one's result counts.
+    /// Gives the journey the new status of an action that it awaits.
     fn tell(&mut self, failed: &Failed, status: &str) {
-        let Some(name) = &failed.action.awaited else {
+        let Some(name) = failed
+            .action
+            .awaited
+            .as_ref()
+            .filter(|_| !self.state.is_ended())
+        else {
             return;
         };
-        let newer = |number: u64, awaited: &Option<String>| {
-            number > failed.number && awaited.as_ref() == Some(name)
-        };
-        let owed = self.state.owed.iter();
-        let superseded = owed
-            .map(|o| (o.number, &o.action.awaited))
-            .chain(
-                self.state
-                    .failed
-                    .iter()
-                    .map(|f| (f.number, &f.action.awaited)),
-            )
-            .any(|(number, awaited)| newer(number, awaited));
-        if self.state.is_ended() || superseded {
-            return;
-        }
         self.set_fact(status_path(name), Value::String(status.to_owned()));
         if self.unsettled {
             self.go_on();

@@ -8,7 +8,9 @@ use super::{AttemptResult, Deciding};
 use crate::compiled::Transition;
 use crate::event::{ActionOutcome, EventKind};
 use crate::execution::Timer;
+use crate::feature::Feature;
 use crate::limits;
+use crate::notes;
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
@@ -74,10 +76,34 @@ impl Deciding<'_> {
         }
     }
 
+    /// Whether the input is an imported signal that happened before this execution started.
+    pub(super) fn is_before_start(&self) -> bool {
+        self.replay.is_some() && self.occurred < self.state.started.occurred
+    }
+
+    /// Notes that the past has changed the customer. The execution does not react until it is woken or gets a live input,
+    /// because a later row may change them again.
+    pub(super) fn leave_wake(&mut self) {
+        let is_concerned =
+            self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();
+        if is_concerned && self.has(Feature::HistoryWake) {
+            self.emit(notes::wake(true));
+        }
+    }
+
+    /// Removes that note, if the input is live. Returns whether there was one; the caller must then try the conditions.
+    pub(super) fn take_wake(&mut self) -> bool {
+        let wakes = self.replay.is_none() && self.state.awaits_wake();
+        if wakes {
+            self.emit(notes::wake(false));
+        }
+        wakes
+    }
+
     /// Refuses an imported signal that happened before this execution started. Returns whether it did.
     pub(super) fn refuse_if_before_start(&mut self, signal: &Signal) -> bool {
         let started = self.state.started.occurred;
-        if self.replay.is_none() || self.occurred >= started {
+        if !self.is_before_start() {
             return false;
         }
         self.emit(EventKind::Refused {

@@ -1,67 +1,201 @@
-//! Joins two executions of one journey after their customers were merged.
+//! Decides what a merge of two customers does to one execution: it ends, or it takes over from those that end.
 
+mod progress;
+
+use super::facts::{fit, since_path, value_since};
 use super::{Deciding, Moment};
-use crate::compiled::Compiled;
+use crate::adoption::Milestone;
+use crate::compiled::{Compiled, Variable};
 use crate::customer::Customer;
-use crate::event::{Event, EventKind};
+use crate::event::{Event, EventKind, Inherited};
 use crate::execution::{Execution, Status};
+use crate::feature::Feature;
+use crate::identifier::Origin;
 use crate::linking::MERGED;
-use crate::task::cancellation;
+use crate::plan::Catalog;
+use crate::split::Assigned;
+use crate::task::cancellation_by_merge;
+use crate::value::Value;
+use std::collections::BTreeMap;
 
-/// The events with which `older` takes the newer facts and the waiting signals of `later`, and tries its conditions
-/// again. `compiled` is the version of `older`. The signals are queued, and are released like any others.
-pub fn inherit(
-    compiled: &Compiled,
-    older: &Execution,
-    later: &Execution,
-    customer: &Customer,
-    moment: Moment,
-) -> Vec<Event> {
-    if older.is_ended() {
-        return Vec::new();
-    }
-    let mut deciding = Deciding::new(compiled, customer, older.clone(), moment);
-    for path in compiled.facts.paths.iter().map(ToString::to_string) {
-        let Some(fact) = later.facts.get(&path) else {
-            continue;
-        };
-        let known = deciding.state.facts.get(&path);
-        if known.is_some_and(|known| known.occurred >= fact.occurred) {
-            continue;
-        }
-        match deciding.room(&path, &fact.value, known.map(|known| &known.value)) {
-            Ok(()) => deciding.set_fact_of(path, fact.value.clone(), Some(fact.occurred)),
-            Err(full) => deciding.incident("facts", format!("fact `{path}` {full}")),
-        }
-    }
-    for signal in &later.waiting {
-        deciding.queue(signal);
-    }
-    deciding.go_on();
-    deciding.finish()
+/// An execution that a merge ends, as it was before that.
+pub(crate) struct Predecessor<'a> {
+    pub state: &'a Execution,
+    /// Whether it lost to the survivor. Otherwise an ending ended it, and it was about an earlier purchase.
+    pub is_rival: bool,
 }
 
-/// The events that end a superseded execution. No `leave` actions run. Pending actions remain, except tasks with
-/// `cancel_on_leave`.
-pub fn end_merged(later: &Execution, moment: Moment) -> Vec<Event> {
-    if later.is_ended() {
-        return Vec::new();
+/// What a merge means for one execution.
+pub(crate) struct Merging<'a> {
+    pub catalog: &'a dyn Catalog,
+    pub compiled: &'a Compiled,
+    pub customer: &'a Customer,
+    /// The goals that the customer's runs of this journey and instance have reached.
+    pub milestones: &'a [Milestone],
+    pub moment: Moment,
+}
+
+impl Merging<'_> {
+    /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. If there is a survivor, that one
+    /// credits its assignments.
+    pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
+        let mut deciding = Deciding::new(self.compiled, self.customer, state.clone(), self.moment);
+        // The ending is recorded in the present, even if imported history causes it.
+        (deciding.at, deciding.replay) = (self.moment.at, None);
+        if !has_survivor {
+            deciding.credit_milestones(self.milestones);
+        }
+        let tasks = state.owed.iter();
+        for event in tasks.filter_map(|o| cancellation_by_merge(o, &state.visit.stage)) {
+            deciding.emit(event);
+        }
+        deciding.end(Status::Stopped, Some(MERGED.to_owned()), None);
+        deciding.finish()
     }
-    let stage = &later.visit.stage;
-    let cancelled = later.owed.iter().filter_map(|o| cancellation(o, stage));
-    let ended = EventKind::Ended {
-        status: Status::Stopped,
-        stage: stage.clone(),
-        outcome: Some(MERGED.to_owned()),
-        by: None,
-    };
-    let events = cancelled.chain([ended]).zip(later.next..);
-    events
-        .map(|(what, number)| Event {
-            number,
-            at: moment.at,
-            occurred: moment.occurred.min(moment.at),
-            what,
-        })
-        .collect()
+
+    /// Lets an execution inherit from those that end, and then try its conditions on the merged customer.
+    pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
+        let mut deciding = Deciding::new(self.compiled, self.customer, state.clone(), self.moment);
+        for other in others {
+            let version = self
+                .catalog
+                .version(&other.state.journey, other.state.version);
+            deciding.inherit(other, version.as_deref(), self.catalog);
+        }
+        deciding.credit_milestones(self.milestones);
+        if deciding.is_before_start() {
+            deciding.leave_wake();
+        } else if others.is_empty() {
+            deciding.customer_changed();
+        } else if deciding.must_wait() {
+            deciding.due_stays = true;
+            deciding.rearm();
+        } else {
+            deciding.changed = true;
+            deciding.go_on();
+        }
+        deciding.finish()
+    }
+}
+
+impl Deciding<'_> {
+    fn inherit(
+        &mut self,
+        other: &Predecessor<'_>,
+        version: Option<&Compiled>,
+        catalog: &dyn Catalog,
+    ) {
+        let state = other.state;
+        if let (Some(hold), None) = (&state.hold, &self.state.hold) {
+            self.emit(EventKind::Held {
+                actor: hold.actor.clone(),
+                reason: hold.reason.clone(),
+            });
+        }
+        let mut patterns = BTreeMap::new();
+        if other.is_rival {
+            self.inherit_values(state);
+            // The past does not act on a run that started after it.
+            if let Some(version) = version.filter(|_| !self.is_before_start()) {
+                patterns = self.inherit_progress(state, version);
+            }
+            state.waiting.iter().for_each(|signal| self.queue(signal));
+        }
+        if !self.has(Feature::MergeInheritance) {
+            return;
+        }
+        let (key, run) = Origin::or(state.origin.as_deref(), &state.customer, state.run);
+        let experiments = state.experiments.iter();
+        let experiments = experiments.map(|assigned| self.with_target(assigned, state, catalog));
+        let inherited = Inherited {
+            from: Origin {
+                key: key.clone(),
+                run,
+            },
+            experiments: experiments.collect(),
+            patterns,
+        };
+        self.emit(EventKind::Inherited(Box::new(inherited)));
+    }
+
+    /// Gives an assignment from below feature level 9 the goal that it had in its own run.
+    fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
+        let mut assigned = assigned.clone();
+        if assigned.target.is_none() {
+            let version = catalog.version(&run.journey, assigned.version);
+            let version = version.filter(|version| version.goal.is_some());
+            assigned.credited |= run.goal.is_some() || version.is_none();
+            assigned.target = version.map(|v| self.target(&v, run.started.occurred, None));
+        }
+        assigned
+    }
+
+    /// Takes the facts and variables that are newer by event time.
+    fn inherit_values(&mut self, other: &Execution) {
+        let compiled = self.compiled;
+        let earliest = self
+            .is_before_start()
+            .then_some(self.state.started.occurred);
+        for path in compiled.facts.paths.iter().map(ToString::to_string) {
+            // The results of actions belong to the run that asked for them.
+            let Some(fact) = other
+                .facts
+                .get(&path)
+                .filter(|_| !path.starts_with("action."))
+            else {
+                continue;
+            };
+            let known = self.state.facts.get(&path);
+            if known.is_some_and(|known| known.occurred >= fact.occurred)
+                || Some(fact.occurred) < earliest
+            {
+                continue;
+            }
+            match self.room(&path, &fact.value, known.map(|known| &known.value)) {
+                Ok(()) => self.set_fact_of(path, fact.value.clone(), Some(fact.occurred)),
+                Err(full) => self.incident("facts", format!("fact `{path}` {full}")),
+            }
+        }
+        for variable in &compiled.variables {
+            match &variable.from {
+                Some(from) if from.uses("vars") => {}
+                Some(from) if from.uses("signal") => {
+                    if value_since(other, &variable.name) >= earliest {
+                        self.inherit_variable(variable, other);
+                    }
+                }
+                Some(from) if !from.mentions().is_empty() => self.take_variable(variable, None),
+                _ => {}
+            }
+        }
+    }
+
+    fn inherit_variable(&mut self, variable: &Variable, other: &Execution) {
+        let name = &variable.name;
+        let (Some(value), Some(since)) = (other.vars.get(name), value_since(other, name)) else {
+            return;
+        };
+        let known = self.state.vars.get(name);
+        let value = fit(variable.kind, value.clone(), &self.compiled.base.zone).ok();
+        let Some(value) = value.filter(|value| self.room(name, value, known).is_ok()) else {
+            return;
+        };
+        if value_since(&self.state, name) >= Some(since) {
+            return;
+        }
+        if known.is_none_or(|known| !known.same(&value)) {
+            self.emit(EventKind::Variable {
+                name: name.clone(),
+                value,
+                changed: true,
+            });
+            self.note_change(true);
+        }
+        self.emit(EventKind::Fact {
+            path: since_path(name),
+            value: Value::Timestamp(since),
+            changed: false,
+            occurred: Some(since),
+        });
+    }
 }

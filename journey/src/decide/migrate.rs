@@ -1,11 +1,12 @@
 //! Decides the migration of one execution. The decision is made with the new version; the old one only explains the state.
 
+mod actions;
 mod notes;
+mod progress;
 mod timers;
 
 use super::facts::{expected, fit};
 use super::{Command, Deciding, Moment, Refusal};
-use crate::compiled::Compiled;
 use crate::customer::Customer;
 use crate::event::{By, Event, EventKind};
 use crate::execution::Execution;
@@ -14,10 +15,10 @@ use crate::limits;
 use crate::migration::backfill::{needs_signals, new_variables};
 use crate::migration::{Filled, Migrated, TimerChange, TimerFate, Versions, stage_named};
 use crate::owed::next_timer;
-use crate::signal::Signal;
-use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use timers::Transfer;
+
+pub(crate) use progress::replay_signal;
 
 /// Decides a command to migrate. `filled` comes from a [`crate::migration::Backfill`], if the new version needs one.
 ///
@@ -63,19 +64,6 @@ pub(crate) fn rehearse(
     Ok((timers, deciding.finish()))
 }
 
-/// Gives `state` the facts and variables of a signal that arrived at `at`, and does nothing else.
-pub(crate) fn replay_facts(
-    compiled: &Compiled,
-    customer: &Customer,
-    state: Execution,
-    signal: &Signal,
-    at: Time,
-) -> Execution {
-    let mut deciding = Deciding::new(compiled, customer, state, Moment::of(signal, at));
-    deciding.take_facts(signal);
-    deciding.state
-}
-
 impl Deciding<'_> {
     /// Puts the execution on the new version, without trying its transitions. `before` is the state before the decision.
     fn change_version(
@@ -97,7 +85,8 @@ impl Deciding<'_> {
         versions.check()?;
         let new = versions.target(&old.name)?;
         self.fill(versions, filled)?;
-        let transfer = Transfer::of(versions, before, self.scope(None), (old, new));
+        let transfer = Transfer::of(versions, before, self.scope(None), (old, new), filled);
+        let updates = self.has(Feature::MigratedActions);
         self.emit(EventKind::Migrated(Box::new(Migrated {
             from_version: migration.from,
             version: migration.to,
@@ -109,7 +98,30 @@ impl Deciding<'_> {
             notes: notes::moved(versions, before),
             overdue: transfer.overdue,
             stalled: before.stalled && new.stalled_after.is_some(),
+            stages: if updates {
+                migration.stages.clone()
+            } else {
+                BTreeMap::new()
+            },
+            repeats: if updates {
+                actions::repeats(versions, before)
+            } else {
+                BTreeMap::new()
+            },
+            actions: if updates {
+                self.redefined(versions)
+            } else {
+                BTreeMap::new()
+            },
         })));
+        for (path, value) in &filled.notes {
+            self.emit(EventKind::Fact {
+                path: path.clone(),
+                value: value.clone(),
+                changed: false,
+                occurred: None,
+            });
+        }
         self.clear_superseded();
         for (place, message) in transfer.errors {
             self.incident(&place, message);

@@ -5,10 +5,12 @@ use crate::compiled::{Transition, Trigger};
 use crate::event::{By, Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
 use crate::expr::{Expression, Miss};
+use crate::feature::Feature;
 use crate::limits;
 use crate::migration::pins;
 use crate::satisfied::{point, satisfied};
 use crate::signal::Signal;
+use crate::split::CONVERTED;
 use crate::time::Time;
 use crate::wait::Wait;
 
@@ -76,7 +78,7 @@ impl Deciding<'_> {
             self.arm_stage(signal);
         }
         self.owe(&stage.enter, signal);
-        self.goal(signal);
+        self.reach_goals(signal);
         if let Some(outcome) = &stage.end {
             self.end(Status::Completed, Some(outcome.clone()), None);
         } else if let Some(split) = &stage.split {
@@ -93,12 +95,18 @@ impl Deciding<'_> {
     }
 
     pub(super) fn end(&mut self, status: Status, outcome: Option<String>, by: Option<By>) {
+        let converted = outcome.as_deref() == Some(CONVERTED);
+        if converted {
+            self.credit_reaching(None);
+        }
+        let lapsed = self.by_timer && !converted && self.state.goal.is_none();
         let stage = self.state.visit.stage.clone();
         self.emit(EventKind::Ended {
             status,
             stage,
             outcome,
             by,
+            lapsed: self.has(Feature::MergeInheritance).then_some(lapsed),
         });
     }
 
@@ -122,34 +130,18 @@ impl Deciding<'_> {
         }
     }
 
-    fn goal(&mut self, signal: Option<&Signal>) {
-        let compiled = self.compiled;
-        let Some(goal) = &compiled.goal else { return };
-        let here = compiled
-            .stages
-            .get(goal.stage)
-            .is_some_and(|s| s.name == self.state.visit.stage);
-        if !here || self.state.goal.is_some() {
-            return;
-        }
-        let within = match &goal.within {
-            None => true,
-            Some(wait) => {
-                // a report, so it goes by when things occurred
-                let from = self.state.started.occurred;
-                let due = wait.due(from, &compiled.base, &self.scope(signal));
-                due.is_ok_and(|due| self.occurred <= due)
-            }
-        };
-        self.emit(EventKind::GoalReached { within });
-    }
-
     /// After something became known that no signal brought, or after a hold: exit rules that need no signal, then rule 5,
     /// then the timers.
     pub(super) fn go_on(&mut self) {
         if self.is_still() || self.state.has_waiting() {
             return;
         }
+        self.try_conditions();
+    }
+
+    /// Like [`Deciding::go_on`], but also while signals or timers are waiting for their turn.
+    pub(super) fn try_conditions(&mut self) {
+        self.take_wake();
         self.take_customer();
         if let Ok(false) = self.unnamed_exits(None) {
             self.settle(None);
@@ -157,6 +149,14 @@ impl Deciding<'_> {
         self.unsettled = false;
         if (self.changed || self.compiled.wakes_on_customer) && !self.state.is_ended() {
             self.rearm();
+            self.settle_if_unsettled();
+        }
+    }
+
+    /// Tries the conditions again if rearming has cancelled a wait that `otherwise` was giving way to.
+    pub(super) fn settle_if_unsettled(&mut self) {
+        if self.unsettled && self.compiled.features.contains(&Feature::Otherwise) {
+            self.settle(None);
         }
     }
 
@@ -272,7 +272,7 @@ impl Deciding<'_> {
                         signal,
                     );
                 }
-                Trigger::At(expression) => self.arm_at(&transition.place, expression, signal),
+                Trigger::At(expression) => self.arm_at(transition, expression, signal),
                 _ => {}
             }
         }
@@ -324,10 +324,12 @@ impl Deciding<'_> {
         }
     }
 
-    fn arm_at(&mut self, place: &str, expression: &Expression, signal: Option<&Signal>) {
-        let base = &self.compiled.base;
+    fn arm_at(&mut self, way: &Transition, expression: &Expression, signal: Option<&Signal>) {
+        let (place, base) = (&way.place, &self.compiled.base);
         let due = point(expression.eval(base, &self.scope(signal)), base);
-        if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due) {
+        if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due)
+            && !way.skips(due, self.at)
+        {
             self.arm(self.state.visit.number, TimerKind::Delay, place, due, 1);
         }
     }
@@ -372,7 +374,16 @@ impl Deciding<'_> {
                     Trigger::At(expression) => {
                         let base = &compiled.base;
                         let due = point(expression.eval(base, &self.scope(None)), base);
-                        self.rearm_one(visit, TimerKind::Delay, place, &expression.source, due);
+                        match due {
+                            Ok(due) if transition.skips(due, self.at) => self.skip_wait(place, due),
+                            _ => self.rearm_one(
+                                visit,
+                                TimerKind::Delay,
+                                place,
+                                &expression.source,
+                                due,
+                            ),
+                        }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
                     // An absence is settled once: by its signal, or by its time. One that begins at a signal is armed there.
@@ -405,6 +416,20 @@ impl Deciding<'_> {
                 &deadline.place,
                 &deadline.after,
             );
+        }
+    }
+
+    /// Cancels a wait whose date has moved into the past. A timer that is merely late still fires.
+    fn skip_wait(&mut self, place: &str, due: Time) {
+        let mut timers = self.state.timers.iter();
+        let moved = timers.find(|t| t.place == place && t.due != due && !t.waits);
+        if let Some(timer) = moved.filter(|_| !pins::holds(&self.state, place, due)) {
+            self.emit(EventKind::TimerCancelled {
+                visit: timer.visit,
+                place: place.to_owned(),
+                round: timer.round,
+            });
+            self.unsettled = true;
         }
     }
 
@@ -476,7 +501,8 @@ impl<'a> Deciding<'a> {
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {
             return Ok(None);
         };
-        for transition in &compiled.stages[*number].transitions {
+        let all = &compiled.stages[*number].transitions;
+        for transition in all.iter().filter(|way| !way.otherwise) {
             let needs_none = satisfied(transition, &self.state, &compiled.base, &self.scope(None));
             // `where` has tested each signal of a pattern by itself; a condition alone has none
             if needs_none
@@ -485,6 +511,30 @@ impl<'a> Deciding<'a> {
                 return Ok(Some(transition));
             }
         }
-        Ok(None)
+        let otherwise = all.iter().find(|way| way.otherwise);
+        Ok(otherwise.filter(|_| !all.iter().any(|way| self.is_undecided(way))))
+    }
+
+    /// Whether `otherwise` must wait for a transition: its date is scheduled, or it tests a result that is still pending.
+    fn is_undecided(&self, way: &Transition) -> bool {
+        if matches!(way.trigger, Trigger::At(_)) {
+            let base = &self.compiled.base;
+            let is_ahead = |time: &Expression| {
+                let due = point(time.eval(base, &self.scope(None)), base);
+                due.is_ok_and(|due| due > self.at)
+            };
+            // A date that arrives in this decision is armed only after the conditions have been tried.
+            if self.armed(&way.place) || matches!(&way.trigger, Trigger::At(time) if is_ahead(time))
+            {
+                return true;
+            }
+        }
+        let mut paths = way.when.iter().flat_map(|when| when.builtins());
+        paths.any(|path| match path.0.as_slice() {
+            [root, name, ..] if root == "action" => self.state.owed.iter().any(|owed| {
+                owed.action.awaited.as_ref() == Some(name) && !self.state.is_outdated(owed.number)
+            }),
+            _ => false,
+        })
     }
 }

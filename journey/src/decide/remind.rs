@@ -6,14 +6,28 @@ use crate::event::EventKind;
 use crate::execution::{Timer, TimerKind};
 use crate::expr::{Expression, Miss};
 use crate::reminder::{Reminder, Schedule};
+use crate::time::Time;
 
 impl Deciding<'_> {
     /// Points every reminder of the stage at its next round.
     pub(super) fn arm_reminders(&mut self) {
         for reminder in self.stage().map_or(&[][..], |stage| &stage.reminders) {
             let schedule = self.schedule(reminder);
-            self.arm_reminder(reminder, schedule.as_ref());
+            let replacement = schedule
+                .as_ref()
+                .and_then(|s| self.replacement(reminder, s));
+            self.arm_reminder(reminder, schedule.as_ref(), replacement);
         }
+    }
+
+    /// The round to send at once, if moving the date withdraws a message that was still waiting.
+    fn replacement(&self, reminder: &Reminder, schedule: &Schedule) -> Option<(Time, u32)> {
+        let is_withdrawn = self.replay.is_none()
+            && self.at < schedule.expires
+            && reminder.has_unsent(&self.state)
+            && reminder.sent(&self.state, schedule.date).is_empty();
+        let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
+        due.copied().filter(|_| is_withdrawn)
     }
 
     /// Sends the round that is due. After an outage or a hold, only the latest of the missed rounds is sent, and none once
@@ -37,7 +51,7 @@ impl Deciding<'_> {
                 self.owe_round(&reminder.actions, round);
             }
         }
-        self.arm_reminder(reminder, schedule.as_ref());
+        self.arm_reminder(reminder, schedule.as_ref(), None);
     }
 
     /// Whether the condition of a repeat or reminder is true in this round.
@@ -55,7 +69,7 @@ impl Deciding<'_> {
         self.state.set_round(None);
     }
 
-    fn schedule(&mut self, reminder: &Reminder) -> Option<Schedule> {
+    pub(super) fn schedule(&mut self, reminder: &Reminder) -> Option<Schedule> {
         let source = &reminder.before.source;
         match reminder.schedule(&self.compiled.base, &self.scope(None)) {
             Err(Miss::Error(error)) => {
@@ -70,7 +84,12 @@ impl Deciding<'_> {
         }
     }
 
-    fn arm_reminder(&mut self, reminder: &Reminder, schedule: Option<&Schedule>) {
+    fn arm_reminder(
+        &mut self,
+        reminder: &Reminder,
+        schedule: Option<&Schedule>,
+        replacement: Option<(Time, u32)>,
+    ) {
         let (visit, place) = (self.state.visit.number, &reminder.place);
         // Imported history sets the clock back, but only a round that is really still ahead can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
@@ -81,7 +100,9 @@ impl Deciding<'_> {
             let sent = reminder.sent(&self.state, schedule.date);
             let ahead = |(due, round): &(_, u32)| *due > now && !sent.contains(round);
             // A round that is due but has not fired yet stays, unless the date has moved.
-            let pending = armed.filter(|a| a.0 <= now && schedule.rounds.contains(a));
+            let is_pending =
+                |a: &(Time, u32)| a.0 <= now && schedule.rounds.contains(a) && !sent.contains(&a.1);
+            let pending = armed.filter(is_pending).or(replacement);
             pending.or_else(|| schedule.rounds.iter().copied().find(ahead))
         });
         match (armed, next) {

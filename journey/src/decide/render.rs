@@ -9,6 +9,7 @@ use crate::execution::ROUND;
 use crate::expr::{Base, Miss, Scope};
 use crate::feature::Feature;
 use crate::limits;
+use crate::notes;
 use crate::signal::Signal;
 use crate::template::{Marked, Template};
 use crate::time::Time;
@@ -51,46 +52,71 @@ fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) 
     })
 }
 
+/// Why an action was not created.
+enum NotOwed {
+    Unrendered(Miss),
+    /// The execution has too many pending actions.
+    Full(String),
+}
+
 impl Deciding<'_> {
     /// Owes every action of a list, or says why one cannot be. Their events follow one another without others between
     /// them: by that [`crate::owed::ready`] knows what belongs to one list.
     pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
-            match self.rendered(action, signal) {
-                Ok(owed) => {
+            let number = self.state.next;
+            let owed = self.rendered(action, signal).map_err(NotOwed::Unrendered);
+            let owed = owed.and_then(|owed| match self.owes_too_much(owed.body.len()) {
+                Some(full) if self.replay.is_none() => Err(NotOwed::Full(full)),
+                _ => {
                     self.emit(EventKind::Action(owed));
-                    after.push((action, Ok(())));
+                    Ok(number)
                 }
-                Err(why) => after.push((action, Err(why))),
-            }
+            });
+            after.push((action, owed));
         }
         for (action, owed) in after {
-            let status = match owed {
-                Ok(()) => "pending",
-                Err(why) => {
-                    self.incident(&action.place, format!("{NOT_OWED}: {why}"));
-                    "failed"
+            let next = self.state.next;
+            match &owed {
+                Ok(_) => {}
+                Err(NotOwed::Unrendered(miss)) => self.keep_unrendered(action, signal, miss),
+                Err(NotOwed::Full(why)) => {
+                    self.incident(&action.place, format!("{NOT_OWED}: {why}"))
                 }
-            };
-            if let Some(name) = &action.awaited {
-                // The result of an earlier run of the same action is no result of this one.
-                if self.state.facts.contains_key(&result_path(name)) {
-                    self.set_fact(result_path(name), Value::Null);
-                }
-                // Notes are optional, so a text that uses them must not fail without them.
-                let has_notes = self.compiled.features.contains(&Feature::TaskOutcomes)
-                    || self.state.facts.contains_key(&notes_path(name));
-                if action.kind.goes_to(Destination::Person) && has_notes {
-                    self.set_fact(notes_path(name), Value::String(String::new()));
-                }
-                self.set_fact(status_path(name), Value::String(status.to_owned()));
+            }
+            match owed {
+                Ok(number) => self.await_result(action, number, "pending"),
+                Err(_) => self.await_result(action, next, "failed"),
             }
         }
     }
 
+    /// Makes the action with this number the one whose result counts under its `await` name, if it has one.
+    pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
+        let Some(name) = &action.awaited else { return };
+        if self.has(Feature::NewestResult) {
+            self.emit(notes::newest_action(name, number));
+        }
+        // The result of an earlier run of the same action is no result of this one.
+        if self.state.facts.contains_key(&result_path(name)) {
+            self.set_fact(result_path(name), Value::Null);
+        }
+        // Notes are optional, so a text that uses them must not fail without them.
+        let has_notes = self.compiled.features.contains(&Feature::TaskOutcomes)
+            || self.state.facts.contains_key(&notes_path(name));
+        if action.kind.goes_to(Destination::Person) && has_notes {
+            self.set_fact(notes_path(name), Value::String(String::new()));
+        }
+        self.set_fact(status_path(name), Value::String(status.to_owned()));
+    }
+
     /// The action as it is to be done, or why it cannot be.
-    fn rendered(&self, action: &Action, signal: Option<&Signal>) -> Result<event::Action, String> {
+    pub(super) fn rendered(
+        &self,
+        action: &Action,
+        signal: Option<&Signal>,
+    ) -> Result<event::Action, Miss> {
         let (base, scope) = (&self.compiled.base, self.scope(signal));
         let (to, body) = if self.replay.is_some() {
             // History skips the action, so it needs no body, and a missing value is not an incident.
@@ -102,14 +128,7 @@ impl Deciding<'_> {
         } else {
             let round = self.state.facts.get(ROUND).map(|fact| &fact.value);
             let round = round.filter(|_| Feature::Rounds.is_available_at(self.level));
-            let (to, body) = render(action, round, base, &scope).map_err(|miss| match miss {
-                Miss::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
-                Miss::Error(error) => error,
-            })?;
-            if let Some(full) = self.owes_too_much(body.len()) {
-                return Err(full);
-            }
-            (to, body)
+            render(action, round, base, &scope)?
         };
         let fingerprint = Feature::ActionFingerprints
             .is_available_at(self.level)
@@ -210,7 +229,7 @@ fn mark(template: &Template, base: &Base, scope: &Scope<'_>) -> Result<Marked, M
     }
 }
 
-fn fill(body: &Body, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+pub(super) fn fill(body: &Body, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
     Ok(match body {
         Body::Plain(value) => value.clone(),
         Body::Text(template) => template.value(base, scope)?,

@@ -26,7 +26,7 @@ impl Deciding<'_> {
         if self.refuse_if_before_start(signal) {
             // The customer record has taken the signal's attributes regardless.
             if tells_of_customer(self.compiled, signal) {
-                self.customer_changed();
+                self.leave_wake();
             }
             return;
         }
@@ -57,21 +57,25 @@ impl Deciding<'_> {
     /// Rules 2 to 6. `reported`: a signal that came from outside and is recorded as unmatched when it does nothing.
     pub(super) fn apply_signal(&mut self, signal: &Signal, reported: bool) {
         self.changed = false;
-        self.customer_new =
-            self.compiled.wakes_on_customer && tells_of_customer(self.compiled, signal);
+        self.by_timer = false;
+        self.customer_new = self.take_wake()
+            || (self.compiled.wakes_on_customer && tells_of_customer(self.compiled, signal));
         let before = self.events.len();
         self.take_facts(signal);
         // What cannot be computed causes no move; the incident is recorded.
         let moved = self.react(signal).unwrap_or_default();
         if (self.changed || self.customer_new) && !self.state.is_ended() {
             self.rearm();
+            self.settle_if_unsettled();
         }
         self.customer_new = false;
+        self.render_late();
         let did = |what: &EventKind| {
             matches!(
                 what,
                 EventKind::TimerArmed(_)
                     | EventKind::Acted { .. }
+                    | EventKind::Retried { .. }
                     | EventKind::Moved { .. }
                     | EventKind::Ended { .. }
             ) || matches!(what, EventKind::Seen { place, .. } if !self.came_early(place))
@@ -110,7 +114,9 @@ impl Deciding<'_> {
         if self.state.is_ended() || !self.compiled.wakes_on_customer {
             return;
         }
-        if self.must_wait() {
+        if self.is_before_start() {
+            self.leave_wake();
+        } else if self.must_wait() {
             self.due_stays = true;
             self.rearm();
         } else {
@@ -206,6 +212,13 @@ impl Deciding<'_> {
         }
         seen.into_iter().for_each(|e| self.emit(e));
         Ok(false)
+    }
+
+    /// Counts a signal towards an `all`, `sequence` or `absent` trigger, without taking its transition.
+    pub(super) fn observe(&mut self, transition: &Transition, signal: &Signal) {
+        if let Ok(Match::Saw(events) | Match::Opens(events)) = self.matches(transition, signal) {
+            events.into_iter().for_each(|e| self.emit(e));
+        }
     }
 
     fn matches(&mut self, transition: &Transition, signal: &Signal) -> Result<Match, Broken> {

@@ -4,6 +4,7 @@ use super::Deciding;
 use super::moves::Why;
 use crate::draw::draw;
 use crate::event::{Cause, EventKind};
+use crate::feature::Feature;
 use crate::signal::Signal;
 use crate::split::{Assigned, Split};
 
@@ -28,12 +29,17 @@ impl Deciding<'_> {
         };
         let was_counted = stored.is_some_and(|stored| stored.counted)
             || self.state.experiments.iter().any(|e| e.split == split.name);
+        // Imported history runs no actions, so it says nothing about their effect.
+        let counted = !was_counted && self.replay.is_none();
+        let target = (counted && self.has(Feature::ExperimentGoals))
+            .then(|| self.target(compiled, self.occurred, signal));
         self.emit(EventKind::Assigned(Assigned {
             split: split.name.clone(),
             group: group.name.clone(),
             version: self.state.version,
-            // Imported history runs no actions, so it says nothing about their effect.
-            counted: !was_counted && self.replay.is_none(),
+            counted,
+            target,
+            credited: false,
         }));
         let cause = Cause::Split {
             place: group.place.clone(),

@@ -70,6 +70,7 @@ impl Deciding<'_> {
         if let Some(name) = &owed.action.awaited
             && !notes.is_empty()
             && !self.state.is_ended()
+            && !self.state.is_outdated(number)
         {
             self.set_fact(notes_path(name), Value::String(notes.to_owned()));
         }
@@ -89,7 +90,11 @@ impl Deciding<'_> {
         let open = self.state.owed.iter().filter(|o| !just_escalated(o));
         let stage = &self.state.visit.stage;
         let cancelled: Vec<_> = open
-            .filter_map(|o| Some((cancellation(o, stage)?, o.action.awaited.clone())))
+            .filter_map(|o| {
+                let awaited = o.action.awaited.clone();
+                let deciding = awaited.filter(|_| !self.state.is_outdated(o.number));
+                Some((cancellation(o, stage)?, deciding))
+            })
             .collect();
         for (event, awaited) in cancelled {
             self.emit(event);

@@ -6,6 +6,7 @@ use crate::compiled::{Repeat, Stage, Trigger};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
 use crate::expr::Miss;
+use crate::feature::Feature;
 use crate::limits;
 use crate::migration::pins;
 use crate::satisfied::STAYED_AWAY;
@@ -50,7 +51,15 @@ impl Deciding<'_> {
             round,
             ..
         } = timer;
+        if self.replay.is_none() && self.state.awaits_wake() {
+            // The imported values may end the visit, or move this timer.
+            self.try_conditions();
+            if !self.state.timers.contains(timer) {
+                return;
+            }
+        }
         self.changed = false;
+        self.by_timer = true;
         self.emit(EventKind::TimerFired {
             visit: *visit,
             place: place.clone(),
@@ -64,9 +73,11 @@ impl Deciding<'_> {
             TimerKind::StageDeadline => self.stage_deadline(place),
             TimerKind::JourneyDeadline => self.journey_deadline(place),
         }
-        if (self.unsettled || self.is_left_behind()) && !self.state.is_ended() {
+        let may_fall_through = self.compiled.features.contains(&Feature::Otherwise);
+        if (self.unsettled || may_fall_through || self.is_left_behind()) && !self.state.is_ended() {
             self.settle(None);
         }
+        self.by_timer = false;
     }
 
     /// A transition that opens when something stayed away, after a delay, or at a time. Where its condition does not

@@ -70,33 +70,29 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
     }
 }
 
-/// `customer.id` is the customer key under which the execution began; other names are identifiers, or else attributes.
+/// `customer.id` is the customer key under which the execution began; [`Customer::field`] has the others.
+///
+/// [`Customer::field`]: crate::customer::Customer::field
 fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {
     let customer = scope.customer;
     let origin = scope.execution.and_then(|e| e.origin.as_deref());
     let id = || Value::String(origin.map_or(&customer.key, |o| &o.key).value.clone());
     let Some((name, rest)) = fields.split_first() else {
-        let mut all: BTreeMap<String, Value> = customer
-            .attributes
-            .iter()
-            .map(|(k, a)| (k.clone(), a.value.clone()))
+        let identifiers = customer.identifiers.iter().map(|i| &i.name);
+        let names = customer.attributes.keys().chain(identifiers);
+        let mut all: BTreeMap<String, Value> = names
+            .filter_map(|name| Some((name.clone(), customer.field(name)?.into_owned())))
             .collect();
-        for identifier in &customer.identifiers {
-            let value = customer.identifier(&identifier.name).unwrap_or_default();
-            all.insert(identifier.name.clone(), Value::String(value.to_owned()));
-        }
         all.insert("id".to_owned(), id());
         return Some(Cow::Owned(Value::Map(all)));
     };
     if name == "id" {
         return rest.is_empty().then(|| Cow::Owned(id()));
     }
-    if let Some(found) = customer.identifier(name) {
-        return rest
-            .is_empty()
-            .then(|| Cow::Owned(Value::String(found.to_owned())));
+    match customer.field(name)? {
+        Cow::Borrowed(value) => below(value, rest).map(Cow::Borrowed),
+        identifier => rest.is_empty().then_some(identifier),
     }
-    below(&customer.attributes.get(name)?.value, rest).map(Cow::Borrowed)
 }
 
 fn execution<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {

@@ -1,10 +1,12 @@
 //! Merges two customer records, and separates an identifier from one.
 
 use super::{Link, keep_newest};
+use crate::address::{ADDRESSES, is_blank};
 use crate::contact::consent::{self, UNSUBSCRIBED};
 use crate::customer::{Attribute, Customer};
 use crate::early::EarlyFact;
 use crate::limits;
+use crate::placeholder::is_placeholder;
 use crate::signal::Identifier;
 use crate::value::Value;
 use std::collections::BTreeMap;
@@ -89,10 +91,12 @@ impl Customer {
         links.linked.push(link);
         links.linked.extend(other.links.linked.iter().cloned());
         for (name, theirs) in &other.links.latest {
-            let ours = links.latest.get(name);
-            if ours.is_none_or(|ours| ours.occurred < theirs.occurred) {
-                links.latest.insert(name.clone(), theirs.clone());
-            }
+            let newest = match links.latest.get(name) {
+                Some(ours) if ours.value == theirs.value => ours.joined(theirs),
+                Some(ours) if ours.occurred >= theirs.occurred => continue,
+                _ => theirs.clone(),
+            };
+            links.latest.insert(name.clone(), newest);
         }
         for conflict in &other.links.conflicts {
             links.record(conflict.clone());
@@ -112,7 +116,8 @@ impl Customer {
         let mut left_out = Vec::new();
         for (name, theirs) in &other.attributes {
             let ours = self.attributes.get(name);
-            if ours.is_some_and(|ours| ours.occurred >= theirs.occurred) {
+            let rank = |a: &Attribute| (has_value(name, &a.value), a.occurred);
+            if ours.is_some_and(|ours| rank(ours) >= rank(theirs)) {
                 continue;
             }
             if consent::is_reserved(name) || self.has_room(name, &theirs.value) {
@@ -160,4 +165,9 @@ impl Customer {
         self.early = kept;
         left_out
     }
+}
+
+/// Whether an attribute says anything. In a merge, one that does not never replaces one that does.
+fn has_value(name: &str, value: &Value) -> bool {
+    !(is_blank(value) || (ADDRESSES.contains(&name) && is_placeholder(name, &value.to_text())))
 }

@@ -1,24 +1,9 @@
 //! A workspace's identity settings, and how they apply to a signal's identifiers.
 
 use crate::limits;
+use crate::placeholder::{is_empty_word, is_placeholder};
 use crate::signal::{Identifier, Signal};
 use std::collections::BTreeSet;
-
-/// Values that applications send when they have no identifier.
-const PLACEHOLDERS: [&str; 12] = [
-    "undefined",
-    "null",
-    "none",
-    "nil",
-    "nan",
-    "true",
-    "false",
-    "unknown",
-    "anonymous",
-    "guest",
-    "[object Object]",
-    "-1",
-];
 
 /// The identifiers that belong to one person.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -126,7 +111,8 @@ impl Settings {
     /// Whether the identifier has a listed name and a value that identifies nobody.
     pub fn is_junk(&self, identifier: &Identifier) -> bool {
         self.rank(&identifier.name).is_some()
-            && (is_placeholder(&identifier.value) || self.ignored.contains(identifier))
+            && (is_placeholder(&identifier.name, &identifier.value)
+                || self.ignored.contains(identifier))
     }
 
     /// Whether the identifier has a listed name and a usable value.
@@ -165,6 +151,20 @@ impl Settings {
                 ));
             }
         }
+        if identifiers.is_empty() {
+            // A customer may already have such a value as their key. It still reaches them, but links nothing.
+            let can_be_key = |i: &&Identifier| {
+                self.rank(&i.name).is_some()
+                    && !is_empty_word(&i.value)
+                    && !self.ignored.contains(i)
+            };
+            if let Some(key) = sent.iter().find(can_be_key) {
+                notes = vec![format!(
+                    "{key} does not look like a real identifier, so it was not linked"
+                )];
+                identifiers.push(key.clone());
+            }
+        }
         let Some(first) = identifiers.first().cloned() else {
             return Err(format!(
                 "{leading} does not identify a person, and there is no other usable identifier; send one of: {}",
@@ -193,10 +193,4 @@ impl Settings {
         }
         Ok(route)
     }
-}
-
-fn is_placeholder(value: &str) -> bool {
-    let bare = value.trim_matches(|c: char| matches!(c, '"' | '\'' | '`') || c.is_whitespace());
-    bare.bytes().all(|b| matches!(b, b'0' | b'-'))
-        || PLACEHOLDERS.iter().any(|p| p.eq_ignore_ascii_case(bare))
 }

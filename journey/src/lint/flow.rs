@@ -12,7 +12,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
 }
 
 /// The stages that a stage leads to, by transitions, deadlines and groups.
-pub(super) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
+pub(crate) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
     stage
         .transitions
         .iter()

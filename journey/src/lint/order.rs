@@ -105,10 +105,11 @@ fn never_first(compiled: &Compiled, stage: &Stage, number: usize) -> Option<Stri
                     .then(|| "earlier transitions match all its signals".to_owned())
             }
         }
-        Trigger::Condition => before
+        Trigger::Condition if !way.otherwise => before
             .iter()
             .any(|earlier| {
                 matches!(earlier.trigger, Trigger::Condition)
+                    && !earlier.otherwise
                     && earlier.to.is_some()
                     && Tests(None, earlier.when.as_ref()).cover(tests)
             })

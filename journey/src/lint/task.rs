@@ -1,4 +1,4 @@
-//! Finds conditions that test a task's result for a value that is not among its outcomes.
+//! Finds conditions that test a task's result for a value that is not among its outcomes, and results that share a name.
 
 use crate::action_kind::Destination;
 use crate::compiled::{Action, Body, Compiled};
@@ -9,6 +9,7 @@ use crate::value::Value;
 use std::collections::BTreeMap;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+    shared_names(definition, compiled, problems);
     // `None` if some action of that name can have any result.
     let mut results: BTreeMap<&str, Option<Vec<&Value>>> = BTreeMap::new();
     for action in compiled.actions() {
@@ -49,6 +50,33 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                 );
             }
         }
+    }
+}
+
+/// Warns about a stage that starts two actions with one `await` name, because only the later one's result counts.
+fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+    let mut first: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
+    for (written, action) in super::actions(definition, compiled) {
+        let stage = action.place.strip_prefix("stage/");
+        let (Some(name), Some((stage, rest))) =
+            (&action.awaited, stage.and_then(|s| s.split_once('/')))
+        else {
+            continue;
+        };
+        // Different transitions are alternatives, so their actions do not compete.
+        let list = rest.rsplit_once('/').map_or(rest, |(list, _)| list);
+        let is_alternative = |other: &&str| {
+            *other != list && other.starts_with("transition/") && list.starts_with("transition/")
+        };
+        let earlier = first.entry((stage, name)).or_default();
+        if !earlier.iter().all(is_alternative) {
+            problems.warning(
+                &written.place,
+                format!("another action of the stage `{stage}` also has `await: {name}`, and only the newest one's result counts"),
+                "give each action its own name",
+            );
+        }
+        earlier.push(list);
     }
 }
 

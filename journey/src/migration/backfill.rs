@@ -1,15 +1,19 @@
-//! Computes the facts and variables that only the new version uses, from the signals that an execution has received.
+//! Computes what only the new version would have collected from the signals that an execution has received: facts,
+//! variables, and the progress of triggers that have changed.
 
-use crate::compiled::{Compiled, FactPath, Variable};
+use super::counterparts::is_same_trigger;
+use super::{Migration, Versions, stage_named};
+use crate::compiled::{Compiled, FactPath, Transition, Trigger, Variable};
 use crate::customer::Customer;
-use crate::decide::{Refusal, replay_facts};
+use crate::decide::{Refusal, replay_signal};
 use crate::event::{Event, EventKind};
-use crate::execution::{Execution, Fact, VARIABLE_SINCE};
+use crate::execution::{Execution, Fact, RecentSignal, VARIABLE_SINCE};
 use crate::limits::RESERVED_APPLICATIONS;
 use crate::plan::{Instance, instance_of};
 use crate::signal::Signal;
+use crate::time::Time;
 use crate::value::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// The values that the new version would have collected.
@@ -19,6 +23,10 @@ pub struct Filled {
     pub facts: BTreeMap<String, Fact>,
     /// Variables by name.
     pub vars: BTreeMap<String, Value>,
+    /// The signals of the current visit that count towards each new or changed trigger, by its place.
+    pub progress: BTreeMap<String, Vec<RecentSignal>>,
+    /// The notes of the `all` triggers among those, by path.
+    pub notes: BTreeMap<String, Value>,
 }
 
 /// Reads an execution's timeline one decision at a time, so its memory does not grow with the timeline.
@@ -28,51 +36,85 @@ pub struct Backfill {
     customer: Arc<Customer>,
     /// A copy of the execution that collects the values. It is absent only while a signal is replayed.
     scratch: Option<Execution>,
-    /// Signals behind a hold. They give their values when they are released.
-    waiting: Vec<Signal>,
+    /// The places of the triggers whose progress is rebuilt.
+    rebuilt: Vec<String>,
+    /// The signals that were behind a hold at this point of the timeline. They count when they are released.
+    waiting: VecDeque<Signal>,
     has_start: bool,
+    /// The execution's current visit, and whether the timeline has reached it.
+    visit: (u32, bool),
 }
 
 impl Backfill {
     /// Starts a backfill, or returns `None` if the new version needs nothing from earlier signals.
     pub fn new(
-        old: &Arc<Compiled>,
-        new: &Arc<Compiled>,
+        migration: &Migration,
+        (old, new): (&Arc<Compiled>, &Arc<Compiled>),
         execution: &Execution,
         customer: &Arc<Customer>,
     ) -> Option<Backfill> {
-        if new_facts(old, new).next().is_none() && !new_variables(old, new).any(needs_signals) {
+        let versions = Versions {
+            migration,
+            old,
+            new,
+        };
+        let rebuilt = rebuilt(versions, &execution.visit.stage);
+        if rebuilt.is_empty() && !needs_values(old, new) {
             return None;
         }
         let mut scratch = execution.clone();
+        scratch.visit.stage = migration.rename(&execution.visit.stage).to_owned();
         scratch.facts.retain(|path, _| path.starts_with("action."));
         scratch.vars.clear();
+        scratch.patterns.clear();
+        scratch.timers.clear();
+        scratch.waiting.clear();
         Some(Backfill {
             old: old.clone(),
             new: new.clone(),
             customer: customer.clone(),
-            waiting: std::mem::take(&mut scratch.waiting),
             scratch: Some(scratch),
+            rebuilt: rebuilt.iter().map(|way| way.place.clone()).collect(),
+            waiting: VecDeque::new(),
             has_start: false,
+            visit: (execution.visit.number, false),
         })
     }
 
     /// Adds one decision: the execution's events in it, and the signal that caused it, if any.
     pub fn record(&mut self, cause: Option<&Signal>, events: &[Event]) {
-        let mut cause = cause;
+        let is_put_aside = |event: &Event| {
+            matches!(
+                event.what,
+                EventKind::Refused { .. } | EventKind::SignalWaits(_)
+            )
+        };
+        if let (Some(signal), Some(event)) = (cause, events.first())
+            && !events.iter().any(is_put_aside)
+        {
+            self.replay(signal, event.at);
+        }
         for event in events {
             match &event.what {
-                EventKind::Started { .. } => self.has_start = true,
-                EventKind::Refused { .. } => cause = None,
+                EventKind::Started { .. } => {
+                    self.has_start = true;
+                    self.visit.1 = self.visit.0 == 1;
+                }
+                EventKind::Moved { visit, .. } => self.visit.1 = self.visit.0 == *visit,
                 EventKind::SignalWaits(signal) => {
-                    cause = None;
-                    self.replay(signal, event);
+                    let time = signal.time.unwrap_or(event.occurred).min(event.occurred);
+                    self.waiting.push_back(Signal {
+                        time: Some(time),
+                        ..(**signal).clone()
+                    });
+                }
+                EventKind::SignalTaken => {
+                    if let Some(signal) = self.waiting.pop_front() {
+                        self.replay(&signal, event.at);
+                    }
                 }
                 _ => {}
             }
-        }
-        if let (Some(signal), Some(event)) = (cause, events.first()) {
-            self.replay(signal, event);
         }
     }
 
@@ -86,7 +128,8 @@ impl Backfill {
     /// # Errors
     /// The timeline was incomplete, so the values could be wrong.
     pub fn finish(self) -> Result<Filled, Refusal> {
-        let Some(mut scratch) = self.scratch.filter(|_| self.has_start) else {
+        let is_complete = self.has_start || (self.visit.1 && !needs_values(&self.old, &self.new));
+        let Some(mut scratch) = self.scratch.filter(|_| is_complete) else {
             return Err(Refusal::new(
                 "the new version needs values from earlier signals, but the start of this execution's timeline cannot be \
                  found: let it finish on its version",
@@ -105,23 +148,52 @@ impl Backfill {
         for path in paths {
             filled.facts.extend(scratch.facts.remove_entry(&path));
         }
+        for place in self.rebuilt {
+            let note = scratch
+                .facts
+                .remove_entry(&format!("{VARIABLE_SINCE}{place}"));
+            filled
+                .notes
+                .extend(note.map(|(path, fact)| (path, fact.value)));
+            let seen = scratch.patterns.remove(&place).unwrap_or_default();
+            filled.progress.insert(place, seen);
+        }
         Ok(filled)
     }
 
-    fn replay(&mut self, signal: &Signal, event: &Event) {
-        let is_same = |other: &Signal| other.id == signal.id && other.source == signal.source;
-        if self.waiting.iter().any(is_same) {
-            return;
-        }
+    fn replay(&mut self, signal: &Signal, at: Time) {
         let (old, new, customer) = (&self.old, &self.new, &self.customer);
+        let triggers = if self.visit.1 { &self.rebuilt[..] } else { &[] };
         self.scratch = self.scratch.take().map(|scratch| {
-            match instance_of(old, customer, signal, event.at) {
+            match instance_of(old, customer, signal, at) {
                 // The execution took part only because the signal changed the customer.
                 Instance::Known(instance) if instance != scratch.instance => scratch,
-                _ => replay_facts(new, customer, scratch, signal, event.at),
+                _ => replay_signal(new, customer, scratch, triggers, signal, at),
             }
         });
     }
+}
+
+/// The new version's `all`, `sequence` and `absent` transitions that cannot keep the progress of the old `stage`.
+pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
+    let (Some(old), Some(new)) = (
+        stage_named(versions.old, stage),
+        versions.counterpart(stage),
+    ) else {
+        return Vec::new();
+    };
+    let pairs = versions.transitions(&old.transitions, &new.transitions);
+    let changed = pairs.into_iter().filter(|(old, new)| {
+        matches!(
+            new.trigger,
+            Trigger::All { .. } | Trigger::Sequence { .. } | Trigger::Absent { .. }
+        ) && !old.is_some_and(|old| is_same_trigger(old, new))
+    });
+    changed.map(|(_, new)| new).collect()
+}
+
+fn needs_values(old: &Compiled, new: &Compiled) -> bool {
+    new_facts(old, new).next().is_some() || new_variables(old, new).any(needs_signals)
 }
 
 fn new_facts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = &'a FactPath> {

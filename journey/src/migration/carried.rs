@@ -3,8 +3,9 @@
 
 use super::Migrated;
 use crate::event::Action;
-use crate::execution::{Execution, Fact, VARIABLE_SINCE};
+use crate::execution::{Execution, Fact, Owed, VARIABLE_SINCE};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// Where an action was created, if its execution has been migrated since.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,8 +16,20 @@ pub struct Carried {
     pub visit: u32,
     /// That version's name for the stage of the visit.
     pub stage: String,
-    /// For the action of a reminder, the reminder's current place, if it still exists.
+    /// For the action of a reminder or repeat, the current place of that, if it still exists.
     pub reminder: Option<String>,
+    /// The current names of that version's stages, where they differ.
+    pub stages: BTreeMap<String, String>,
+}
+
+impl Owed {
+    /// The current place of the reminder or repeat that the action belongs to.
+    pub(crate) fn recurring_place(&self) -> Option<&str> {
+        match &self.carried {
+            Some(carried) => carried.reminder.as_deref(),
+            None => recurring_of(&self.action),
+        }
+    }
 }
 
 impl Execution {
@@ -35,13 +48,25 @@ impl Execution {
 
     /// The execution in the terms of the version that defines a pending action, for deciding whether it is still wanted.
     pub fn as_seen_by(&self, action: &Action) -> Cow<'_, Execution> {
-        let Some(carried) = self.carried(action) else {
+        self.as_defined(action, self.carried(action))
+    }
+
+    /// Like [`Execution::as_seen_by`], but exact even if two pending actions are equal.
+    pub(crate) fn as_seen_from(&self, owed: &Owed) -> Cow<'_, Execution> {
+        self.as_defined(&owed.action, owed.carried.as_deref())
+    }
+
+    fn as_defined(&self, action: &Action, carried: Option<&Carried>) -> Cow<'_, Execution> {
+        let Some(carried) = carried else {
             return Cow::Borrowed(self);
         };
         let mut seen = self.clone();
         seen.version = carried.version;
+        let mut renamed = carried.stages.iter();
         if carried.visit == self.visit.number {
             seen.visit.stage.clone_from(&carried.stage);
+        } else if let Some((old, _)) = renamed.find(|(_, new)| **new == self.visit.stage) {
+            seen.visit.stage.clone_from(old);
         }
         if let Some(place) = reminder_of(action) {
             let current = carried.reminder.as_deref();
@@ -64,12 +89,38 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
                 version: migrated.from_version,
                 visit: state.visit.number,
                 stage: migrated.from_stage.clone(),
-                reminder: reminder_of(action).map(str::to_owned),
+                reminder: recurring_of(action).map(str::to_owned),
+                stages: BTreeMap::new(),
             })
         });
-        let mut notes = migrated.notes.iter();
-        let moved = notes.find(|note| carried.reminder.as_ref() == Some(&note.from));
-        carried.reminder = moved.map(|note| note.to.clone());
+        let notes = migrated.notes.iter().map(|note| (&note.from, &note.to));
+        let mut places = notes.chain(&migrated.repeats);
+        let moved = places.find(|(from, _)| carried.reminder.as_ref() == Some(from));
+        carried.reminder = moved.map(|(_, to)| to.clone());
+        let is_known = |name: &String| carried.stages.values().any(|current| current == name);
+        let mut added = migrated.stages.clone();
+        added.retain(|old, _| !is_known(old) && !carried.stages.contains_key(old));
+        carried
+            .stages
+            .values_mut()
+            .for_each(|name| migrated.rename(name));
+        carried.stages.extend(added);
+    }
+    for owed in &mut state.owed {
+        if let Some(task) = migrated.actions.get(&owed.number) {
+            owed.action.clone_from(task);
+        }
+    }
+    for failed in &mut state.failed {
+        if let Some(action) = migrated.actions.get(&failed.number) {
+            failed.action.clone_from(action);
+            // One that was never rendered now belongs to the new version.
+            failed.carried.take_if(|_| failed.unrendered.is_some());
+        }
+    }
+    let targets = state.experiments.iter_mut().flat_map(|a| &mut a.target);
+    for stage in targets.flat_map(|target| &mut target.stage) {
+        migrated.rename(stage);
     }
     let notes = migrated.notes.iter().filter_map(|note| {
         let fact = Fact {
@@ -94,9 +145,14 @@ fn note_path(place: &str) -> String {
     format!("{VARIABLE_SINCE}{place}")
 }
 
-/// The place of the reminder that an action belongs to: the first four segments of `stage/NAME/remind/0/…`.
+/// The place of the reminder that an action belongs to.
 fn reminder_of(action: &Action) -> Option<&str> {
+    recurring_of(action).filter(|place| place.split('/').nth(2) == Some("remind"))
+}
+
+/// The place of the reminder or repeat that an action belongs to: the first four segments of `stage/NAME/remind/0/…`.
+fn recurring_of(action: &Action) -> Option<&str> {
     let place = action.place.as_str();
     let (end, _) = place.match_indices('/').nth(3)?;
-    (place.split('/').nth(2) == Some("remind")).then(|| &place[..end])
+    matches!(place.split('/').nth(2), Some("remind" | "repeat")).then(|| &place[..end])
 }

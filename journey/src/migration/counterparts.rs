@@ -54,10 +54,22 @@ impl Versions<'_> {
                 ],
             }
         };
-        pair(
+        let mut pairs = pair(
             (old, |t: &Transition| profile(t, self.mapped(t.to))),
             (new, |t: &Transition| profile(t, name(self.new, t.to))),
-        )
+        );
+        // A trigger keeps its progress even if its transition now leads elsewhere.
+        for index in 0..pairs.len() {
+            let (None, new) = pairs[index] else { continue };
+            let is_free = |old: &Transition| {
+                let mut taken = pairs.iter().filter_map(|(old, _)| *old);
+                !taken.any(|taken| taken.place == old.place)
+            };
+            pairs[index].0 = old.iter().find(|old| {
+                old.to.is_some() == new.to.is_some() && is_same_trigger(old, new) && is_free(old)
+            });
+        }
+        pairs
     }
 
     pub(crate) fn deadlines<'t>(
@@ -82,6 +94,27 @@ impl Versions<'_> {
     fn mapped(&self, stage: Option<usize>) -> Option<&str> {
         name(self.old, stage).map(|name| self.migration.rename(name))
     }
+}
+
+/// Whether two `all`, `sequence` or `absent` triggers count the same signals, so that progress means the same in both.
+pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
+    let counts_same = match (&old.trigger, &new.trigger) {
+        (Trigger::All { .. }, Trigger::All { .. })
+        | (Trigger::Sequence { .. }, Trigger::Sequence { .. }) => {
+            crate::graph::trigger(old) == crate::graph::trigger(new)
+        }
+        // The period is a timer, which has its own rules.
+        (
+            Trigger::Absent { kind, after, .. },
+            Trigger::Absent {
+                kind: new_kind,
+                after: new_after,
+                ..
+            },
+        ) => (kind, after) == (new_kind, new_after),
+        _ => false,
+    };
+    counts_same && source(old.where_.as_ref()) == source(new.where_.as_ref())
 }
 
 pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {

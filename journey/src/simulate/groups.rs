@@ -30,6 +30,8 @@ impl Simulation<'_> {
             group: group.to_owned(),
             version: 1,
             counted: false,
+            target: None,
+            credited: false,
         };
         self.groups.push((journey.to_owned(), chosen));
         Ok(())

@@ -1,4 +1,4 @@
-//! A simulation's catalog, in which each journey has one version that is live and active.
+//! A simulation's catalog, in which every journey is active and its latest version is live.
 
 use crate::compiled::Compiled;
 use crate::linking::Settings;
@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 /// The journeys of a run, by name and by the signal types that enter them.
 pub(super) struct Journeys {
-    by_name: BTreeMap<String, Arc<Compiled>>,
+    /// The versions of each journey, from version 1.
+    by_name: BTreeMap<String, Vec<Arc<Compiled>>>,
     listening: BTreeMap<String, Vec<String>>,
     looking_back: Vec<String>,
     pub identity: Option<Settings>,
@@ -17,15 +18,16 @@ pub(super) struct Journeys {
 
 impl Catalog for Journeys {
     fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)> {
-        self.by_name.get(journey).map(|c| (1, Arc::clone(c)))
+        let versions = self.by_name.get(journey)?;
+        Some((
+            u32::try_from(versions.len()).ok()?,
+            versions.last()?.clone(),
+        ))
     }
 
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {
-        if version == 1 {
-            self.by_name.get(journey).cloned()
-        } else {
-            None
-        }
+        let index = usize::try_from(version.checked_sub(1)?).ok()?;
+        self.by_name.get(journey)?.get(index).cloned()
     }
 
     fn listening(&self, kind: &str) -> Vec<String> {
@@ -45,35 +47,51 @@ impl Catalog for Journeys {
     }
 
     fn remembers(&self, kind: &str) -> bool {
-        self.by_name.values().any(|c| c.happened.contains(kind))
+        self.by_name
+            .values()
+            .flatten()
+            .any(|c| c.happened.contains(kind))
     }
 }
 
 impl Journeys {
     pub(super) fn new(journeys: impl IntoIterator<Item = Arc<Compiled>>) -> Journeys {
-        let by_name: BTreeMap<String, Arc<Compiled>> =
-            journeys.into_iter().map(|c| (c.name.clone(), c)).collect();
-        let mut listening: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for compiled in by_name.values() {
-            let kinds: BTreeSet<&String> = compiled.entry.iter().flat_map(|e| &e.on).collect();
-            for kind in kinds {
-                listening
-                    .entry(kind.clone())
-                    .or_default()
-                    .push(compiled.name.clone());
-            }
-        }
-        let looks = by_name.values().filter(|c| c.lookback > Span(0));
-        let looking_back = looks.map(|c| c.name.clone()).collect();
-        Journeys {
-            by_name,
-            listening,
-            looking_back,
+        let first = journeys.into_iter().map(|c| (c.name.clone(), vec![c]));
+        let mut journeys = Journeys {
+            by_name: first.collect(),
+            listening: BTreeMap::new(),
+            looking_back: Vec::new(),
             identity: None,
+        };
+        journeys.index();
+        journeys
+    }
+
+    /// Adds a live version, and returns its number.
+    pub(super) fn publish(&mut self, compiled: Arc<Compiled>) -> u32 {
+        let versions = self.by_name.entry(compiled.name.clone()).or_default();
+        versions.push(compiled);
+        let number = u32::try_from(versions.len()).unwrap_or(u32::MAX);
+        self.index();
+        number
+    }
+
+    fn index(&mut self) {
+        self.listening.clear();
+        self.looking_back.clear();
+        for live in self.by_name.values().filter_map(|versions| versions.last()) {
+            let kinds: BTreeSet<&String> = live.entry.iter().flat_map(|e| &e.on).collect();
+            for kind in kinds {
+                let listeners = self.listening.entry(kind.clone()).or_default();
+                listeners.push(live.name.clone());
+            }
+            if live.lookback > Span(0) {
+                self.looking_back.push(live.name.clone());
+            }
         }
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&Arc<Compiled>> {
-        self.by_name.get(name)
+        self.by_name.get(name)?.last()
     }
 }

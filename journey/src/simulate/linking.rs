@@ -1,13 +1,13 @@
 //! Links identifiers in a simulation, with the rules and in the order that a server uses.
 
 use super::{Due, Key, PartOutcome, SimulatedCustomer, Simulation};
-use crate::adoption::{adopt, settle};
+use crate::adoption::{Merge, Position, adopt, settle};
 use crate::customer::Customer;
 use crate::decide::{Input, Moment};
+use crate::event::By;
 use crate::execution::Execution;
-use crate::linking::{Conflict, Link, LinkCause, Route, Settings};
+use crate::linking::{Conflict, Link, LinkCause, Route, Settings, exceeds_limits};
 use crate::signal::{Identifier, Signal};
-use crate::time::Time;
 use std::sync::Arc;
 
 impl Simulation<'_> {
@@ -32,11 +32,78 @@ impl Simulation<'_> {
             .as_ref()
             .map_or(sent, |route| &route.identifiers)
             .first();
-        Ok(start.map(|start| self.key_of(start)))
+        Ok(start.map(|start| self.key_of(start).clone()))
     }
 
-    fn key_of(&self, identifier: &Identifier) -> Identifier {
-        self.chain(identifier).last().unwrap_or(identifier).clone()
+    /// Links identifiers, as `sojourn customer link` does.
+    ///
+    /// # Errors
+    /// They cannot be linked, or belong to different people.
+    pub fn link(&mut self, identifiers: &[Identifier]) -> Result<(), String> {
+        let route = self.settings()?.route(identifiers)?;
+        let route = route.filter(|route| route.identifiers.len() > 1);
+        let route = route.ok_or("expected two linked identifiers with different names")?;
+        let moment = Moment::now(self.reach(None));
+        let (_, conflicts) = self.link_route(&route, None, self.at_level(moment));
+        self.deliver();
+        conflicts
+            .first()
+            .map_or(Ok(()), |conflict| Err(conflict.note()))
+    }
+
+    /// Merges two customers, as `sojourn customer merge FROM --into INTO` does.
+    ///
+    /// # Errors
+    /// One of them does not exist, or they do not fit into one record.
+    pub fn merge(&mut self, from: &Identifier, into: &Identifier) -> Result<(), String> {
+        let moment = Moment::now(self.reach(None));
+        let (theirs, ours) = (self.existing(from)?, self.existing(into)?);
+        if ours.key == theirs.key {
+            return Ok(());
+        }
+        exceeds_limits(&ours, &theirs).map_or(Ok(()), Err)?;
+        let sides = match self.settings()?.keeps_key(&ours.key, &theirs.key) {
+            true => [&*theirs, &*ours],
+            false => [&*ours, &*theirs],
+        };
+        self.join(sides, None, Some(into), self.at_level(moment));
+        self.deliver();
+        Ok(())
+    }
+
+    /// Separates an identifier from its customer, as `sojourn customer unlink` does.
+    ///
+    /// # Errors
+    /// It is not linked, or is the customer's key.
+    pub fn unlink(&mut self, identifier: &Identifier) -> Result<(), String> {
+        self.reach(None);
+        let mut customer = Customer::clone(&*self.existing(identifier)?);
+        let links = customer.unlink(identifier)?;
+        let mut detached = Customer::detached(identifier.clone(), links, customer.consent());
+        detached.forgotten = self.record(identifier).highest_run();
+        self.pointers.remove(identifier);
+        self.check_messages(&customer.key);
+        for customer in [customer, detached] {
+            let record = self.customers.entry(customer.key.clone());
+            let record = record.or_insert_with(|| SimulatedCustomer::new(&customer.key));
+            record.customer = Arc::new(customer);
+        }
+        self.deliver();
+        Ok(())
+    }
+
+    fn settings(&self) -> Result<&Settings, &'static str> {
+        self.identity().ok_or("identifiers are not linked")
+    }
+
+    fn existing(&self, identifier: &Identifier) -> Result<Arc<Customer>, String> {
+        let record = self.customers.get(self.key_of(identifier));
+        let customer = record.map(|record| record.customer.clone());
+        customer.ok_or_else(|| format!("there is no customer {identifier}"))
+    }
+
+    pub(super) fn key_of<'a>(&'a self, identifier: &'a Identifier) -> &'a Identifier {
+        self.chain(identifier).last().unwrap_or(identifier)
     }
 
     /// The records from an identifier to its customer.
@@ -51,16 +118,18 @@ impl Simulation<'_> {
     }
 
     /// Merges the customers of a signal's identifiers. Returns the surviving key and the conflicts.
-    pub(super) fn link(
+    pub(super) fn link_route(
         &mut self,
         route: &Route,
-        signal: &Signal,
-        at: Time,
+        signal: Option<&Signal>,
+        moment: Moment,
     ) -> (Identifier, Vec<Conflict>) {
-        let mut key = self.key_of(route.identifiers.first().unwrap_or(&route.first));
+        let mut key = self
+            .key_of(route.identifiers.first().unwrap_or(&route.first))
+            .clone();
         let mut conflicts = Vec::new();
         for connecting in &route.identifiers {
-            let other = self.key_of(connecting);
+            let other = self.key_of(connecting).clone();
             let Some(settings) = self.identity().filter(|_| other != key) else {
                 continue;
             };
@@ -71,12 +140,12 @@ impl Simulation<'_> {
                     identifier: connecting.clone(),
                     owner: other,
                     reason,
-                    at,
+                    at: moment.at,
                 });
             } else if settings.keeps_key(&key, &other) {
-                self.merge(&theirs, &ours, signal, at);
+                self.join([&theirs, &ours], signal, None, moment);
             } else {
-                self.merge(&ours, &theirs, signal, at);
+                self.join([&ours, &theirs], signal, None, moment);
                 key = other;
             }
         }
@@ -88,7 +157,21 @@ impl Simulation<'_> {
         known.unwrap_or_else(|| Arc::new(Customer::new(key.clone())))
     }
 
-    fn merge(&mut self, from: &Customer, into: &Customer, signal: &Signal, at: Time) {
+    fn join(
+        &mut self,
+        [from, into]: [&Customer; 2],
+        signal: Option<&Signal>,
+        target: Option<&Identifier>,
+        moment: Moment,
+    ) {
+        let records = [from, into].map(|side| self.customers.get(&side.key));
+        let executions = records
+            .into_iter()
+            .flatten()
+            .flat_map(|r| r.executions.values());
+        let positions: Vec<Position> = executions
+            .map(|e| Position::of(&self.workspace, e))
+            .collect();
         let mut moving = Vec::new();
         if let Some(record) = self.customers.get_mut(&from.key) {
             record.executions.retain(|_, e| {
@@ -103,15 +186,29 @@ impl Simulation<'_> {
             identifier: from.key.clone(),
             into: into.key.clone(),
             revision: 0,
-            at,
-            cause: LinkCause::Signal {
-                source: signal.source.clone(),
-                id: signal.id.clone(),
-                kind: signal.kind.clone(),
+            at: moment.at,
+            cause: match signal {
+                Some(signal) => LinkCause::Signal {
+                    source: signal.source.clone(),
+                    id: signal.id.clone(),
+                    kind: signal.kind.clone(),
+                },
+                None => LinkCause::Manual(By {
+                    actor: "simulation".to_owned(),
+                    reason: String::new(),
+                }),
             },
         };
+        let merge = Merge {
+            workspace: &self.workspace,
+            link,
+            level: self.level,
+            history: moment.history.then_some(moment.occurred),
+            target,
+            positions: &positions,
+        };
         let mut merged = into.clone();
-        let adoption = adopt(&self.journeys, &mut merged, from, &moving, link);
+        let adoption = adopt(&self.journeys, &mut merged, from, &moving, &merge);
         self.pointers.insert(from.key.clone(), into.key.clone());
         for due in std::mem::take(&mut self.queue) {
             let old = moving.iter().find(|e| Key::of(e) == due.key);
@@ -131,15 +228,18 @@ impl Simulation<'_> {
         let adopted = adopted.map(|e| (Key::of(e).slot(), Execution::clone(e)));
         record.executions.extend(adopted);
         let all: Vec<Arc<Execution>> = record.executions.values().cloned().map(Arc::new).collect();
-        let (customer, moment) = (record.customer.clone(), Moment::now(at));
-        for (state, events) in settle(
-            &self.journeys,
-            &customer,
-            &all,
-            &adoption.superseded,
-            moment,
-        ) {
-            self.commit(&Key::of(&state), events, &Input::Signal(signal));
+        let customer = record.customer.clone();
+        // A live signal's own time does not count for the merge that it causes.
+        let occurred = if moment.history {
+            moment.occurred
+        } else {
+            moment.at
+        };
+        let moment = Moment { occurred, ..moment };
+        let input = signal.map_or(Input::Customer, Input::Signal);
+        for (state, events) in settle(&self.journeys, &customer, &all, &adoption, moment) {
+            self.commit_as(&Key::of(&state), events, &input, None);
         }
+        self.check_messages(&into.key);
     }
 }

@@ -5,6 +5,7 @@ use crate::decide::{AttemptResult, Input, Moment};
 use crate::event::{Event, EventKind};
 use crate::execution::Execution;
 use crate::owed::{Effect, owed};
+use crate::signal::Signal;
 use std::collections::VecDeque;
 
 /// The maximum number of actions that may fail after one input. A journey can answer each failure with the same action.
@@ -13,10 +14,26 @@ const FAILURES_AT_ONCE: usize = 100;
 impl Simulation<'_> {
     /// Applies events, settles their actions, and releases what waited for a hold to end.
     pub(super) fn commit(&mut self, key: &Key, events: Vec<Event>, input: &Input<'_>) {
-        let (mut events, mut input) = (events, input);
+        let cause = match input {
+            Input::Signal(signal) => Some(*signal),
+            _ => None,
+        };
+        self.commit_as(key, events, input, cause);
+    }
+
+    /// Like [`Simulation::commit`], but `cause` is the signal that the execution itself received, if any.
+    pub(super) fn commit_as(
+        &mut self,
+        key: &Key,
+        events: Vec<Event>,
+        input: &Input<'_>,
+        cause: Option<&Signal>,
+    ) {
+        let (mut events, mut input, mut cause) = (events, input, cause);
         while !events.is_empty() {
             let moment = Moment::now(self.clock.unwrap_or_default());
             let created = self.take_all(key, &events, input);
+            self.keep_decision(key, cause.take(), events);
             self.settle(key, created, moment);
             let waits = |e: &Execution| owed(e).contains(&Effect::Release);
             if !self.execution(key).is_some_and(waits) {
@@ -52,6 +69,7 @@ impl Simulation<'_> {
             };
             let events = self.decide(key, input.clone(), moment).unwrap_or_default();
             created.extend(self.take_all(key, &events, &input));
+            self.keep_decision(key, None, events);
         }
     }
 
@@ -68,12 +86,14 @@ impl Simulation<'_> {
         let skipped = || AttemptResult::Skipped {
             reason: SIMULATED.to_owned(),
         };
-        recorded.action.awaited.is_none().then(skipped)
+        let waits = recorded.action.awaited.is_some() || self.is_for_outbox(&recorded.action);
+        (!waits).then(skipped)
     }
 
     /// Applies events, and returns the indexes of the actions among them.
     fn take_all(&mut self, key: &Key, events: &[Event], input: &Input<'_>) -> VecDeque<usize> {
         let first = self.actions.len();
+        self.check_messages(&key.customer);
         for event in events {
             self.take(key, event, input);
             if let EventKind::Action(action) = &event.what {

@@ -136,6 +136,13 @@ impl<D: Distribution> Tally<D> {
         let mut standing = before.map(Standing::of);
         for event in events {
             standing = Standing::after(standing, event);
+            if let (EventKind::Unrendered { action, .. }, Some(standing)) = (&event.what, standing)
+                && action.kind.can_be_message()
+            {
+                let journey = self.of(workspace, standing.journey, standing.version);
+                let counts = journey.messages.entry(action.place.clone());
+                counts.or_default().failed += 1;
+            }
             let (EventKind::Settled { action: number, .. }
             | EventKind::Retried { action: number, .. }) = &event.what
             else {
@@ -183,7 +190,9 @@ pub(super) fn action_numbered<'a>(
         owed.chain(execution.failed.iter().map(|f| (f.number, &f.action)))
     });
     let created = events.iter().filter_map(|event| match &event.what {
-        EventKind::Action(action) => Some((event.number, action)),
+        EventKind::Action(action) | EventKind::Unrendered { action, .. } => {
+            Some((event.number, action))
+        }
         _ => None,
     });
     let mut all = earlier.chain(created);

@@ -21,8 +21,10 @@ pub struct SplitTally {
 pub struct GroupTally {
     /// Customers who were first assigned to the group.
     pub customers: u64,
-    /// Those who reached the goal in time, in the same run.
+    /// Those who reached the goal in time.
     pub goals: u64,
+    /// The part of `customers` whose assignments have their own goal, which began with feature level 9.
+    pub targeted: u64,
 }
 
 impl SplitTally {
@@ -33,6 +35,7 @@ impl SplitTally {
             let ours = self.groups.entry(name.clone()).or_default();
             ours.customers += theirs.customers;
             ours.goals += theirs.goals;
+            ours.targeted += theirs.targeted;
         }
     }
 }
@@ -51,12 +54,20 @@ impl<D: Distribution> Tally<D> {
             match &event.what {
                 EventKind::Started { journey: name, .. } => journey = name,
                 EventKind::Assigned(assigned) if assigned.counted => {
-                    self.group(workspace, journey, assigned).customers += 1;
+                    let group = self.group(workspace, journey, name_of(assigned));
+                    group.customers += 1;
+                    group.targeted += u64::from(assigned.target.is_some());
                     joined.push(assigned);
                 }
-                EventKind::GoalReached { within: true } => {
-                    for assigned in earlier.iter().chain(joined.iter().copied()) {
-                        self.group(workspace, journey, assigned).goals += 1;
+                EventKind::Credited {
+                    split,
+                    group,
+                    version,
+                } => (self.group(workspace, journey, (*version, split, group))).goals += 1,
+                EventKind::GoalReached { within: true, .. } => {
+                    let all = earlier.iter().chain(joined.iter().copied());
+                    for assigned in all.filter(|a| a.target.is_none() && !a.credited) {
+                        self.group(workspace, journey, name_of(assigned)).goals += 1;
                     }
                 }
                 _ => {}
@@ -75,9 +86,21 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    fn group(&mut self, workspace: &str, journey: &str, assigned: &Assigned) -> &mut GroupTally {
-        let splits = &mut self.of(workspace, journey, assigned.version).splits;
-        let split = splits.entry(assigned.split.clone()).or_default();
-        split.groups.entry(assigned.group.clone()).or_default()
+    fn group(
+        &mut self,
+        workspace: &str,
+        journey: &str,
+        (version, split, group): GroupName<'_>,
+    ) -> &mut GroupTally {
+        let splits = &mut self.of(workspace, journey, version).splits;
+        let split = splits.entry(split.to_owned()).or_default();
+        split.groups.entry(group.to_owned()).or_default()
     }
+}
+
+/// A version, a split and one of its groups.
+type GroupName<'a> = (u32, &'a str, &'a str);
+
+fn name_of(assigned: &Assigned) -> GroupName<'_> {
+    (assigned.version, &assigned.split, &assigned.group)
 }

@@ -79,6 +79,7 @@ impl TestRun<'_> {
         if let Some(actions) = &expect.actions {
             wrong.extend(self.actions(actions, from));
         }
+        wrong.extend(self.compare_messages(expect, did));
         if let Some(waits) = &expect.waits {
             wrong.extend(self.waits(waits, state));
         }
@@ -112,7 +113,9 @@ impl TestRun<'_> {
         if let Some((state, customer)) =
             state.and_then(|s| Some((s, self.simulation.customer(&s.customer)?)))
         {
-            let ways = why(self.compiled, state, customer, now).ways.into_iter();
+            let ways = why(&self.version_of(state), state, customer, now)
+                .ways
+                .into_iter();
             for way in ways.filter(|way| past(&way.waits_for, now).is_none()) {
                 kinds.extend(way.waits_for.into_iter().filter_map(|w| match w {
                     Waiting::Signal { kind, .. } | Waiting::Absence { kind, .. } => Some(kind),

@@ -1,25 +1,30 @@
 //! Parses a test file, recording the location of each step.
 
 use super::problem;
+use crate::contact::ContactPolicy;
 use crate::document::{self, Written};
 use crate::linking::Settings;
 use crate::problem::Problem;
 use crate::signal::Identifier;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct File {
-    identity: Option<Spanned<Identity>>,
+    pub(super) identity: Option<Spanned<Identity>>,
+    pub(super) contact: Option<Spanned<ContactPolicy>>,
+    /// Other versions of the journey by name, each as a path or as its text.
+    #[serde(default)]
+    pub(super) versions: BTreeMap<String, Spanned<String>>,
     pub(super) tests: Vec<Spanned<Test>>,
 }
 
 /// The arguments of `sojourn identity put`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Identity {
+pub(super) struct Identity {
     names: Vec<String>,
     #[serde(default)]
     shared: Vec<String>,
@@ -56,6 +61,7 @@ impl File {
 pub(super) struct Test {
     pub(super) test: String,
     pub(super) start: Option<String>,
+    pub(super) version: Option<String>,
     pub(super) customer: BTreeMap<String, String>,
     #[serde(default)]
     pub(super) groups: BTreeMap<String, String>,
@@ -80,7 +86,47 @@ pub(super) struct Step {
     pub(super) hold: Option<String>,
     pub(super) resume: Option<String>,
     pub(super) stop: Option<String>,
+    #[serde(default)]
+    pub(super) retry: bool,
+    pub(super) migrate: Option<Migrate>,
+    pub(super) link: Option<BTreeMap<String, String>>,
+    pub(super) merge: Option<BTreeMap<String, String>>,
+    pub(super) unlink: Option<BTreeMap<String, String>>,
+    pub(super) history: Option<Vec<Step>>,
+    #[serde(default)]
+    pub(super) wake: bool,
     pub(super) expect: Option<Expect>,
+}
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Migrate {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) to: Option<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) stages: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) recompute_timers: bool,
+}
+
+/// A message that a step expects.
+#[derive(Deserialize, Serialize)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "expected a kind, place, subject or address, or a map with `action`, `subject` and `to`"
+)]
+pub(super) enum ExpectedMessage {
+    /// Its kind, place, subject or recipient.
+    Any(String),
+    Each {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        action: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        subject: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        to: Option<String>,
+    },
 }
 
 #[derive(Deserialize)]
@@ -90,6 +136,8 @@ pub(super) struct ActionEnd {
     pub(super) is: String,
     pub(super) gives: Option<Written>,
     pub(super) notes: Option<String>,
+    /// Which of the pending actions of that name, from 1 for the oldest.
+    pub(super) nth: Option<std::num::NonZeroUsize>,
 }
 
 #[derive(Deserialize)]
@@ -100,6 +148,8 @@ pub(super) struct Expect {
     pub(super) status: Option<String>,
     pub(super) outcome: Option<String>,
     pub(super) actions: Option<Vec<String>>,
+    pub(super) sent: Option<Vec<ExpectedMessage>>,
+    pub(super) withdrawn: Option<Vec<ExpectedMessage>>,
     pub(super) waits: Option<Vec<String>>,
     pub(super) due: Option<String>,
     pub(super) vars: Option<BTreeMap<String, Written>>,

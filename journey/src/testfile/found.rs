@@ -45,6 +45,11 @@ impl TestRun<'_> {
         let made = self.simulation.actions()[from..].iter();
         let made: Vec<Json> = made.map(|m| m.action.kind.word().into()).collect();
         found.push(("actions", made.into()));
+        found.extend(
+            expected
+                .into_iter()
+                .flat_map(|e| self.found_messages(e, did)),
+        );
         let waits = self.waited(state);
         if !waits.is_empty() {
             found.push(("waits", waits.into()));

@@ -162,9 +162,10 @@ impl TestRun<'_> {
         let Some(customer) = self.simulation.customer(&state.customer) else {
             return;
         };
-        let explained = why(self.compiled, state, customer, now);
-        let stage = self.compiled.by_name.get(&state.visit.stage);
-        let stage = stage.and_then(|n| self.compiled.stages.get(*n));
+        let compiled = self.version_of(state);
+        let explained = why(&compiled, state, customer, now);
+        let stage = compiled.by_name.get(&state.visit.stage);
+        let stage = stage.and_then(|n| compiled.stages.get(*n));
         let transitions = stage.map_or(&[][..], |s| &s.transitions);
         for (way, transition) in explained.ways.iter().zip(transitions) {
             if past(&way.waits_for, now).is_some() {
@@ -196,7 +197,7 @@ impl TestRun<'_> {
             let to = Some(way.to.as_str()).filter(|_| !way.stays);
             signals.facts(state, conditions, to);
         }
-        for exit in &self.compiled.exit {
+        for exit in &compiled.exit {
             for kind in &exit.on {
                 signals.of(kind, [&exit.where_, &exit.when]).ends = true;
             }

@@ -4,6 +4,7 @@ use super::form::{ActionEnd, Step};
 use super::{BY_THE_TEST, TestRun};
 use crate::decide::{AttemptResult, ByHand, Command};
 use crate::event::Action;
+use crate::execution::Owed;
 use crate::problem::short;
 use crate::simulate::Key;
 use crate::task::Task;
@@ -47,7 +48,8 @@ impl TestRun<'_> {
                 .err()
                 .map(|r| r.text));
         }
-        if self.simulation.result(&key, &end.action, result) {
+        if let Some(number) = self.pending(&key, end).map(|owed| owed.number) {
+            self.simulation.result_of_number(&key, number, result);
             return Ok(None);
         }
         let state = self.simulation.execution(&key);
@@ -67,6 +69,13 @@ impl TestRun<'_> {
         ))
     }
 
+    /// The action that a result is for.
+    fn pending(&self, key: &Key, end: &ActionEnd) -> Option<&Owed> {
+        let is_it = |a: &Action| a.awaited.as_ref() == Some(&end.action) || a.place == end.action;
+        let owed = self.simulation.execution(key)?.owed.iter();
+        (owed.filter(|owed| is_it(&owed.action))).nth(end.nth.map_or(0, |nth| nth.get() - 1))
+    }
+
     /// A task is completed with the command that a person would give, so that its outcomes are checked.
     fn task_completion(
         &self,
@@ -74,9 +83,7 @@ impl TestRun<'_> {
         end: &ActionEnd,
         result: &AttemptResult,
     ) -> Option<Command> {
-        let is_it = |a: &Action| a.awaited.as_ref() == Some(&end.action) || a.place == end.action;
-        let mut owed = self.simulation.execution(key)?.owed.iter();
-        let owed = owed.find(|owed| is_it(&owed.action))?;
+        let owed = self.pending(key, end)?;
         let task = Task::of(&owed.action)?;
         let result = match result {
             AttemptResult::Completed { result, .. } => result.clone(),

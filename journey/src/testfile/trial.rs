@@ -2,6 +2,7 @@
 //! copy of the file that expects the actual results. Existing expectations are checked as usual.
 
 use super::next::Next;
+use super::setting::{Setting, no_files};
 use super::{Noted, TestRun, problem, read, write};
 use crate::compiled::Compiled;
 use crate::decide::{AttemptResult, Input};
@@ -219,14 +220,15 @@ pub fn try_out_checked<S>(
         problems: Vec::new(),
         as_test: String::new(),
     };
-    let (identity, file) = match read(text).and_then(|file| Ok((file.identity()?, file))) {
+    let with_setting = |file| Ok((Setting::of(&file, compiled, &no_files)?, file));
+    let (setting, file) = match read(text).and_then(with_setting) {
         Ok(file) => file,
         Err(problem) => {
             trial.problems.push(problem);
             return trial;
         }
     };
-    let mut again = write::begin();
+    let mut again = write::begin(text);
     let mut bytes = 0;
     for test in &file.tests {
         let mut tried = TriedTest {
@@ -236,44 +238,43 @@ pub fn try_out_checked<S>(
             steps: Vec::new(),
             next: Next::default(),
         };
-        let ended =
-            TestRun::begin(test, text, compiled, identity.as_ref()).and_then(|mut running| {
-                tried.start = running.start;
-                write::test(&mut again, &test.value);
-                running.noted.borrow_mut().shown = Some(Shown {
-                    entries: Vec::new(),
-                    bytes,
-                });
-                let (noted, stop) = (Rc::clone(&running.noted), stop.clone());
-                running
-                    .simulation
-                    .stop_when(move || stop().or_else(|| full(&noted)));
-                if let Some(check) = check {
-                    running.simulation.check_actions(Rc::clone(check));
-                }
-                let (mut last, mut ended) = (None, Ok(()));
-                for step in &test.value.steps {
-                    let done = running
-                        .try_step(step, &mut show)
-                        .and_then(|done| full(&running.noted).map_or(Ok(done), Err));
-                    match done {
-                        Ok((shown, expect)) => {
-                            tried.steps.push(shown);
-                            write::step(&mut again, &step.value, text, &expect);
-                            last = Some(&step.value);
-                        }
-                        Err(message) => {
-                            let place = step.referenced;
-                            ended = Err(problem(place.line(), place.column(), message));
-                            break;
-                        }
+        let ended = TestRun::begin(test, text, &setting).and_then(|mut running| {
+            tried.start = running.start;
+            write::test(&mut again, &test.value);
+            running.noted.borrow_mut().shown = Some(Shown {
+                entries: Vec::new(),
+                bytes,
+            });
+            let (noted, stop) = (Rc::clone(&running.noted), stop.clone());
+            running
+                .simulation
+                .stop_when(move || stop().or_else(|| full(&noted)));
+            if let Some(check) = check {
+                running.simulation.check_actions(Rc::clone(check));
+            }
+            let (mut last, mut ended) = (None, Ok(()));
+            for step in &test.value.steps {
+                let done = running
+                    .try_step(step, &mut show)
+                    .and_then(|done| full(&running.noted).map_or(Ok(done), Err));
+                match done {
+                    Ok((shown, expect)) => {
+                        tried.steps.push(shown);
+                        write::step(&mut again, &step.value, text, &expect);
+                        last = Some(&step.value);
+                    }
+                    Err(message) => {
+                        let place = step.referenced;
+                        ended = Err(problem(place.line(), place.column(), message));
+                        break;
                     }
                 }
-                // the step was looked at before: it names an execution
-                tried.next = running.next(last).unwrap_or_default();
-                bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
-                ended
-            });
+            }
+            // the step was looked at before: it names an execution
+            tried.next = running.next(last).unwrap_or_default();
+            bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
+            ended
+        });
         trial.problems.extend(ended.err());
         trial.tests.push(tried);
     }
@@ -312,7 +313,7 @@ impl TestRun<'_> {
         let state = self.execution(&step.value, &did.concerned)?;
         let execution = state.and_then(|state| {
             let customer = self.simulation.customer(&state.customer)?;
-            Some((state, why(self.compiled, state, customer, at)))
+            Some((state, why(&self.version_of(state), state, customer, at)))
         });
         let shown = show(TriedStep {
             line: line(step),

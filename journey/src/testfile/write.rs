@@ -8,8 +8,14 @@ use std::fmt::Write;
 /// Names and values in the order in which they are written.
 pub(super) type Fields = Vec<(&'static str, Json)>;
 
-pub(super) fn begin() -> String {
-    "tests:\n".to_owned()
+/// Starts a file with the settings of the one that has this text.
+pub(super) fn begin(text: &str) -> String {
+    let mut out = String::new();
+    let file = serde_saphyr::from_str::<BTreeMap<String, Json>>(text);
+    for (key, value) in file.iter().flatten().filter(|(key, _)| *key != "tests") {
+        let _ = writeln!(out, "{key}: {}", flow(value));
+    }
+    out + "tests:\n"
 }
 
 pub(super) fn test(out: &mut String, test: &Test) {
@@ -20,6 +26,9 @@ pub(super) fn test(out: &mut String, test: &Test) {
     let _ = writeln!(out, "  - test: {}", scalar(&test.test));
     if let Some(start) = &test.start {
         let _ = writeln!(out, "    start: {}", scalar(start));
+    }
+    if let Some(version) = &test.version {
+        let _ = writeln!(out, "    version: {}", scalar(version));
     }
     let _ = writeln!(out, "    customer: {}", flow(&texts(&test.customer)));
     if !test.groups.is_empty() {
@@ -32,8 +41,8 @@ pub(super) fn test(out: &mut String, test: &Test) {
     });
 }
 
-/// `text`: that of the file which the step was read from.
-pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
+/// A step's keys, except `expect`. `text` is the file that the step was read from.
+fn fields(step: &Step, text: &str) -> Fields {
     let mut fields = Fields::new();
     let mut word = |name, value: &Option<String>| {
         fields.extend(value.clone().map(|v| (name, v.into())));
@@ -60,7 +69,29 @@ pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
         if let Some(notes) = &result.notes {
             end.insert("notes".to_owned(), notes.clone().into());
         }
+        end.extend(result.nth.map(|nth| ("nth".to_owned(), nth.get().into())));
         fields.push(("result", end.into()));
+    }
+    fields.extend(
+        step.migrate
+            .as_ref()
+            .map(|m| ("migrate", serde_json::json!(m))),
+    );
+    for (name, identifier) in [
+        ("link", &step.link),
+        ("merge", &step.merge),
+        ("unlink", &step.unlink),
+    ] {
+        fields.extend(identifier.as_ref().map(|i| (name, texts(i))));
+    }
+    if let Some(rows) = &step.history {
+        let rows = rows
+            .iter()
+            .map(|row| Json::from_iter(self::fields(row, text)));
+        fields.push(("history", rows.collect()));
+    }
+    for (name, is_set) in [("retry", step.retry), ("wake", step.wake)] {
+        fields.extend(is_set.then_some((name, Json::Bool(true))));
     }
     fields.extend(step.customer.as_ref().map(|c| ("customer", texts(c))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
@@ -69,6 +100,11 @@ pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
         let json = value.and_then(|v| serde_json::from_str(&v.to_json()).ok());
         fields.extend(json.map(|json| (name, json)));
     }
+    fields
+}
+
+pub(super) fn step(out: &mut String, step: &Step, text: &str, expect: &Fields) {
+    let fields = fields(step, text);
     for (number, (name, value)) in fields.iter().enumerate() {
         let lead = if number == 0 { "      - " } else { "        " };
         let _ = writeln!(out, "{lead}{name}: {}", flow(value));

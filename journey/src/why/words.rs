@@ -65,11 +65,12 @@ fn say_failed(text: &mut String, failed: &[Failed]) {
     let named: Vec<String> = failed
         .iter()
         .take(NAMED)
-        .map(|f| {
-            format!(
+        .map(|f| match f.unrendered {
+            Some(_) => format!("{} ({} could not be rendered)", f.number, f.action.place),
+            None => format!(
                 "{} ({} after {} attempts)",
                 f.number, f.action.place, f.attempts
-            )
+            ),
         })
         .collect();
     let more = match failed.len().saturating_sub(NAMED) {

@@ -214,7 +214,7 @@ fn what_cannot_be_rendered_is_an_incident_and_the_move_is_kept() {
     assert_eq!(answer, "started one");
     assert_eq!(
         events,
-        r#"start one 1 | incident one/enter/0: action not owed: signal.data.who has never arrived | fact action.score.status="failed""#
+        r#"start one 1 | unrendered one/enter/0 | incident one/enter/0: action not owed: signal.data.who has never arrived | fact action.score.status="failed""#
     );
 }
 
@@ -446,7 +446,7 @@ stages:
                 "1h",
                 "a.again",
                 "moved one -> end via one",
-                r#"one>one 2 (signal one/1) | incident one/enter/0: action not owed: signal.data.where has never arrived | fact action.hail.status="failed" | one>end 3 (condition one/0) | completed end lost"#,
+                r#"one>one 2 (signal one/1) | unrendered one/enter/0 | incident one/enter/0: action not owed: signal.data.where has never arrived | fact action.hail.status="failed" | one>end 3 (condition one/0) | completed end lost"#,
             ),
         ],
     );

@@ -1,15 +1,15 @@
 //! What a merge does to the runs of two customers: their numbers, their IDs, and re-entry.
 
 use crate::helper::{at, compile, signal};
-use sojourn_journey::adoption::{adopt, settle};
+use sojourn_journey::adoption::{Merge, Position, adopt, settle};
 use sojourn_journey::compiled::Compiled;
-use sojourn_journey::contact::message::{self, Standing};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::{Input, Moment, decide};
 use sojourn_journey::enter::enter;
 use sojourn_journey::event::Event;
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::linking::{Link, LinkCause};
 use sojourn_journey::plan::{Catalog, JourneyState, PlanPart, plan};
 use sojourn_journey::signal::Identifier;
@@ -88,11 +88,19 @@ fn merge(catalog: &OneJourney, into: Side, from: Side) -> (Customer, Vec<Arc<Exe
         at: at("10h"),
         cause: LinkCause::Backfill,
     };
-    let adoption = adopt(catalog, &mut customer, &other, &[Arc::new(theirs)], link);
+    let merge = Merge {
+        workspace: "w",
+        link,
+        level: NEWEST_LEVEL,
+        history: None,
+        target: None,
+        positions: &[&ours, &theirs].map(|execution| Position::of("w", execution)),
+    };
+    let adoption = adopt(catalog, &mut customer, &other, &[Arc::new(theirs)], &merge);
     let mut executions = vec![Arc::new(ours)];
-    executions.extend(adoption.executions);
-    let (superseded, moment) = (&adoption.superseded, Moment::now(at("10h")));
-    for (after, events) in settle(catalog, &customer, &executions, superseded, moment) {
+    executions.extend(adoption.executions.clone());
+    let moment = Moment::now(at("10h"));
+    for (after, events) in settle(catalog, &customer, &executions, &adoption, moment) {
         note(&mut customer, after.run, &events);
         let index = usize::from(after.origin.is_some());
         executions[index] = Arc::new(after);
@@ -130,7 +138,9 @@ fn the_reentry_rule_decides_which_runs_continue() {
         (again, late, early_over, ["active", "done"]),
         (never, early_over, late, ["done", "merged"]),
         (never, late, early_over, ["merged", "done"]),
-        (never, early, late_over, ["active", "done"]),
+        (never, early, late_over, ["merged", "done"]),
+        (again, early, late_over, ["merged", "done"]),
+        (again, late_over, early, ["done", "merged"]),
     ] {
         let catalog = journey(reentry);
         let into = side(&catalog, "crm", ours.0, ours.1);
@@ -155,21 +165,4 @@ fn the_wait_before_reentry_counts_from_the_later_end_on_either_side() {
         assert_eq!(next_run(&catalog, &customer, "17h"), None);
         assert_eq!(next_run(&catalog, &customer, "18h"), Some(3));
     }
-}
-
-#[test]
-fn a_run_that_a_merge_ends_still_sends_its_pending_email() {
-    let catalog = journey("{ mode: after_exit }");
-    let into = side(&catalog, "crm", "1h", None);
-    let from = side(&catalog, "visitor", "2h", None);
-    let (customer, executions) = merge(&catalog, into, from);
-    let (compiled, ended) = (&*catalog.0, &*executions[1]);
-    let email = message::action_at(compiled, &ended.owed[0].action.place).expect("the action");
-    let standing = |customer: &Customer| {
-        message::standing_for(customer, compiled, email, ended, JourneyState::Active)
-    };
-    assert_eq!(standing(&customer), Standing::Wanted);
-    // An operator may also stop an execution with the outcome `merged`.
-    let unlinked = Customer::new(customer.key.clone());
-    assert!(matches!(standing(&unlinked), Standing::Withdrawn(_)));
 }

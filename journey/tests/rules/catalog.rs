@@ -193,6 +193,7 @@ fn a_record_keeps_the_latest_run_of_each_instance() {
         stage: by("one"),
         outcome: Some(by("gone")),
         by: None,
+        lapsed: None,
     };
     customer.note("j", None, 1, &event(3, ended.clone()));
     assert_eq!(
@@ -263,6 +264,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
         stage: "end".to_owned(),
         outcome: None,
         by: None,
+        lapsed: None,
     };
     // The oldest of all stays active; the others end in the reverse order of their start.
     note(&mut customer, "active", 1, 0, started("active", 1));

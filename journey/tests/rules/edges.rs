@@ -161,6 +161,7 @@ fn actions_may_be_as_large_as_their_limits() {
         "{events}"
     );
     assert!(world.execution().owed.is_empty());
+    world.step("1m", "clear");
     for n in 1..=limits::OWED_BYTES / limits::ACTION_BYTES {
         more(&mut world, largest);
         assert_eq!(world.execution().owed.len(), n);

@@ -27,8 +27,16 @@ stages:
 /// Counts from each group's customers and goals.
 fn counts(groups: &[(u64, u64)]) -> SplitTally {
     let named = NAMES.iter().zip(groups);
-    let groups = named
-        .map(|(name, &(customers, goals))| (name.to_string(), GroupTally { customers, goals }));
+    let groups = named.map(|(name, &(customers, goals))| {
+        (
+            name.to_string(),
+            GroupTally {
+                customers,
+                goals,
+                targeted: customers,
+            },
+        )
+    });
     SplitTally {
         groups: groups.collect(),
         merges_across: 0,
@@ -36,8 +44,7 @@ fn counts(groups: &[(u64, u64)]) -> SplitTally {
 }
 
 fn report(journey: &Compiled, groups: &[(u64, u64)]) -> Period {
-    let split = journey.split("s").expect("the journey has the split");
-    periods([(1, split, counts(groups))]).remove(0)
+    periods("s", [(1, journey, counts(groups))]).remove(0)
 }
 
 #[test]
@@ -84,10 +91,10 @@ fn group_sizes_that_do_not_fit_the_shares_are_flagged() {
 fn changed_shares_start_a_new_period() {
     let (even, uneven) = (journey(&[50, 50]), journey(&[10, 90]));
     let versions = (1..).zip([&even, &even, &uneven]);
-    let found = periods(versions.map(|(version, journey)| {
-        let split = journey.split("s").expect("the journey has the split");
-        (version, split, counts(&[(10, 1), (10, 2)]))
-    }));
+    let found = periods(
+        "s",
+        versions.map(|(version, journey)| (version, &**journey, counts(&[(10, 1), (10, 2)]))),
+    );
     let summary = found
         .iter()
         .map(|p| (p.versions.clone(), p.groups[1].counts.goals));

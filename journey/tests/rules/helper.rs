@@ -424,7 +424,10 @@ pub fn short(event: &Event) -> Option<String> {
             let again = if a.counted { "" } else { " (not counted)" };
             format!("assigned {} {}{again}", a.split, a.group)
         }
-        EventKind::GoalReached { within } => {
+        EventKind::Credited { split, group, .. } => format!("credited {split} {group}"),
+        EventKind::Inherited(_) => "inherited".to_owned(),
+        EventKind::Unrendered { action, .. } => format!("unrendered {}", place(&action.place)),
+        EventKind::GoalReached { within, .. } => {
             format!("goal {}", if *within { "in time" } else { "late" })
         }
         EventKind::Overdue { place: p } => format!("overdue {}", place(p)),
@@ -456,6 +459,7 @@ pub fn short(event: &Event) -> Option<String> {
             stage,
             outcome,
             by,
+            ..
         } => format!(
             "{} {stage} {}{}",
             status.word(),

@@ -72,7 +72,7 @@ fn what_was_not_done_stays_an_incident_until_it_is_cleared_also_after_the_end() 
     assert!(incident(&world).is_some(), "that was another action");
     assert_eq!(
         world.step("4m", "clear"),
-        (String::new(), "cleared by ann".into())
+        (String::new(), "skipped 6 by ann".into())
     );
     assert_eq!(incident(&world), None);
     let (answer, events) = world.step("5m", "clear");

@@ -2,6 +2,7 @@
 
 use sojourn_journey::contact::consent::unsubscribed_at;
 use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::linking::{Link, LinkCause, Settings};
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Time;
@@ -103,19 +104,29 @@ fn junk_is_dropped_and_the_strongest_identifier_leads() {
 fn stronger_identifiers_that_differ_are_a_conflict() {
     // ours, theirs, the signal (whose last identifier connects them), and whether they conflict
     for (ours, theirs, signal, conflicts) in [
-        ("crm_id=1", "email=a", "crm_id=1 email=a", false),
-        ("crm_id=1", "crm_id=2 email=a", "crm_id=1 email=a", true),
-        ("crm_id=1 email=b", "email=a", "crm_id=1 email=a", false),
-        ("email=b", "email=a phone=1", "email=b phone=1", true),
-        ("crm_id=1", "email=a phone=1", "crm_id=1 phone=1", false),
+        ("crm_id=1", "email=a@x", "crm_id=1 email=a@x", false),
+        ("crm_id=1", "crm_id=2 email=a@x", "crm_id=1 email=a@x", true),
+        (
+            "crm_id=1 email=b@x",
+            "email=a@x",
+            "crm_id=1 email=a@x",
+            false,
+        ),
+        ("email=b@x", "email=a@x phone=1", "email=b@x phone=1", true),
+        ("crm_id=1", "email=a@x phone=1", "crm_id=1 phone=1", false),
         (
             "crm_id=1",
-            "email=a phone=1",
-            "crm_id=1 email=b phone=1",
+            "email=a@x phone=1",
+            "crm_id=1 email=b@x phone=1",
             true,
         ),
         ("crm_id=1", "visitor=v", "crm_id=1 visitor=v", false),
-        ("crm_id=1", "email=a visitor=v", "crm_id=1 visitor=v", true),
+        (
+            "crm_id=1",
+            "email=a@x visitor=v",
+            "crm_id=1 visitor=v",
+            true,
+        ),
     ] {
         let signal = ids(signal);
         let connecting = signal.last().expect("an identifier");
@@ -159,17 +170,22 @@ fn a_merge_keeps_the_newest_attributes_and_any_opt_out() {
 
 #[test]
 fn the_address_is_the_newest_by_event_time() {
-    let mut ada = customer("crm_id=1 email=a email=b email=c");
+    let mut ada = customer("crm_id=1 email=a@x email=b@x email=c@x");
     for (email, time, expected) in [("a", 1, "a"), ("b", 5, "b"), ("b", 9, "b"), ("c", 7, "b")] {
-        let sent = ids(&format!("crm_id=1 email={email}"));
-        let latest = settings().latest(&ada, &sent, Time(time));
+        let sent = ids(&format!("crm_id=1 email={email}@x"));
+        let latest = ada.newest_identifiers(Some(&settings()), &sent, Time(time), NEWEST_LEVEL);
         ada.apply(&CustomerChange {
             latest,
             ..CustomerChange::default()
         });
-        assert_eq!(ada.identifier("email"), Some(expected));
+        assert_eq!(ada.address("email"), Some(format!("{expected}@x")));
     }
-    let alone = settings().latest(&ada, &ids("email=a visitor=v"), Time(20));
+    let alone = ada.newest_identifiers(
+        Some(&settings()),
+        &ids("email=a@x visitor=v"),
+        Time(20),
+        NEWEST_LEVEL,
+    );
     assert!(!alone.contains_key("email"));
 }
 

@@ -125,7 +125,7 @@ impl Run {
         let (old, new) = (self.compiled.clone(), compile(text));
         let (state, customer) = (&self.state, &self.customer);
         let mut filled = Filled::default();
-        if let Some(mut backfill) = Backfill::new(&old, &new, state, customer) {
+        if let Some(mut backfill) = Backfill::new(&migration, (&old, &new), state, customer) {
             for (cause, events) in &self.decisions {
                 backfill.record(cause.as_ref(), events);
             }

@@ -264,9 +264,9 @@ fn reminders_remember_the_rounds_that_were_sent() {
     let old = run.compiled.clone();
     run.until("3d")
         .migrate(&remind("5d, 7d, 1d").replace("one", "first"), "one=first");
-    let action = &run.state.owed[0].action;
-    let seen = run.state.as_seen_by(action);
-    assert_eq!(outdated(&old, &seen, &run.customer, action, at("3d")), None);
+    let owed = &run.state.owed[0];
+    let seen = run.state.as_seen_by(&owed.action);
+    assert_eq!(outdated(&old, &seen, &run.customer, owed, at("3d")), None);
     assert_eq!(run.until("20d").action_hours(), [5 * 24, 9 * 24]);
 
     let mut later = Run::start(&remind("7d, 1d"), DATE);
@@ -278,11 +278,11 @@ fn reminders_remember_the_rounds_that_were_sent() {
 }
 
 #[test]
-fn progress_is_kept_only_for_the_same_types() {
+fn a_changed_trigger_counts_the_signals_of_the_visit() {
     for (pattern, stage) in [
         ("sequence: [a.b.p, a.b.q]", "won"),
         ("sequence: [a.b.r, a.b.q]", "one"),
-        ("all: [a.b.p, a.b.q]", "one"),
+        ("all: [a.b.q, a.b.p]", "won"),
     ] {
         let mut run = Run::start(&ways("{ to: won, sequence: [a.b.p, a.b.q] }"), "");
         let new = format!("{{ to: lost, sequence: [a.b.x, a.b.q] }}, {{ to: won, {pattern} }}");

@@ -223,7 +223,7 @@ fn a_waiting_message_is_withdrawn_once_it_is_out_of_date() {
             &compiled.stages[0].reminders[0].actions[0],
         );
         let customer = world.simulation.customer(&key()).expect("the customer");
-        let first = &execution.owed[0].action;
+        let first = &execution.owed[0];
         let found = match standing(&compiled, defined, execution, JourneyState::Active) {
             Standing::Withdrawn(why) => why,
             _ => outdated(&compiled, execution, customer, first, at(when))

@@ -2,8 +2,6 @@
 
 use crate::helper::{World, at, compile, key, problems};
 use sojourn_journey::decide::{ByHand, Moment};
-use sojourn_journey::evolve::evolve;
-use sojourn_journey::linking::end_merged;
 use sojourn_journey::task::{Task, preview};
 use sojourn_journey::testfile;
 use sojourn_journey::value::Value;
@@ -123,18 +121,6 @@ fn a_task_that_is_left_behind_is_marked_or_cancelled() {
         );
         // The task that the end stage opens is neither cancelled nor stale.
         assert_eq!(events.matches("cancelled").count(), usize::from(!open));
-    }
-}
-
-#[test]
-fn an_execution_that_a_merge_supersedes_cancels_its_task() {
-    for (keys, open) in [("cancel_on_leave: true", 0), ("title: Call", 1)] {
-        let mut execution = started(keys).execution().clone();
-        for event in end_merged(&execution, Moment::now(at("1h"))) {
-            evolve(&mut execution, &event);
-        }
-        assert!(execution.is_ended());
-        assert_eq!(execution.owed.len(), open, "{keys}");
     }
 }
 

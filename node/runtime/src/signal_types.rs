@@ -45,7 +45,7 @@ pub struct SignalTypes {
 
 impl ReceiptObserver for SignalTypes {
     fn observe(&self, space: &Arc<str>, signal: &Signal, sent: &v1::Signal, receipt: &v1::Receipt) {
-        if sent.history() == v1::History::End {
+        if matches!(sent.history(), v1::History::End | v1::History::Wake) {
             return;
         }
         let now = clock::wall().0;

@@ -223,6 +223,7 @@ impl Rows<'_> {
                 match answer {
                     Ok(Outcome::Done(receipt)) => {
                         self.seen.touched.see(&receipt);
+                        self.seen.unwoken.see(&receipt);
                         let summary = &mut self.summaries[row.file];
                         summary.done(receipt.word(), receipt.first_word());
                         if receipt.no_match && !receipt.duplicate && !receipt.decision.is_empty() {

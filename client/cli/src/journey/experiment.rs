@@ -52,6 +52,12 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
         table(&period.groups).to_string(),
         verdict(period),
     ];
+    if !period.outcome.is_empty() {
+        lines.push(format!(
+            "the journey has no goal, so the outcome `{}` counts",
+            period.outcome
+        ));
+    }
     if period.sample_mismatch {
         lines.push(
             "warning: the group sizes do not fit the shares, so the result may be biased"
@@ -102,8 +108,8 @@ fn table(groups: &[ExperimentGroup]) -> Table {
 fn verdict(period: &ExperimentPeriod) -> String {
     if !period.winner.is_empty() {
         format!("winner: {}", period.winner)
-    } else if period.goal.is_empty() {
-        "no winner: the journey has no goal to compare the groups by".to_owned()
+    } else if period.goal.is_empty() && period.outcome.is_empty() {
+        "no winner: the journey had no goal, and conversions were not yet counted".to_owned()
     } else if period.groups.len() < 2 {
         "no winner: only one group has a share".to_owned()
     } else if period.groups.iter().any(|g| g.customers < MIN_CUSTOMERS) {
@@ -128,6 +134,7 @@ fn to_json(experiment: &Experiment) -> Value {
         json!({
             "versions": period.versions, "published_at": json::time(Some(period.published_at)),
             "current": period.current, "goal": named(&period.goal), "winner": named(&period.winner),
+            "outcome": named(&period.outcome),
             "groups": period.groups.iter().map(group).collect::<Value>(),
             "sample_mismatch": period.sample_mismatch, "merges_across": period.merges_across,
         })

@@ -63,8 +63,11 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                 journey.display()
             )));
         };
-        let report =
-            testfile::run(&read(path)?, &compiled).map_err(|p| CliError::no(line(path, &p)))?;
+        let load = |version: &str| {
+            read(&path.with_file_name("").join(version)).map_err(|error| error.text)
+        };
+        let report = testfile::run_with(&read(path)?, &compiled, &load);
+        let report = report.map_err(|p| CliError::no(line(path, &p)))?;
         if !report.passed() {
             exit = Exit::No;
         }

@@ -20,6 +20,7 @@ fn only_the_listed_fields_are_omitted() {
     let expected = [
         // The output shows these in another way: as an error, as `state.disabled`, by leaving the journey out, and as null.
         "CommandResponse.content_differs",
+        "CommandResponse.outdated",
         "Endpoint.disabled",
         "JourneyInfo.deleted",
         "Value.null",
@@ -33,6 +34,12 @@ fn only_the_listed_fields_are_omitted() {
         "Action.fingerprint",
         "Event.Ended.stage",
         "Event.Fact.occurred",
+        "Event.Migrated.actions",
+        "Event.Migrated.repeats",
+        "Event.Migrated.stages",
+        "Event.Migrated.Pattern.steps",
+        "Event.Migrated.Pattern.times",
+        "Event.Unrendered.context",
         "Event.Migrated.notes",
         "Event.Migrated.overdue",
         "Event.Migrated.patterns",

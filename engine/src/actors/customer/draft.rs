@@ -16,6 +16,7 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::owed::owes_release;
 use sojourn_journey::plan;
 use sojourn_journey::receipt::Fate;
+use sojourn_journey::signal::AWAITS_WAKE;
 use sojourn_journey::tally::Engagement;
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
@@ -235,6 +236,10 @@ impl AwakeCustomer {
         {
             notes.extend(allowance.explain(Daily::Moves, at));
         }
+        let unwoken = afters
+            .iter()
+            .filter(|after| signal.history && after.awaits_wake());
+        notes.extend(unwoken.map(|after| format!("{AWAITS_WAKE}{}", after.id(&self.me.workspace))));
         if parts.is_empty() {
             self.context.no_match(&self.me.workspace, sent, at);
         }

@@ -7,7 +7,7 @@ use super::{AwakeCustomer, Fault};
 use crate::request::{ExecutionKey, Input, Reply, Request, Responder};
 use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::{Execution, Timer};
-use sojourn_journey::owed::next_replay;
+use sojourn_journey::owed::earliest_replay;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -49,6 +49,26 @@ impl AwakeCustomer {
         let pending = &self.context.pending;
         pending.answer_after(last, request, reply, &self.session.confirm);
         Ok(())
+    }
+
+    /// Ends the customer's history, and has the live executions that it concerns try their conditions.
+    pub(super) async fn wake_after_history(&mut self, request: Request) -> Result<(), Fault> {
+        self.replay_timers(None, None).await?;
+        let executions = self.known.iter().flat_map(|known| &known.executions);
+        let waiting = executions.filter(|e| e.awaits_wake() && !e.has_waiting());
+        for execution in waiting.map(|e| key_of(e)).collect::<Vec<_>>() {
+            let input = Arc::new(Input::Release { execution });
+            match self.draft(&input, Moment::now(self.session.at())).await {
+                Ok(draft) => self.propose(self.own_request(input).0, draft)?,
+                Err(Reply::Internal(why)) => return Err(why.into()),
+                Err(Reply::NotOwner) => {
+                    return Err("the leadership ended while waking an execution".into());
+                }
+                // A held execution tries its conditions when it is resumed.
+                Err(_) => {}
+            }
+        }
+        self.end_history(request).await
     }
 
     /// Fires the replay timers that were due before an input.
@@ -125,23 +145,16 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// The earliest replay timer due by `until`. A held execution's timers are marked as waiting, and its release fires them.
+    /// The earliest replay timer due by `until`.
     fn next_replay(
         &self,
         until: Time,
         wanted: impl Fn(&Execution) -> bool,
     ) -> Option<(ExecutionKey, Timer)> {
         let executions = self.known.iter().flat_map(|known| &known.executions);
-        let (execution, timer) = executions
-            .filter(|e| wanted(e))
-            .filter_map(|e| Some((e, next_replay(e, until, |timer| !timer.waits)?)))
-            .min_by_key(|(_, timer)| timer.due)?;
-        let key = ExecutionKey {
-            journey: execution.journey.clone(),
-            instance: execution.instance.clone(),
-            run: execution.run,
-        };
-        Some((key, timer.clone()))
+        let executions = executions.map(|e| &**e).filter(|e| wanted(e));
+        let (execution, timer) = earliest_replay(executions, until)?;
+        Some((key_of(execution), timer.clone()))
     }
 
     /// A request that this customer makes of itself, and its reply.
@@ -155,6 +168,14 @@ impl AwakeCustomer {
             decided: false,
         };
         (request, reply)
+    }
+}
+
+fn key_of(execution: &Execution) -> ExecutionKey {
+    ExecutionKey {
+        journey: execution.journey.clone(),
+        instance: execution.instance.clone(),
+        run: execution.run,
     }
 }
 

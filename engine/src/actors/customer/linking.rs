@@ -19,9 +19,10 @@ use crate::shard::customer::CustomerState;
 use crate::shard::decision::DecisionPart;
 use crate::shard::state::Look;
 use prost::Message;
-use sojourn_journey::adoption;
+use sojourn_journey::adoption::{self, Merge, Position};
 use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, exceeds_limits};
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
@@ -173,7 +174,12 @@ impl AwakeCustomer {
         if let Some(reason) = unmergeable(&record) {
             return Ok(Answer::Refused(reason).into());
         }
-        let step = link_step::Step::Freeze(freeze.clone());
+        let mut freeze = freeze.clone();
+        // A replica of an earlier release would drop this field, and so differ from the others.
+        freeze
+            .target
+            .take_if(|_| !self.context.has(Feature::CurrentAddress));
+        let step = link_step::Step::Freeze(freeze);
         self.take(record, step, "")
     }
 
@@ -232,12 +238,23 @@ impl AwakeCustomer {
         };
         let stored_link = link_to(&link);
         let mut customer = (*record.customer).clone();
+        let both = record.executions.iter().chain(&theirs.executions);
+        let positions: Vec<Position> = both.map(|e| Position::of(&self.me.workspace, e)).collect();
+        let target = freeze.target.clone().map(identifier_from);
+        let merge = Merge {
+            workspace: &self.me.workspace,
+            link,
+            level: self.context.level(),
+            history: freeze.history.map(|time| Time(time).min(at)),
+            target: target.as_ref(),
+            positions: &positions,
+        };
         let mut adopted = adoption::adopt(
             catalog,
             &mut customer,
             &theirs.customer,
             &theirs.executions,
-            link,
+            &merge,
         );
         for execution in &mut adopted.executions {
             let id = execution.id(&self.me.workspace).to_string();
@@ -251,8 +268,12 @@ impl AwakeCustomer {
         }
         let step = stored::Adopt {
             link: Some(stored_link),
-            packed: packed_to(Arc::new(customer), adopted.executions, at),
-            left_out: adopted.left_out,
+            packed: packed_to(
+                Arc::new(customer),
+                std::mem::take(&mut adopted.executions),
+                at,
+            ),
+            left_out: std::mem::take(&mut adopted.left_out),
             sent: offer.sent.clone(),
             in_flight: offer.in_flight.clone(),
         };
@@ -264,19 +285,18 @@ impl AwakeCustomer {
                 Some(time) => Moment::replay(Time(time), at),
                 None => Moment::now(at),
             };
-            draft.moment.level = self.context.level();
+            draft.moment.level = merge.level;
             let mut executions = after.executions.clone();
             executions.retain(|e| {
                 after
                     .quarantine(&e.journey, e.instance.as_deref(), e.run)
                     .is_none()
             });
-            let superseded = &adopted.superseded;
             let changed = adoption::settle(
                 catalog,
                 &after.customer,
                 &executions,
-                superseded,
+                &adopted,
                 draft.moment,
             );
             for (execution, events) in changed {

@@ -81,7 +81,7 @@ impl AwakeCustomer {
                 return Err(Reply::Refused(why));
             }
         };
-        let filled = match Backfill::new(old, &compiled, execution, context.customer) {
+        let filled = match Backfill::new(migration, (old, &compiled), execution, context.customer) {
             Some(backfill) => self.fill(backfill, context.customer, execution).await?,
             None => Filled::default(),
         };

@@ -52,7 +52,7 @@ impl AwakeCustomer {
                 record.as_ref(),
                 &self.me.key,
                 signal,
-                at,
+                (at, self.context.level()),
                 &|journey, cap| full.iter().any(|(j, c)| j == journey && *c == cap.counter),
             );
             let wanted = plan.parts.iter().filter_map(|part| self.reservation(part));

@@ -26,7 +26,7 @@ impl AwakeCustomer {
                 ..
             } => (
                 self.divert(signal, routing.as_deref()),
-                sent.history() != v1::History::End,
+                !matches!(sent.history(), v1::History::End | v1::History::Wake),
             ),
             _ => (self.elsewhere().map(Reply::Link), true),
         };

@@ -1,7 +1,7 @@
 //! Moves the notes of reminders and `all` triggers to their counterparts.
 
-use crate::compiled::Trigger;
 use crate::execution::{Execution, VARIABLE_SINCE};
+use crate::migration::counterparts::is_same_trigger;
 use crate::migration::{MovedNote, Versions, counterparts};
 use crate::reminder::Reminder;
 use crate::value::Value;
@@ -38,7 +38,7 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
         let has_notes = || old.transitions.iter().any(|t| note(&t.place).is_some());
         if old.name == before.visit.stage && has_notes() {
             for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-                if let Some(old) = old.filter(|old| same_types(&old.trigger, &new.trigger))
+                if let Some(old) = old.filter(|old| is_same_trigger(old, new))
                     && let Some(value) = note(&old.place)
                 {
                     keep(&old.place, &new.place, value.clone());
@@ -47,18 +47,6 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
         }
     }
     notes
-}
-
-/// Whether two patterns name the same signal types in the same order.
-pub(super) fn same_types(old: &Trigger, new: &Trigger) -> bool {
-    match (old, new) {
-        (Trigger::Any(old), Trigger::Any(new))
-        | (Trigger::All { kinds: old, .. }, Trigger::All { kinds: new, .. })
-        | (Trigger::Sequence { kinds: old, .. }, Trigger::Sequence { kinds: new, .. }) => {
-            old == new
-        }
-        _ => false,
-    }
 }
 
 /// A reminder's note with the numbers that its sent rounds have in the new version.

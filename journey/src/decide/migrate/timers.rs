@@ -1,11 +1,11 @@
 //! Transfers an execution's timers and the progress of its patterns to their counterparts in the new version.
 
-use super::notes::same_types;
+use super::progress::with_inherited;
 use crate::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
 use crate::decide::stalled_place;
 use crate::execution::{Execution, RecentSignal, Timer, TimerKind, acted_key};
 use crate::expr::{Base, Expression, Miss, Scope};
-use crate::migration::{Versions, counterparts, pins};
+use crate::migration::{Filled, Versions, counterparts, pins};
 use crate::reminder::Reminder;
 use crate::satisfied::{STAYED_AWAY, point};
 use crate::time::Time;
@@ -102,6 +102,7 @@ impl Transfer {
         before: &Execution,
         scope: Scope<'_>,
         (old, new): (&Stage, &Stage),
+        filled: &Filled,
     ) -> Transfer {
         let mut mover = Mover {
             versions,
@@ -112,7 +113,7 @@ impl Transfer {
         let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
         mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
         for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-            mover.transition(old, new);
+            mover.transition(old, new, filled.progress.get(&new.place));
         }
         for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
             mover.repeat(old, new);
@@ -179,7 +180,13 @@ impl<'a> Mover<'a> {
         }
     }
 
-    fn transition(&mut self, old: Option<&Transition>, new: &Transition) {
+    /// `replayed` is the rebuilt progress of a trigger that has changed.
+    fn transition(
+        &mut self,
+        old: Option<&Transition>,
+        new: &Transition,
+        replayed: Option<&Vec<RecentSignal>>,
+    ) {
         let before = self.before;
         let acted = old.and_then(|old| before.patterns.get(&acted_key(&old.place)));
         if let Some(mark) = acted {
@@ -187,29 +194,50 @@ impl<'a> Mover<'a> {
             patterns.insert(acted_key(&new.place), mark.clone());
             return;
         }
-        let seen = old.and_then(|old| before.patterns.get(&old.place));
-        let progress = self.progress(old.and_then(Timed::of));
+        let kept = old.and_then(|old| before.patterns.get(&old.place));
+        let seen = match (replayed, old.zip(kept)) {
+            (Some(replayed), Some((old, kept))) => with_inherited(replayed, new, (old, kept)),
+            _ => replayed.or(kept).cloned().unwrap_or_default(),
+        };
+        let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
+        let progress = match self.progress(old.and_then(Timed::of)) {
+            // The signal that cancelled the old absence may not count for the new one.
+            Progress::Over if replayed.is_some() && was_cancelled => Progress::NotStarted,
+            progress => progress,
+        };
         let keeps_pattern = match (&new.trigger, Timed::of(new)) {
-            // This absence starts with a signal, so the migration never starts it.
+            // This absence starts with a signal, so only a replayed one can start it now.
             (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
-                let start = seen.and_then(|seen| seen.iter().rfind(|signal| signal.step == 0));
-                if let (Progress::Pending(_), Some(start)) = (progress, start) {
-                    self.wait(timed, progress, start.at);
+                let start = seen.last().filter(|signal| signal.step == 0);
+                match (progress, start) {
+                    (Progress::Pending(_), Some(start)) => self.wait(timed, progress, start.at),
+                    (_, Some(start)) if replayed.is_some() => {
+                        self.wait(timed, Progress::NotStarted, start.at);
+                    }
+                    _ => {}
                 }
                 true
             }
             // The signal arrived, which settled the absence.
-            (Trigger::Absent { .. }, _) if seen.is_some_and(|s| s.iter().any(|s| s.step == 0)) => {
-                true
-            }
+            (Trigger::Absent { .. }, _) if seen.iter().any(|signal| signal.step == 0) => true,
             (_, Some(timed)) => {
                 self.wait(timed, progress, before.visit.began.at);
+                let was_due =
+                    |timer: &Timer| matches!(progress, Progress::Pending(t) if t.due == timer.due);
+                let is_skipped =
+                    |t: &Timer| t.place == new.place && new.skips(t.due, self.scope.now);
+                self.result
+                    .timers
+                    .retain(|timer| !is_skipped(timer) || was_due(timer));
                 false
             }
-            (_, None) => old.is_some_and(|old| same_types(&old.trigger, &new.trigger)),
+            (Trigger::Any(kinds), None) => {
+                matches!(old.map(|old| &old.trigger), Some(Trigger::Any(old)) if old == kinds)
+            }
+            (_, None) => true,
         };
-        if let Some(seen) = seen.filter(|_| keeps_pattern) {
-            self.result.patterns.insert(new.place.clone(), seen.clone());
+        if keeps_pattern && !seen.is_empty() {
+            self.result.patterns.insert(new.place.clone(), seen);
         }
     }
 

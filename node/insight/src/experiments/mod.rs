@@ -67,27 +67,30 @@ fn no_such_split(journey: &str, names: &BTreeSet<&str>) -> Status {
 }
 
 fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v1::Experiment {
-    let counted = versions(journey).filter_map(|(version, compiled)| {
-        let split = compiled.split(name)?;
+    let counted = versions(journey).map(|(version, compiled)| {
         let mut splits = counters.total(space, &journey.name, version).splits;
-        Some((version, split, splits.remove(name).unwrap_or_default()))
+        (version, compiled, splits.remove(name).unwrap_or_default())
     });
-    let periods = experiment::periods(counted).into_iter();
+    let periods = experiment::periods(name, counted).into_iter();
+    let mut periods: Vec<_> = periods.map(|period| describe(journey, period)).collect();
+    // A version can span two periods, and only the later one still gains customers.
+    for index in 1..periods.len() {
+        if periods[index - 1].versions.last() == periods[index].versions.first() {
+            periods[index - 1].current = false;
+        }
+    }
     v1::Experiment {
         split: name.to_owned(),
-        periods: periods.map(|period| describe(journey, period)).collect(),
+        periods,
     }
 }
 
 fn describe(journey: &JourneyView, period: Period) -> v1::ExperimentPeriod {
     let version = |number: Option<&u32>| journey.versions.get(number?);
-    let last = version(period.versions.last()).and_then(|last| last.compiled.as_deref().ok());
-    let goal = last.and_then(|last| last.stages.get(last.goal.as_ref()?.stage));
     let mut open = journey.open_versions();
     v1::ExperimentPeriod {
         published_at: version(period.versions.first()).map_or(0, |first| first.at),
         current: open.any(|open| period.versions.contains(&open.version)),
-        goal: goal.map(|stage| stage.name.clone()).unwrap_or_default(),
         ..period_to(period)
     }
 }

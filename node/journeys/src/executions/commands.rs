@@ -122,6 +122,7 @@ impl ExecutionsService {
                     }),
                     duplicate: true,
                     content_differs: first.content != order.content,
+                    outdated: false,
                 });
             }
             found => found?,
@@ -162,6 +163,7 @@ impl ExecutionsService {
             position: receipt.position,
             duplicate: receipt.duplicate,
             content_differs: receipt.content_differs,
+            outdated: matches!(order.command.what, ByHand::CompleteTask { action, .. } if found.execution.is_outdated(action)),
         })
     }
 }

@@ -68,6 +68,7 @@ impl JourneysService {
             templates: Some(templates.collect()),
             identity: view.identity(space).cloned(),
             seen: None,
+            now: None,
         }
     }
 
@@ -79,6 +80,7 @@ impl JourneysService {
         sojourn_node_runtime::signal_types::sync::refresh(&self.api.membership).await;
         let known = Known {
             seen: Some(self.api.shards.signal_types.names(space)),
+            now: Some(sojourn_engine::clock::wall()),
             ..self.known(space)
         };
         tokio::task::spawn_blocking(move || Journey::compile(&text, &known))

@@ -206,13 +206,18 @@ impl LinkingService {
         let settings = settings(&self.api, space)?;
         let from = identifier("from", request.from)?;
         let into = identifier("into", request.into)?;
-        require_linkable(&settings, "from", &from)?;
-        require_linkable(&settings, "into", &into)?;
+        for (field, one) in [("from", &from), ("into", &into)] {
+            // A value that no longer counts as an identifier may still be a customer's key.
+            if !matches!(settings.route(std::slice::from_ref(one)), Ok(Some(_))) {
+                require_linkable(&settings, field, one)?;
+            }
+        }
         let by = (!request.preview).then(|| author(&request.id, request.actor, request.reason));
         let by = by.transpose()?;
         let ours = self.existing(&call, space, &into).await?;
         let theirs = self.existing(&call, space, &from).await?;
-        let mut response = preview::merge(&self.api, space, &settings, &ours, &theirs)?;
+        let mut response =
+            preview::merge(&self.api, &call, space, &settings, [&ours, &theirs]).await?;
         if let Some(by) = by.filter(|_| !response.unchanged) {
             let (api, id) = (&self.api, &request.id);
             let key = commands::merge(api, &call, space, &from, &into, by, id).await?;

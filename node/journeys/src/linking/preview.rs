@@ -1,24 +1,31 @@
 //! Computes the result of a merge with the rules that the merge itself uses.
 
 use crate::customers::customer_to;
+use crate::executions::ExecutionsService;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::value_to;
-use sojourn_journey::adoption::{Superseded, adopt};
-use sojourn_journey::customer::Customer;
+use sojourn_journey::address::ADDRESSES;
+use sojourn_journey::adoption::{Merge, Position, Superseded, adopt};
+use sojourn_journey::customer::{Customer, Run};
 use sojourn_journey::linking::{Link, LinkCause, Settings, exceeds_limits};
+use sojourn_journey::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
+use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use tonic::{Code, Status};
 
 /// Describes the merge of `theirs` into `ours`, or the reverse if the key of `theirs` is stronger.
-pub(super) fn merge(
-    api: &ApiContext,
+pub(super) async fn merge(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
     workspace: &str,
     settings: &Settings,
-    ours: &Customer,
-    theirs: &Customer,
+    [ours, theirs]: [&Customer; 2],
 ) -> Result<v1::MergeResponse, Status> {
     if ours.key == theirs.key {
         return Ok(v1::MergeResponse {
@@ -44,11 +51,19 @@ pub(super) fn merge(
         at: clock::wall(),
         cause: LinkCause::Backfill,
     };
+    let merge = Merge {
+        workspace,
+        link,
+        level: api.catalog.level().get(),
+        history: None,
+        target: Some(&ours.key),
+        positions: &positions(api, call, workspace, sides).await?,
+    };
     let (mut merged, empty) = (into.clone(), WorkspaceView::default());
     let view = api.catalog.newest();
     let catalog = view.workspace(workspace).unwrap_or(&empty);
-    let adoption = adopt(catalog, &mut merged, from, &[], link);
-    let superseded = superseded(workspace, sides, &merged, &adoption.superseded);
+    let adoption = adopt(catalog, &mut merged, from, &[], &merge);
+    let superseded: Vec<_> = adoption.superseded.into_iter().map(superseded).collect();
     // The new link does not exist yet.
     merged.links.linked.retain(|l| l.identifier != from.key);
     let mut customer = customer_to(api, workspace, &merged);
@@ -64,51 +79,71 @@ pub(super) fn merge(
     })
 }
 
+/// The positions of the active runs that the other customer has a rival for.
+async fn positions(
+    api: &Arc<ApiContext>,
+    call: &CallContext,
+    workspace: &str,
+    [ours, theirs]: [&Customer; 2],
+) -> Result<Vec<Position>, Status> {
+    let mut contested = Vec::new();
+    for (side, other) in [(ours, theirs), (theirs, ours)] {
+        let competes = |run: &Run, rival: &Run| {
+            rival.is_active() && (&rival.journey, &rival.instance) == (&run.journey, &run.instance)
+        };
+        let runs = side.runs.iter().filter(|run| run.is_active());
+        let runs = runs.filter(|run| other.runs.iter().any(|rival| competes(run, rival)));
+        contested.extend(runs.map(|run| run.id(workspace, &side.key)));
+    }
+    let (executions, mut positions) = (ExecutionsService::from(api.clone()), Vec::new());
+    for id in contested {
+        let request = v1::GetExecutionRequest {
+            execution: Some(v1::ExecutionRef {
+                workspace: workspace.to_owned(),
+                id: id.to_string(),
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let found = executions.get(*call, request).await?.execution;
+        positions.extend(found.map(|execution| Position {
+            id,
+            stage: execution.stage,
+            since: Time(execution.entered_at),
+            has_incident: execution.incident.is_some(),
+        }));
+    }
+    Ok(positions)
+}
+
+/// The attributes and addresses for which the customers have different values.
 fn attribute_choices(sides: [&Customer; 2], merged: &Customer) -> Vec<v1::AttributeChoice> {
-    let choices = merged.attributes.iter().filter_map(|(name, kept)| {
-        let mut before = sides
-            .into_iter()
-            .filter_map(|side| side.attributes.get(name));
-        let discarded = before.find(|attribute| !attribute.value.same(&kept.value))?;
+    let value = |customer: &Customer, name: &str| match ADDRESSES.contains(&name) {
+        true => customer.field(name).map(Cow::into_owned),
+        false => customer.attributes.get(name).map(|a| a.value.clone()),
+    };
+    let names = merged.attributes.keys().map(String::as_str);
+    let names: BTreeSet<&str> = names.chain(ADDRESSES).collect();
+    let choices = names.into_iter().filter_map(|name| {
+        let kept = value(merged, name)?;
+        let mut before = sides.into_iter().filter_map(|side| value(side, name));
+        let discarded = before.find(|value| !value.same(&kept))?;
         Some(v1::AttributeChoice {
-            name: name.clone(),
-            kept: Some(value_to(&kept.value)),
-            discarded: Some(value_to(&discarded.value)),
+            name: name.to_owned(),
+            kept: Some(value_to(&kept)),
+            discarded: Some(value_to(&discarded)),
         })
     });
     choices.collect()
 }
 
-/// The executions that end. The merged record no longer lists all of them, so their IDs come from the two sides.
-fn superseded(
-    workspace: &str,
-    sides: [&Customer; 2],
-    merged: &Customer,
-    all: &[Superseded],
-) -> Vec<v1::SupersededRun> {
-    let mut found = Vec::new();
-    for side in sides {
-        for run in side.runs.iter().filter(|run| run.is_active()) {
-            let slot = (&run.journey, &run.instance);
-            let Some(rule) = all.iter().find(|s| (&s.journey, &s.instance) == slot) else {
-                continue;
-            };
-            let mut runs = merged.runs.iter();
-            let older =
-                runs.find(|r| (&r.journey, &r.instance) == slot && Some(r.run) == rule.continues);
-            let continues = older.map(|older| older.id(workspace, &merged.key));
-            let ends = run.id(workspace, &side.key);
-            if continues != Some(ends) {
-                found.push(v1::SupersededRun {
-                    journey: run.journey.clone(),
-                    instance: run.instance.clone(),
-                    ends: ends.to_string(),
-                    continues: continues.map(|id| id.to_string()).unwrap_or_default(),
-                });
-            }
-        }
+fn superseded(run: Superseded) -> v1::SupersededRun {
+    v1::SupersededRun {
+        journey: run.journey,
+        instance: run.instance,
+        ends: run.ends.to_string(),
+        continues: run.continues.map(|id| id.to_string()).unwrap_or_default(),
     }
-    found
 }
 
 /// Names the strongest identifier that both customers have, with different values.

@@ -134,9 +134,14 @@ impl Trial<'_> {
         let Some(known) = customer_of(&bucket, self.workspace, &execution.customer) else {
             return Ok(());
         };
-        let CheckedMigration { old, new, .. } = self.checked;
+        let CheckedMigration {
+            old,
+            new,
+            migration,
+            ..
+        } = self.checked;
         let (customer, id) = (self.customer(known, new), execution.id(self.workspace));
-        let filled = match Backfill::new(old, new, execution, &customer) {
+        let filled = match Backfill::new(migration, (old, new), execution, &customer) {
             None => Ok(Filled::default()),
             Some(mut backfill) => {
                 read_backfill::from_history(self.shard, (hash, known), id, &mut backfill)?;

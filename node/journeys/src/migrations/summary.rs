@@ -1,7 +1,9 @@
 //! Adds up the plan of a migration, first within each shard and then over all shards.
 
 use sojourn_journey::identifier::ExecutionId;
-use sojourn_journey::migration::{Preview, TimerFate, Versions, can_wait_in, describe_timer};
+use sojourn_journey::migration::{
+    Preview, TimerFate, Versions, can_wait_in, describe_timer, losses,
+};
 use sojourn_proto::v1;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -136,6 +138,12 @@ pub(super) fn merge(
             },
         });
     }
+    let in_use = occupied.iter().filter(|(_, executions)| **executions > 0);
+    plan.losses = in_use
+        .flat_map(|(stage, _)| losses(versions, stage))
+        .collect();
+    plan.losses.sort();
+    plan.losses.dedup();
     for stage in &versions.new.stages {
         plan.targets.push(v1::MigrationTarget {
             stage: stage.name.clone(),

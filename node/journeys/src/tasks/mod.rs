@@ -72,6 +72,7 @@ fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task 
         data: owed.action.body.into(),
         outcomes,
         stale_reason,
+        outdated: state.is_outdated(item.number),
     }
 }
 

@@ -24,14 +24,14 @@ impl TasksService {
         let what = completion(action, &request.result, &request.failed, &request.reason)?;
         let target = target(Some(execution))?;
         let read = move |shard, seen: ReadFreshness, target: &Target| {
-            predict(&find(shard, &seen, target)?, what.clone())
+            predict(&find(shard, &seen, target)?, action, what.clone())
         };
         let method = rpc::tasks::Preview;
         read_target(&self.api, &call, &target, (method, &request), None, read).await
     }
 }
 
-fn predict(found: &Found, what: ByHand) -> Result<v1::PreviewTaskResponse, Status> {
+fn predict(found: &Found, action: u64, what: ByHand) -> Result<v1::PreviewTaskResponse, Status> {
     let (before, compiled) = (&*found.execution, found.compiled()?);
     let gate = match found.journey_state() {
         JourneyState::Held | JourneyState::Dropped => Gate::Held,
@@ -51,6 +51,7 @@ fn predict(found: &Found, what: ByHand) -> Result<v1::PreviewTaskResponse, Statu
     Ok(v1::PreviewTaskResponse {
         stage_title: stage.map_or(&after.visit.stage, |s| &s.title).clone(),
         moves: after.visit.number != before.visit.number || after.is_ended() != before.is_ended(),
+        outdated: before.is_outdated(action),
         status: status_to(status).into(),
         outcome: after.outcome.unwrap_or_default(),
         stage: after.visit.stage,

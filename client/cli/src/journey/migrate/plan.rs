@@ -88,6 +88,7 @@ fn effects(plan: &v1::PlanMigrationResponse) -> String {
         let held = count(plan.held);
         lines.push(format!("{held} on hold may move or act when resumed"));
     }
+    lines.extend(plan.losses.iter().map(|loss| format!("warning: {loss}")));
     for refusal in &plan.refusals {
         lines.push(format!(
             "{} would be refused, such as {}: {}",
@@ -128,6 +129,6 @@ pub(super) fn json(
         "move_at_once": plan.move_at_once, "act_at_once": plan.act_at_once,
         "contacted_at_once": plan.contacted_at_once, "held": plan.held, "refused": plan.refused,
         "refusals": plan.refusals.iter().map(refusal).collect::<Vec<_>>(),
-        "missing_shards": plan.missing_shards,
+        "missing_shards": plan.missing_shards, "losses": plan.losses,
     })
 }

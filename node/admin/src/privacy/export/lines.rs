@@ -211,6 +211,9 @@ fn event(execution: &str, event: &Event) -> Option<String> {
         | EventKind::Kept { name, value: new } => {
             json!({ "kind": "event", "event": "set", "name": name, "value": value(new) })
         }
+        EventKind::Inherited(inherited) => {
+            json!({ "kind": "event", "event": "inherited", "from": inherited.from.key.to_string() })
+        }
         EventKind::Incident { message, .. } => {
             json!({ "kind": "event", "event": "incident", "message": message })
         }

@@ -1,0 +1,32 @@
+//! Converts what became of a signal in one execution.
+
+use sojourn_journey::receipt::Fate;
+use sojourn_proto::v1;
+
+/// To the wire.
+pub fn fate_to(fate: &Fate) -> v1::Fate {
+    use v1::fate as w;
+    let fate = match fate {
+        Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved {
+            from: from.clone(),
+            to: to.clone(),
+            via: via.clone(),
+        }),
+        Fate::Recorded => w::Fate::Recorded(w::Recorded {}),
+        Fate::Started { stage, via } => w::Fate::Started(w::Started {
+            stage: stage.clone(),
+            via: via.clone(),
+        }),
+        Fate::Exited { stage, outcome } => w::Fate::Exited(w::Exited {
+            stage: stage.clone(),
+            outcome: outcome.clone().unwrap_or_default(),
+        }),
+        Fate::Unmatched => w::Fate::Unmatched(w::Unmatched {}),
+        Fate::Ended => w::Fate::Ended(w::Ended {}),
+        Fate::Refused { reason } => w::Fate::Refused(w::Refused {
+            reason: reason.clone(),
+        }),
+        Fate::Held => w::Fate::Held(w::Held {}),
+    };
+    v1::Fate { fate: Some(fate) }
+}

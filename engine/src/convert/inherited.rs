@@ -1,0 +1,45 @@
+//! Converts what an execution inherits in a merge, and what runs remember for one.
+
+use super::migration::{pattern_from, pattern_to};
+use super::split::{assigned_from, assigned_to};
+use super::value::{identifier_from, identifier_to};
+use super::{Unreadable, need};
+use sojourn_journey::adoption::Milestone;
+use sojourn_journey::event::Inherited;
+use sojourn_journey::identifier::Origin;
+use sojourn_journey::time::Time;
+use sojourn_proto::{stored, v1};
+
+pub(super) fn inherited_to(event: &Inherited) -> v1::event::Inherited {
+    v1::event::Inherited {
+        customer: Some(identifier_to(&event.from.key)),
+        run: event.from.run,
+        experiments: event.experiments.iter().map(assigned_to).collect(),
+        patterns: event.patterns.iter().map(pattern_to).collect(),
+    }
+}
+
+pub(super) fn inherited_from(event: v1::event::Inherited) -> Result<Inherited, Unreadable> {
+    Ok(Inherited {
+        from: Origin {
+            key: identifier_from(need(event.customer, "the customer of a merged execution")?),
+            run: event.run,
+        },
+        experiments: event.experiments.into_iter().map(assigned_from).collect(),
+        patterns: event.patterns.into_iter().map(pattern_from).collect(),
+    })
+}
+
+pub(super) fn milestone_to(milestone: &Milestone) -> stored::Milestone {
+    stored::Milestone {
+        occurred: milestone.occurred.0,
+        stage: milestone.stage.clone(),
+    }
+}
+
+pub(super) fn milestone_from(milestone: stored::Milestone) -> Milestone {
+    Milestone {
+        occurred: Time(milestone.occurred),
+        stage: milestone.stage,
+    }
+}

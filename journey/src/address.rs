@@ -1,0 +1,220 @@
+//! A customer's current addresses.
+//!
+//! An address can arrive as an identifier or as an attribute. `customer.email`, `customer.phone` and linked names read the
+//! newest value by event time, whichever way it came.
+
+use crate::customer::Customer;
+use crate::feature::Feature;
+use crate::linking::{Latest, Settings};
+use crate::placeholder::is_placeholder;
+use crate::signal::Identifier;
+use crate::time::Time;
+use crate::value::Value;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// The names that are addresses even if the workspace does not link them.
+pub const ADDRESSES: [&str; 2] = ["email", "phone"];
+
+/// The time of a key, and of an identifier whose arrival was not recorded.
+const OLDEST: Time = Time(i64::MIN);
+
+impl Customer {
+    /// The value of `customer.NAME`.
+    pub fn field(&self, name: &str) -> Option<Cow<'_, Value>> {
+        let text = |value: &str| Cow::Owned(Value::String(value.to_owned()));
+        let attribute = self.attributes.get(name);
+        let raw = || attribute.map(|a| Cow::Borrowed(&a.value));
+        if !self.is_address(name) {
+            return self.identifier(name).map(text).or_else(raw);
+        }
+        let edited = attribute.filter(|a| self.is_usable(name, &a.value.to_text()));
+        match (edited, self.usable_identifier(name)) {
+            (Some(edited), Some((value, since))) if edited.occurred < since => Some(text(value)),
+            (Some(edited), _) => Some(Cow::Borrowed(&edited.value)),
+            (None, Some((value, _))) => Some(text(value)),
+            // Conditions can still test a placeholder, but an unlinked address belongs to someone else.
+            (None, None) => (self.identifier(name).map(text).or_else(raw))
+                .filter(|value| !self.was_unlinked(name, &value.to_text())),
+        }
+    }
+
+    /// The customer's address of this name, unless they have none that can be used.
+    pub fn address(&self, name: &str) -> Option<String> {
+        let value = self.field(name)?.to_text();
+        self.is_usable(name, &value).then_some(value)
+    }
+
+    /// The changes to [`crate::linking::Links::latest`] for a signal with these identifiers. Only one that arrives beside
+    /// a stronger identifier says what the customer's address is.
+    pub fn newest_identifiers(
+        &self,
+        identity: Option<&Settings>,
+        sent: &[Identifier],
+        occurred: Time,
+        level: u32,
+    ) -> BTreeMap<String, Latest> {
+        if sent.len() < 2 {
+            return BTreeMap::new();
+        }
+        let keeps_times = Feature::CurrentAddress.is_available_at(level);
+        let route = identity.and_then(|settings| settings.route(sent).ok().flatten());
+        let linked = route.iter().flat_map(|r| r.identifiers.iter().skip(1));
+        let is_routed =
+            |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
+        let others = sent.iter().skip(1).filter(|i| {
+            keeps_times
+                && ADDRESSES.contains(&i.name.as_str())
+                && !is_routed(i)
+                && !identity.is_some_and(|settings| settings.is_junk(i))
+        });
+        let mut changes = BTreeMap::new();
+        let usable = linked.chain(others);
+        for identifier in usable.filter(|i| self.is_usable(&i.name, &i.value)) {
+            let mut latest = self.after_arrival(identifier, occurred);
+            latest.since = latest.since.filter(|_| keeps_times);
+            changes.entry(identifier.name.clone()).or_insert(latest);
+        }
+        changes.retain(|name, latest| self.links.latest.get(name) != Some(latest));
+        changes
+    }
+
+    /// The entry of a name after one of its values has arrived.
+    fn after_arrival(&self, identifier: &Identifier, occurred: Time) -> Latest {
+        let arrived = |since| Latest {
+            value: identifier.value.clone(),
+            occurred,
+            since: Some(since),
+        };
+        match self.links.latest.get(&identifier.name) {
+            Some(known) if known.value == identifier.value => known.joined(&arrived(occurred)),
+            Some(known) if known.occurred <= occurred => arrived(occurred),
+            // A late signal shows that the customer had another value in between.
+            Some(known) if known.began() < occurred => Latest {
+                since: Some(known.occurred),
+                ..known.clone()
+            },
+            Some(known) => known.clone(),
+            None => {
+                let mut links = self.links.linked.iter();
+                match links.find(|link| link.identifier == *identifier) {
+                    Some(link) => arrived(link.at.min(occurred)),
+                    None if self.identifier(&identifier.name) == Some(&identifier.value) => {
+                        arrived(OLDEST)
+                    }
+                    None => arrived(occurred),
+                }
+            }
+        }
+    }
+
+    /// Completes the addresses of a customer that has absorbed `from`. If the merge had a `target`, its addresses win.
+    pub(crate) fn settle_addresses(
+        &mut self,
+        from: &Customer,
+        target: Option<&Customer>,
+        at: Time,
+    ) {
+        let Identifier { name, value } = &from.key;
+        // The old key stays older than an edit that had replaced it, although it is linked only now.
+        if from.address(name).is_some_and(|edited| edited != *value) {
+            self.links.latest.entry(name.clone()).or_insert(Latest {
+                value: value.clone(),
+                occurred: OLDEST,
+                since: Some(OLDEST),
+            });
+        }
+        let Some(target) = target else { return };
+        let linked = target.links.latest.keys().map(String::as_str);
+        for name in ADDRESSES.into_iter().chain(linked) {
+            let Some(value) = target.address(name) else {
+                continue;
+            };
+            if self.address(name).as_ref() == Some(&value) {
+                continue;
+            }
+            match target.attributes.get(name) {
+                Some(edited) if edited.value.to_text() == value => {
+                    let mut renewed = edited.clone();
+                    renewed.occurred = at;
+                    self.attributes.insert(name.to_owned(), renewed);
+                }
+                _ => {
+                    self.attributes.remove(name);
+                    let (occurred, since) = (at, Some(at));
+                    let latest = Latest {
+                        value,
+                        occurred,
+                        since,
+                    };
+                    self.links.latest.insert(name.to_owned(), latest);
+                }
+            }
+        }
+    }
+
+    /// Whether a new attribute must be ignored, because it would replace an address with a placeholder. A blank value is a
+    /// deliberate removal.
+    pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
+        if !ADDRESSES.contains(&name) {
+            return false;
+        }
+        let known = self.attributes.get(name);
+        !is_blank(new)
+            && is_placeholder(name, &new.to_text())
+            && known.is_some_and(|known| !is_placeholder(name, &known.value.to_text()))
+    }
+
+    fn is_address(&self, name: &str) -> bool {
+        let links = &self.links;
+        ADDRESSES.contains(&name)
+            || links.latest.contains_key(name)
+            || links.linked.iter().any(|link| link.identifier.name == name)
+    }
+
+    /// The newest usable identifier of a name, and since when the customer has had it.
+    fn usable_identifier(&self, name: &str) -> Option<(&str, Time)> {
+        let latest = self.links.latest.get(name);
+        let latest = latest.map(|latest| (latest.value.as_str(), latest.began()));
+        let all = self.identifiers.iter().filter(|i| i.name == name);
+        let mut all = latest
+            .into_iter()
+            .chain(all.map(|i| (i.value.as_str(), OLDEST)));
+        all.find(|(value, _)| self.is_usable(name, value))
+    }
+
+    fn is_usable(&self, name: &str, value: &str) -> bool {
+        !is_placeholder(name, value) && !self.was_unlinked(name, value)
+    }
+
+    fn was_unlinked(&self, name: &str, value: &str) -> bool {
+        let separated = &self.links.separated;
+        !separated.is_empty() && Identifier::new(name, value).is_ok_and(|i| separated.contains(&i))
+    }
+}
+
+impl Latest {
+    /// Since when the customer has had this value.
+    fn began(&self) -> Time {
+        self.since.unwrap_or(self.occurred)
+    }
+
+    /// Combines two entries with the same value.
+    pub(crate) fn joined(&self, other: &Latest) -> Latest {
+        let has_since = self.since.or(other.since).is_some();
+        Latest {
+            value: self.value.clone(),
+            occurred: self.occurred.max(other.occurred),
+            since: has_since.then(|| self.began().min(other.began())),
+        }
+    }
+}
+
+/// Whether a value is null or an empty text.
+pub(crate) fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.trim().is_empty(),
+        _ => false,
+    }
+}

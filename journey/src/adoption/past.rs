@@ -1,0 +1,118 @@
+//! What a customer's record remembers about the endings and goals of their runs, for a later merge.
+
+use crate::compiled::{Compiled, Stage, Trigger};
+use crate::customer::Run;
+use crate::event::{Event, EventKind};
+use crate::execution::Status;
+use crate::limits;
+use crate::linking::MERGED;
+use crate::split::CONVERTED;
+use crate::time::Time;
+
+/// The history of one journey and instance, up to a run. It is empty below feature level 9.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Past {
+    /// Whether a timer ended this run before it converted or reached its goal; `None` while that is not known.
+    pub lapsed: Option<bool>,
+    /// When this run or an earlier one last had an ending (`at`). Lapsing or being merged is not one.
+    pub settled: Option<Time>,
+    /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES`].
+    pub milestones: Vec<Milestone>,
+}
+
+/// A goal that a run reached, or a conversion.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Milestone {
+    /// Its event time.
+    pub occurred: Time,
+    /// The goal's stage; `None` for a conversion.
+    pub stage: Option<String>,
+}
+
+impl Past {
+    /// What these runs pass on to the next one.
+    pub(crate) fn before_next<'a>(runs: impl Iterator<Item = &'a Run>) -> Past {
+        let mut past = Past::default();
+        for run in runs {
+            past.settled = past.settled.max(run.past.settled);
+            past.add(run.past.milestones.iter().cloned());
+        }
+        past
+    }
+
+    /// Follows an event of the run.
+    pub(crate) fn note(&mut self, event: &Event) {
+        let occurred = event.occurred;
+        match &event.what {
+            EventKind::GoalReached { stage, .. } if stage.is_some() => {
+                let stage = stage.clone();
+                self.add([Milestone { occurred, stage }]);
+            }
+            EventKind::Migrated(migrated) => {
+                for stage in self.milestones.iter_mut().flat_map(|m| &mut m.stage) {
+                    migrated.rename(stage);
+                }
+            }
+            EventKind::Ended {
+                outcome,
+                lapsed: Some(lapsed),
+                ..
+            } => {
+                self.lapsed = Some(*lapsed);
+                if !lapsed && outcome.as_deref() != Some(MERGED) {
+                    self.settled = self.settled.max(Some(event.at));
+                }
+                if outcome.as_deref() == Some(CONVERTED) {
+                    let stage = None;
+                    self.add([Milestone { occurred, stage }]);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn add(&mut self, milestones: impl IntoIterator<Item = Milestone>) {
+        let all = &mut self.milestones;
+        all.extend(milestones);
+        all.sort();
+        all.dedup();
+        all.drain(..all.len().saturating_sub(limits::MILESTONES));
+    }
+}
+
+impl Run {
+    /// The time of the latest ending that this run knows of. `version` is the run's own.
+    pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
+        let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
+        let own = self
+            .ended
+            .filter(|_| is_unrecorded && !self.must_have_lapsed(version));
+        self.past.settled.max(own)
+    }
+
+    /// For a run that ended below feature level 9: whether only a timer can have ended it.
+    fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
+        let (Status::Completed, Some(version)) = (self.status, version) else {
+            return self.status == Status::Expired;
+        };
+        let is_the_end = |to: usize| version.stages[to].end == self.outcome;
+        let is_led_to_by_signal = |stage: &Stage| {
+            let mut ways = stage
+                .transitions
+                .iter()
+                .filter(|way| way.to.is_some_and(is_the_end));
+            ways.any(|way| {
+                !matches!(
+                    way.trigger,
+                    Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. }
+                )
+            })
+        };
+        self.outcome.as_deref() != Some(CONVERTED)
+            && !version
+                .goal
+                .as_ref()
+                .is_some_and(|goal| is_the_end(goal.stage))
+            && !version.stages.iter().any(is_led_to_by_signal)
+    }
+}

@@ -1,0 +1,67 @@
+//! Decides the events of a merge, once the customers' records have been joined.
+
+use super::Adoption;
+use crate::customer::Customer;
+use crate::decide::merged::{Merging, Predecessor};
+use crate::decide::{Gate, Moment};
+use crate::event::Event;
+use crate::evolve::evolve;
+use crate::execution::Execution;
+use crate::plan::{Catalog, JourneyState};
+use std::sync::Arc;
+
+/// Decides what a merge does to the merged customer's executions: superseded ones end, and the others inherit from them and
+/// try their conditions again. Returns the new state and the events of each execution that changes.
+pub fn settle(
+    catalog: &dyn Catalog,
+    customer: &Customer,
+    executions: &[Arc<Execution>],
+    adoption: &Adoption,
+    moment: Moment,
+) -> Vec<(Execution, Vec<Event>)> {
+    let mut changed = Vec::new();
+    let mut assigned: Option<Customer> = None;
+    let active = || executions.iter().filter(|e| !e.is_ended());
+    let id = |execution: &Execution| execution.id(&adoption.workspace);
+    for before in active() {
+        let customer = assigned.as_ref().unwrap_or(customer);
+        let Some(compiled) = catalog.version(&before.journey, before.version) else {
+            continue;
+        };
+        let gate = match catalog.state(&before.journey) {
+            JourneyState::Held | JourneyState::Dropped => Gate::Held,
+            JourneyState::Active | JourneyState::Draining => Gate::Open,
+        };
+        let slot = (before.journey.clone(), before.instance.clone());
+        let merging = Merging {
+            catalog,
+            compiled: &compiled,
+            customer,
+            milestones: adoption.milestones.get(&slot).map_or(&[], Vec::as_slice),
+            moment: Moment { gate, ..moment },
+        };
+        let superseded = || adoption.superseded.iter();
+        let events = match superseded().find(|s| s.ends == id(before)) {
+            Some(ending) => merging.end(before, ending.continues.is_some()),
+            None => {
+                let others = superseded().filter(|s| s.continues == Some(id(before)));
+                let others = others.filter_map(|s| {
+                    Some(Predecessor {
+                        state: active().find(|e| id(e) == s.ends)?,
+                        is_rival: s.is_rival,
+                    })
+                });
+                merging.survive(before, &others.collect::<Vec<_>>())
+            }
+        };
+        if let Some(after) = customer.with_assignments(&before.journey, &events) {
+            assigned = Some(after);
+        }
+        if !events.is_empty() {
+            let mut state = (**before).clone();
+            events.iter().for_each(|event| evolve(&mut state, event));
+            changed.push((state, events));
+        }
+    }
+    changed
+}

@@ -1,0 +1,188 @@
+//! Chooses which of two customers' runs of one journey and instance continues after a merge.
+
+use super::Merge;
+use crate::compiled::{Compiled, Reentry};
+use crate::customer::{Customer, Run};
+use crate::execution::Execution;
+use crate::identifier::ExecutionId;
+use crate::lint::flow::next;
+use crate::plan::Catalog;
+use crate::time::Time;
+use std::cmp::Ordering;
+use std::collections::VecDeque;
+
+/// How far an active run has got.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The execution.
+    pub id: ExecutionId,
+    /// Its stage.
+    pub stage: String,
+    /// When its visit began (`at`).
+    pub since: Time,
+    /// Whether it has an incident.
+    pub has_incident: bool,
+}
+
+impl Position {
+    /// The position of an execution in a workspace.
+    pub fn of(workspace: &str, execution: &Execution) -> Position {
+        Position {
+            id: execution.id(workspace),
+            stage: execution.visit.stage.clone(),
+            since: execution.visit.began.at,
+            has_incident: execution.incident.is_some(),
+        }
+    }
+}
+
+/// The runs of one journey and instance, before the merge.
+pub(super) struct Contest<'a> {
+    catalog: &'a dyn Catalog,
+    merge: &'a Merge<'a>,
+    runs: Vec<Entrant<'a>>,
+}
+
+#[derive(Clone, Copy)]
+struct Entrant<'a> {
+    run: &'a Run,
+    id: ExecutionId,
+    /// Which of the two customers it belongs to.
+    side: usize,
+}
+
+/// The fate of the active runs.
+#[derive(Default)]
+pub(super) struct Verdict {
+    /// The run that continues.
+    pub survivor: Option<ExecutionId>,
+    /// The runs that end, each with whether it lost to the survivor rather than to an ending.
+    pub ended: Vec<(ExecutionId, bool)>,
+}
+
+impl<'a> Contest<'a> {
+    pub(super) fn new(
+        catalog: &'a dyn Catalog,
+        merge: &'a Merge<'a>,
+        sides: [&'a Customer; 2],
+        is_in_slot: impl Fn(&Run) -> bool,
+    ) -> Contest<'a> {
+        let mut runs = Vec::new();
+        for (side, customer) in sides.into_iter().enumerate() {
+            for run in customer.runs.iter().filter(|run| is_in_slot(run)) {
+                let id = run.id(merge.workspace, &customer.key);
+                runs.push(Entrant { run, id, side });
+            }
+        }
+        // This order does not depend on which customer keeps the key.
+        runs.sort_by_key(|entrant| (entrant.run.started, entrant.id));
+        Contest {
+            catalog,
+            merge,
+            runs,
+        }
+    }
+
+    /// The time of the latest ending on either side.
+    pub(super) fn settled(&self) -> Option<Time> {
+        self.runs.iter().filter_map(|e| self.ending(e.run)).max()
+    }
+
+    /// The run that ended last.
+    pub(super) fn last_ended(&self) -> Option<ExecutionId> {
+        let ended = self.runs.iter().filter(|e| !e.run.is_active());
+        ended.max_by_key(|e| e.run.ended).map(|e| e.id)
+    }
+
+    /// `None` if every run continues, because they may be concurrent.
+    pub(super) fn verdict(&self) -> Option<Verdict> {
+        let first = self.runs.first()?.run;
+        let live = self.catalog.entering(&first.journey, &self.merge.link.into);
+        let live = live.map(|(_, compiled)| compiled);
+        let compiled = live.or_else(|| self.catalog.version(&first.journey, first.version));
+        let once = match compiled?.reentry {
+            Reentry::Concurrent => return None,
+            reentry => reentry == Reentry::Never,
+        };
+        let active = self.runs.iter().filter(|e| e.run.is_active());
+        let (over, rivals): (Vec<Entrant<'_>>, Vec<Entrant<'_>>) =
+            active.partition(|entrant| self.is_over(entrant, once));
+        let best = rivals
+            .iter()
+            .reduce(|best, other| match self.compare(other, best) {
+                Ordering::Greater => other,
+                Ordering::Less | Ordering::Equal => best,
+            });
+        let survivor = best.map(|best| best.id);
+        let losers = rivals.iter().filter(|e| Some(e.id) != survivor);
+        let ended = over.iter().map(|e| (e.id, false));
+        Some(Verdict {
+            survivor,
+            ended: ended.chain(losers.map(|e| (e.id, true))).collect(),
+        })
+    }
+
+    fn ending(&self, run: &Run) -> Option<Time> {
+        run.ending(self.catalog.version(&run.journey, run.version).as_deref())
+    }
+
+    /// Whether the other customer has had an ending that ends this run too. `once` is whether re-entry is `never`.
+    fn is_over(&self, entrant: &Entrant<'_>, once: bool) -> bool {
+        let started = entrant.run.started;
+        let mut others = self.runs.iter().filter(|e| e.side != entrant.side);
+        others.any(|other| {
+            // Even a run that lapsed has used up the only entry.
+            let was_first = !other.run.is_active() && other.run.started <= started;
+            let is_protected = self.is_after_row(entrant) && !self.is_after_row(other);
+            self.ending(other.run) >= Some(started) || (once && was_first && !is_protected)
+        })
+    }
+
+    /// Whether an imported row causes the merge, and the run started after that row.
+    fn is_after_row(&self, entrant: &Entrant<'_>) -> bool {
+        (self.merge.history).is_some_and(|row| entrant.run.started > row)
+    }
+
+    /// `Greater` if `a` should survive rather than `b`.
+    fn compare(&self, a: &Entrant<'_>, b: &Entrant<'_>) -> Ordering {
+        let by_row = self.is_after_row(a).cmp(&self.is_after_row(b));
+        let position = |e: &Entrant<'_>| self.merge.positions.iter().find(|p| p.id == e.id);
+        let (Some(ours), Some(theirs)) = (position(a), position(b)) else {
+            return by_row;
+        };
+        let newer = a.run.version.max(b.run.version);
+        let newer = self.catalog.version(&a.run.journey, newer);
+        let by_stage = newer.and_then(|version| further(&version, &ours.stage, &theirs.stage));
+        let by_time = ours.since.cmp(&theirs.since);
+        by_row
+            .then(by_stage.unwrap_or(Ordering::Equal))
+            .then(theirs.has_incident.cmp(&ours.has_incident))
+            .then(if ours.stage == theirs.stage {
+                by_time.reverse()
+            } else {
+                by_time
+            })
+    }
+}
+
+/// `Greater` if stage `a` is further on than `b`; `None` if the version lacks one of them.
+fn further(version: &Compiled, a: &str, b: &str) -> Option<Ordering> {
+    let (a, b) = (*version.by_name.get(a)?, *version.by_name.get(b)?);
+    let leads = |from: usize, to: usize| distances(version, [from])[to].is_some();
+    let entered = distances(version, version.entry.iter().map(|rule| rule.stage));
+    let by_route = entered[a].zip(entered[b]).map(|(a, b)| a.cmp(&b));
+    Some((leads(b, a).cmp(&leads(a, b))).then(by_route.unwrap_or(Ordering::Equal)))
+}
+
+/// The fewest moves from any of `starts` to each stage.
+fn distances(version: &Compiled, starts: impl IntoIterator<Item = usize>) -> Vec<Option<u32>> {
+    let mut found = vec![None; version.stages.len()];
+    let mut open: VecDeque<(usize, u32)> = starts.into_iter().map(|stage| (stage, 0)).collect();
+    while let Some((stage, moves)) = open.pop_front() {
+        if found[stage].is_none() {
+            found[stage] = Some(moves);
+            open.extend(next(&version.stages[stage]).map(|to| (to, moves + 1)));
+        }
+    }
+    found
+}

@@ -1,0 +1,274 @@
+//! Decides whether a pending message may go out, and to which address. The server and the simulator both use it.
+
+use super::message::{self, Standing};
+use super::{EMAIL, consent};
+use crate::action_kind::Destination;
+use crate::address::ADDRESSES;
+use crate::compiled::{Action, Compiled};
+use crate::customer::Customer;
+use crate::event;
+use crate::execution::{Execution, Owed};
+use crate::expr::{Expression, Miss, Scope};
+use crate::lint::templates;
+use crate::owed::predecessors;
+use crate::plan::Catalog;
+use crate::reminder;
+use crate::template::Template;
+use crate::time::Time;
+use crate::value::Value;
+use std::sync::Arc;
+
+/// Which checks apply to an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audience {
+    /// A message to the customer: all of them.
+    Customer,
+    /// A message that the customer needs: holds and undeliverable addresses only.
+    Required,
+    /// An email to staff: undeliverable addresses only.
+    Staff,
+    /// A record update at an endpoint that the contact policy names: caps and quiet hours only.
+    Record,
+    /// Anything else: none.
+    System,
+}
+
+/// The result of screening an action.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Screened {
+    /// Whom it is for.
+    pub audience: Audience,
+    /// Whether it may go out.
+    pub standing: Standing,
+    /// The current recipient of an email, if that is no longer the one in the action.
+    pub readdressed: Option<String>,
+}
+
+/// What screening the actions of one execution needs.
+pub struct Screen<'a> {
+    /// The workspace's journeys.
+    pub catalog: &'a dyn Catalog,
+    /// The customer.
+    pub customer: &'a Customer,
+    /// The execution.
+    pub execution: &'a Execution,
+    /// Whether an action for an endpoint or a worker contacts the customer.
+    pub is_channel: &'a dyn Fn(&event::Action) -> bool,
+    /// The present.
+    pub now: Time,
+}
+
+impl Screened {
+    /// A result that keeps the action's recipient.
+    pub fn new(audience: Audience, standing: Standing) -> Screened {
+        Screened {
+            audience,
+            standing,
+            readdressed: None,
+        }
+    }
+}
+
+/// The name that a contact policy has for an action's channel.
+pub fn channel(action: &event::Action) -> Option<&str> {
+    match action.kind.destination() {
+        Destination::Relay => Some(EMAIL),
+        Destination::Endpoint | Destination::Worker => Some(&action.to),
+        Destination::Person | Destination::Journeys | Destination::Log => None,
+    }
+}
+
+impl Screen<'_> {
+    /// Screens one of the execution's pending actions. Caps, quiet hours and the suppression list come afterwards.
+    pub fn of(&self, owed: &Owed) -> Screened {
+        let action = &owed.action;
+        match action.kind.destination() {
+            Destination::Relay => {}
+            Destination::Endpoint | Destination::Worker if (self.is_channel)(action) => {
+                if !action.kind.can_be_message() {
+                    return Screened::new(Audience::Record, Standing::Wanted);
+                }
+            }
+            Destination::Endpoint
+            | Destination::Worker
+            | Destination::Person
+            | Destination::Journeys
+            | Destination::Log => return Screened::new(Audience::System, Standing::Wanted),
+        }
+        let version = self.version_of(owed);
+        let defined = version
+            .as_deref()
+            .and_then(|v| message::action_at(v, &action.place));
+        let (Some(version), Some(defined)) = (&version, defined) else {
+            let paused = Standing::Paused("paused: this node cannot read the journey's version");
+            return Screened::new(Audience::Customer, paused);
+        };
+        let recipient = self.recipient(version, defined, action);
+        let readdressed = recipient.clone().ok().flatten();
+        let (audience, standing) = if message::is_internal(defined, self.customer) {
+            (Audience::Staff, Standing::Wanted)
+        } else if defined.options.required {
+            let standing = self.standing(version, defined, owed, recipient.err());
+            (Audience::Required, standing)
+        } else if consent::unsubscribed_at(self.customer).is_some() {
+            let why = "the customer has unsubscribed".to_owned();
+            (Audience::Customer, Standing::Withdrawn(why))
+        } else {
+            match self.standing(version, defined, owed, recipient.err()) {
+                Standing::Wanted if self.is_behind(owed) => (Audience::Customer, Standing::Queued),
+                standing => (Audience::Customer, standing),
+            }
+        };
+        Screened {
+            audience,
+            standing,
+            readdressed,
+        }
+    }
+
+    fn version_of(&self, owed: &Owed) -> Option<Arc<Compiled>> {
+        let carried = owed.carried.as_ref();
+        let version = carried.map_or(self.execution.version, |carried| carried.version);
+        self.catalog.version(&self.execution.journey, version)
+    }
+
+    fn standing(
+        &self,
+        version: &Compiled,
+        defined: &Action,
+        owed: &Owed,
+        misaddressed: Option<&'static str>,
+    ) -> Standing {
+        let execution = &*self.execution.as_seen_from(owed);
+        let journey = self.catalog.state(&execution.journey);
+        let standing = message::standing(version, defined, execution, journey);
+        let obsolete = || {
+            reminder::outdated(version, execution, self.customer, owed, self.now)
+                .or(self
+                    .is_replaced(defined, owed)
+                    .then_some("a later round has replaced it"))
+                .or(misaddressed)
+        };
+        match (standing == Standing::Wanted).then(obsolete).flatten() {
+            Some(why) => Standing::Withdrawn(format!("withdrawn: {why}")),
+            None => standing,
+        }
+    }
+
+    /// Whether a later round of the same repeat has created this message again.
+    fn is_replaced(&self, defined: &Action, owed: &Owed) -> bool {
+        let options = defined.options;
+        let in_list = |owed: &Owed| owed.action.place.rsplit('/').next().map(str::to_owned);
+        let is_successor = |later: &Owed| {
+            later.number > owed.number
+                && later.recurring_place() == owed.recurring_place()
+                && (later.action.kind, in_list(later)) == (owed.action.kind, in_list(owed))
+        };
+        options.only_in_stage.unwrap_or(!options.required)
+            && owed.action.place.split('/').nth(2) == Some("repeat")
+            && owed.recurring_place().is_some()
+            && self.execution.owed.iter().any(is_successor)
+    }
+
+    /// Whether an earlier message to the customer on the same channel has yet to make its first attempt.
+    fn is_behind(&self, owed: &Owed) -> bool {
+        let on_channel = |other: &Owed| {
+            other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
+        };
+        // A message that waits for a worker or a failing action in its own list could hold the others up for days.
+        let is_stuck = |earlier: &Owed| {
+            predecessors(self.execution, earlier).any(|first| {
+                first.attempts > 0
+                    || (!on_channel(first) && (first.next.is_some() || first.action.kind.is_work()))
+            })
+        };
+        let is_internal = |earlier: &Owed| {
+            let version = self.version_of(earlier);
+            let defined = version
+                .as_deref()
+                .and_then(|v| message::action_at(v, &earlier.action.place));
+            defined.is_none_or(|defined| message::is_internal(defined, self.customer))
+        };
+        let mut earlier = self
+            .execution
+            .owed
+            .iter()
+            .take_while(|o| o.number < owed.number);
+        owed.attempts == 0
+            && earlier.any(|o| o.attempts == 0 && on_channel(o) && !is_stuck(o) && !is_internal(o))
+    }
+
+    /// The new recipient of an email, if it has changed, or why the message can no longer reach the customer.
+    fn recipient(
+        &self,
+        version: &Compiled,
+        defined: &Action,
+        action: &event::Action,
+    ) -> Result<Option<String>, &'static str> {
+        let scope = Scope {
+            signal: None,
+            customer: self.customer,
+            execution: Some(self.execution),
+            now: self.now,
+        };
+        if !action.kind.goes_to(Destination::Relay) {
+            return match has_old_address(version, defined, action, &scope) {
+                true => Err("the customer's address has changed"),
+                false => Ok(None),
+            };
+        }
+        let follows = |to: &&Template| !to.is_plain() && to.expressions().all(reads_only_customer);
+        match defined
+            .to
+            .as_ref()
+            .filter(follows)
+            .map(|to| to.render(&version.base, &scope))
+        {
+            Some(Ok(to)) if to == action.to => Ok(None),
+            Some(Ok(to)) if !to.trim().is_empty() => Ok(Some(to)),
+            Some(_) => Err("the customer no longer has this address"),
+            None => Ok(None),
+        }
+    }
+}
+
+fn reads_only_customer(expression: &Expression) -> bool {
+    let mut roots = expression.builtins().iter().map(|path| path.0.first());
+    expression.mentions().is_empty()
+        && expression.names_alone().is_empty()
+        && roots.all(|root| root.is_some_and(|root| root == "customer"))
+}
+
+/// Whether a call was rendered with an address that the customer no longer has. Its bytes must not change between attempts,
+/// so it cannot be redirected. If it has a phone number, that is taken as its recipient.
+fn has_old_address(
+    version: &Compiled,
+    defined: &Action,
+    action: &event::Action,
+    scope: &Scope<'_>,
+) -> bool {
+    let texts = templates(defined);
+    let reading = |name: &str| {
+        let all = texts
+            .iter()
+            .flat_map(|text| text.expressions().map(move |e| (*text, e)));
+        let reads = |e: &Expression| e.builtins().iter().any(|path| path.0 == ["customer", name]);
+        let found: Vec<_> = all
+            .filter(|(_, e)| reads(e) && reads_only_customer(e))
+            .collect();
+        (!found.is_empty()).then_some(found)
+    };
+    let body = String::from_utf8_lossy(&action.body);
+    let is_old = |(text, expression): (&Template, &Expression)| match expression
+        .eval(&version.base, scope)
+    {
+        Ok(value) => {
+            let quoted = Value::String(value.to_text()).to_json();
+            !body.contains(quoted.trim_matches('"')) && !action.to.contains(&value.to_text())
+        }
+        Err(Miss::Unknown(_)) => !text.has_fallback(),
+        Err(Miss::Error(_)) => false,
+    };
+    let recipient = ADDRESSES.into_iter().rev().find_map(reading);
+    recipient.is_some_and(|found| found.into_iter().any(is_old))
+}

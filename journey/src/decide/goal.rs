@@ -1,0 +1,66 @@
+//! The journey's goal, and the goals of the experiments that an execution counts in.
+
+use super::Deciding;
+use crate::adoption::Milestone;
+use crate::compiled::Compiled;
+use crate::event::EventKind;
+use crate::feature::Feature;
+use crate::signal::Signal;
+use crate::split::Target;
+use crate::time::Time;
+
+impl Deciding<'_> {
+    /// Records what arriving in the current stage achieves. Goals are for reports, so they go by event time.
+    pub(super) fn reach_goals(&mut self, signal: Option<&Signal>) {
+        let Some(here) = self.stage() else { return };
+        let compiled = self.compiled;
+        if let Some(goal) = &compiled.goal
+            && compiled.stages[goal.stage].name == here.name
+            && self.state.goal.is_none()
+        {
+            let within = goal.within.as_ref().is_none_or(|wait| {
+                let from = self.state.started.occurred;
+                let due = wait.due(from, &compiled.base, &self.scope(signal));
+                due.is_ok_and(|due| self.occurred <= due)
+            });
+            let stage = (self.has(Feature::ExperimentGoals)).then(|| here.name.clone());
+            self.emit(EventKind::GoalReached { within, stage });
+        }
+        self.credit_reaching(Some(&here.name));
+    }
+
+    /// Credits the assignments whose goal is this stage or, without one, a conversion.
+    pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
+        let occurred = self.occurred;
+        self.credit(|target| target.is_met_by(stage, occurred));
+    }
+
+    /// Credits the assignments whose goal another of the customer's runs reached after the split.
+    pub(super) fn credit_milestones(&mut self, milestones: &[Milestone]) {
+        self.credit(|target| {
+            let mut later = milestones.iter().filter(|m| m.occurred >= target.from);
+            later.any(|m| target.is_met_by(m.stage.as_deref(), m.occurred))
+        });
+    }
+
+    fn credit(&mut self, is_met: impl Fn(&Target) -> bool) {
+        let all = self.state.experiments.iter();
+        let met = all.filter(|assigned| assigned.open_target().is_some_and(&is_met));
+        for event in met.map(|assigned| assigned.credit()).collect::<Vec<_>>() {
+            self.emit(event);
+        }
+    }
+
+    /// The goal that a version sets for an assignment, with a window that starts at `from`.
+    pub(super) fn target(&self, version: &Compiled, from: Time, signal: Option<&Signal>) -> Target {
+        let goal = version.goal.as_ref();
+        let within = goal.and_then(|goal| goal.within.as_ref());
+        let due = within.map(|wait| wait.due(from, &version.base, &self.scope(signal)));
+        Target {
+            stage: goal.map(|goal| version.stages[goal.stage].name.clone()),
+            from,
+            // A window whose length is not known yet must not turn a success into a failure.
+            until: due.and_then(Result::ok),
+        }
+    }
+}

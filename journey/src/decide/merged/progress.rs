@@ -1,0 +1,134 @@
+//! Combines the progress of two executions that a merge finds in the same stage.
+
+use crate::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::decide::Deciding;
+use crate::event::EventKind;
+use crate::execution::{Execution, RecentSignal, VARIABLE_SINCE, acted_key};
+use crate::migration::counterparts::{self, is_same_trigger};
+use crate::migration::{Migration, Versions, stage_named};
+use crate::value::Value;
+use crate::wait::Wait;
+use std::collections::BTreeMap;
+
+impl Deciding<'_> {
+    /// Takes the reminders that `other` has sent, and returns the patterns to which it adds something.
+    pub(super) fn inherit_progress(
+        &mut self,
+        other: &Execution,
+        version: &Compiled,
+    ) -> BTreeMap<String, Vec<RecentSignal>> {
+        let mut patterns = BTreeMap::new();
+        let (Some(ours), Some(theirs)) = (self.stage(), stage_named(version, &other.visit.stage))
+        else {
+            return patterns;
+        };
+        if ours.name != theirs.name {
+            return patterns;
+        }
+        let versions = Versions {
+            migration: &Migration::default(),
+            old: version,
+            new: self.compiled,
+        };
+        for (theirs, ours) in versions.transitions(&theirs.transitions, &ours.transitions) {
+            let Some(theirs) = theirs.filter(|_| !self.state.has_acted(&ours.place)) else {
+                continue;
+            };
+            if let Some(mark) = other.patterns.get(&acted_key(&theirs.place)) {
+                // A message that was not sent is withdrawn, so the survivor must still be able to send its own.
+                if !has_unsent(other, theirs) {
+                    patterns.insert(acted_key(&ours.place), mark.clone());
+                }
+            } else if let Some(seen) = other.patterns.get(&theirs.place)
+                && is_same_trigger(theirs, ours)
+                && let Some(combined) = self.combined(ours, seen)
+            {
+                patterns.insert(ours.place.clone(), combined);
+            }
+        }
+        self.inherit_reminders(other, theirs, ours);
+        patterns
+    }
+
+    /// The progress of a trigger together with `theirs`; `None` if that adds nothing.
+    fn combined(&mut self, way: &Transition, theirs: &[RecentSignal]) -> Option<Vec<RecentSignal>> {
+        let ours = self.state.patterns.get(&way.place).cloned();
+        let mut ours = ours.unwrap_or_default();
+        let before = ours.len();
+        match &way.trigger {
+            Trigger::All { within, .. } => {
+                let mut added = self.in_window(within.as_ref(), theirs);
+                added.retain(|seen| ours.iter().all(|own| own.step != seen.step));
+                self.shorten_note(&way.place, before, !added.is_empty());
+                ours.extend(added);
+            }
+            Trigger::Sequence { within, .. } => ours = self.in_window(within.as_ref(), theirs),
+            // Step 0 is the signal that cancels the absence. It counts even if this run's period has run out.
+            Trigger::Absent { after: None, .. } => {
+                let cancels = |seen: &&RecentSignal| seen.step == 0;
+                let cancelled = theirs.iter().find(cancels)?;
+                return (ours.iter().find(cancels).is_none()).then(|| vec![*cancelled]);
+            }
+            // Step 0 starts a period, and step 1 cancels it.
+            Trigger::Absent { .. } => {
+                let started = *ours.last().filter(|_| self.armed(&way.place))?;
+                let cancels = |seen: &&RecentSignal| seen.step == 1 && seen.at >= started.at;
+                ours.extend(theirs.iter().find(cancels));
+            }
+            _ => {}
+        }
+        (ours.len() > before).then_some(ours)
+    }
+
+    /// The signals that arrived before this run's window closed.
+    fn in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
+        let (began, base) = (self.state.visit.began.at, &self.compiled.base);
+        let end = within.map(|wait| wait.due(began, base, &self.scope(None)).ok());
+        let is_in_time = |s: &&RecentSignal| end.is_none_or(|end| Some(s.at) <= end);
+        seen.iter().take_while(is_in_time).copied().collect()
+    }
+
+    /// Cuts the note of an `all` trigger to this visit's own signals, so that it is not applied to inherited ones.
+    fn shorten_note(&mut self, place: &str, own: usize, inherits: bool) {
+        let path = format!("{VARIABLE_SINCE}{place}");
+        if let Some(Value::List(noted)) = self.state.facts.get(&path).map(|fact| &fact.value)
+            && inherits
+            && noted.len() > own
+        {
+            let value = Value::List(noted[..own].to_vec());
+            self.emit(EventKind::Fact {
+                path,
+                value,
+                changed: false,
+                occurred: None,
+            });
+        }
+    }
+
+    /// Marks a round as sent if `other` has sent it for the same date, and this run has sent nothing as recent.
+    fn inherit_reminders(&mut self, other: &Execution, theirs: &Stage, ours: &Stage) {
+        for (theirs, ours) in counterparts::reminders(&theirs.reminders, &ours.reminders) {
+            let theirs = theirs.filter(|theirs| !theirs.has_unsent(other));
+            let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
+                continue;
+            };
+            let mut sent = ours.sent(&self.state, schedule.date);
+            let by_other = theirs.sent(other, schedule.date).into_iter();
+            let by_other: Vec<u32> = by_other
+                .filter_map(|round| counterparts::round(theirs, ours, round))
+                .collect();
+            let mut rounds = schedule.rounds.iter().map(|(_, round)| *round);
+            let latest = rounds.rfind(|round| sent.contains(round) || by_other.contains(round));
+            if let Some(latest) = latest.filter(|round| !sent.contains(round)) {
+                sent.push(latest);
+                self.emit(ours.note(schedule.date, &sent));
+            }
+        }
+    }
+}
+
+fn has_unsent(state: &Execution, way: &Transition) -> bool {
+    let messages = way.actions.iter();
+    let mut messages = messages.filter(|a| a.kind.can_be_message() && !a.options.required);
+    messages.any(|message| state.owed.iter().any(|o| o.action.place == message.place))
+}

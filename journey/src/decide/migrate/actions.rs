@@ -1,0 +1,115 @@
+//! Finds what the new version changes about an execution's pending and failed actions.
+
+use crate::changes::actions_text;
+use crate::compiled::{self, Body};
+use crate::contact::message::action_at;
+use crate::decide::Deciding;
+use crate::decide::render::fill;
+use crate::event::Action;
+use crate::execution::Execution;
+use crate::migration::{Versions, counterparts};
+use crate::task::{OUTCOMES, Task};
+use crate::value::Value;
+use std::collections::BTreeMap;
+
+/// The new places of the repeats that have pending actions.
+pub(super) fn repeats(versions: Versions<'_>, before: &Execution) -> BTreeMap<String, String> {
+    let is_pending = |place: &str| {
+        before
+            .owed
+            .iter()
+            .any(|o| o.recurring_place() == Some(place))
+    };
+    let mut places = BTreeMap::new();
+    for old in &versions.old.stages {
+        let new = versions.counterpart(&old.name);
+        let Some(new) = new.filter(|_| old.repeats.iter().any(|r| is_pending(&r.place))) else {
+            continue;
+        };
+        for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
+            places.extend(old.map(|old| (old.place.clone(), new.place.clone())));
+        }
+    }
+    places
+}
+
+fn stage_of(place: &str) -> Option<&str> {
+    place.strip_prefix("stage/")?.split('/').next()
+}
+
+impl Deciding<'_> {
+    /// The actions that change, by number.
+    pub(super) fn redefined(&self, versions: Versions<'_>) -> BTreeMap<u64, Action> {
+        let owed = self.state.owed.iter();
+        let tasks = owed.map(|o| (o.number, self.with_new_outcomes(versions, &o.action)));
+        let failed = self.state.failed.iter().map(|failed| {
+            let action = match (&failed.unrendered, &failed.carried) {
+                (None, _) => self.with_new_outcomes(versions, &failed.action),
+                (Some(_), None) => relocated(versions, &failed.action),
+                (Some(_), Some(_)) => None,
+            };
+            (failed.number, action)
+        });
+        let all = tasks.chain(failed);
+        all.filter_map(|(number, action)| Some((number, action?)))
+            .collect()
+    }
+
+    /// An awaited task with the outcomes of the new version's task of that name, if they differ.
+    fn with_new_outcomes(&self, versions: Versions<'_>, action: &Action) -> Option<Action> {
+        let name = Task::of(action).and(action.awaited.as_ref())?;
+        let stage = stage_of(&action.place).map(|stage| versions.migration.rename(stage));
+        let all = versions.new.actions();
+        let namesakes = all.filter(|a| a.kind == action.kind && a.awaited.as_ref() == Some(name));
+        let defined = namesakes.min_by_key(|a| stage_of(&a.place) != stage)?;
+        let (Body::Map(keys), Ok(Value::Map(mut body))) =
+            (&defined.body, Value::from_json(&action.body))
+        else {
+            return None;
+        };
+        let outcomes = keys.get(OUTCOMES);
+        let outcomes = outcomes.map(|list| fill(list, &versions.new.base, &self.scope(None)));
+        let outcomes = outcomes.transpose().ok()?;
+        if body.remove(OUTCOMES) == outcomes {
+            return None;
+        }
+        body.extend(outcomes.map(|outcomes| (OUTCOMES.to_owned(), outcomes)));
+        Some(Action {
+            body: Value::Map(body).to_json().into_bytes(),
+            ..action.clone()
+        })
+    }
+}
+
+/// An action that could not be rendered, at the place of its counterpart: an equal action in the same stage or, if the stage
+/// has as many actions as before, the one at the same position.
+fn relocated(versions: Versions<'_>, action: &Action) -> Option<Action> {
+    let old = action_at(versions.old, &action.place)?;
+    let from = stage_of(&old.place);
+    let to = from.map(|stage| versions.migration.rename(stage));
+    let text = |action: &compiled::Action| actions_text(std::slice::from_ref(action));
+    let before: Vec<_> = versions
+        .old
+        .actions()
+        .filter(|a| stage_of(&a.place) == from)
+        .collect();
+    let after: Vec<_> = versions
+        .new
+        .actions()
+        .filter(|a| stage_of(&a.place) == to)
+        .collect();
+    let position = before.iter().position(|a| a.place == old.place)?;
+    let in_position = after
+        .get(position)
+        .filter(|a| before.len() == after.len() && a.kind == old.kind);
+    let mut equal = in_position
+        .into_iter()
+        .chain(&after)
+        .filter(|a| text(a) == text(old));
+    let new = equal.next().or(in_position)?;
+    Some(Action {
+        place: new.place.clone(),
+        awaited: new.awaited.clone(),
+        ..action.clone()
+    })
+}

@@ -1,0 +1,156 @@
+//! Actions that could not be rendered. They are kept as failed actions, and a retry renders them again.
+
+use super::failed::SYSTEM;
+use super::incident::NOT_OWED;
+use super::{Deciding, Refusal};
+use crate::compiled::Action;
+use crate::contact::message::action_at;
+use crate::event::{self, By, EventKind};
+use crate::execution::{Failed, ROUND, Status, Unrendered};
+use crate::expr::Miss;
+use crate::feature::Feature;
+use crate::limits;
+use crate::lint::templates;
+use crate::signal::Signal;
+use crate::value::Value;
+
+fn describe(miss: &Miss) -> String {
+    match miss {
+        Miss::Unknown(missing) => format!("{} has never arrived", missing.join(", ")),
+        Miss::Error(error) => error.clone(),
+    }
+}
+
+impl Deciding<'_> {
+    /// Raises an incident about an action, and keeps what a retry needs.
+    pub(super) fn keep_unrendered(
+        &mut self,
+        action: &Action,
+        signal: Option<&Signal>,
+        miss: &Miss,
+    ) {
+        let error = describe(miss);
+        let message = format!("{NOT_OWED}: {error}");
+        let mut expressions = templates(action).into_iter().flat_map(|t| t.expressions());
+        let signal = signal.filter(|_| expressions.any(|e| e.uses("signal")));
+        if !self.has(Feature::UnrenderedActions)
+            || signal.is_some_and(|signal| signal.size() > limits::ACTION_BYTES)
+        {
+            self.incident(&action.place, message);
+            return;
+        }
+        let round = match self.state.facts.get(ROUND).map(|fact| &fact.value) {
+            Some(Value::Int(round)) => u32::try_from(*round).ok(),
+            _ => None,
+        };
+        let number = self.state.next;
+        self.emit(EventKind::Unrendered {
+            action: event::Action {
+                place: action.place.clone(),
+                kind: action.kind,
+                to: String::new(),
+                body: b"{}".to_vec(),
+                awaited: action.awaited.clone(),
+                fingerprint: None,
+            },
+            error,
+            context: Box::new(Unrendered {
+                visit: self.state.visit.number,
+                signal: signal.map(|signal| Signal {
+                    time: Some(self.occurred),
+                    ..signal.clone()
+                }),
+                round,
+                lacks_value: matches!(miss, Miss::Unknown(_)),
+            }),
+        });
+        self.forget_failed();
+        self.emit(EventKind::Incident {
+            place: action.place.clone(),
+            message,
+            action: Some(number),
+        });
+    }
+
+    /// Replaces a failed action with one that is rendered from what is known now.
+    pub(super) fn render_again(&mut self, failed: &Failed, by: By) -> Result<(), Refusal> {
+        let number = failed.number;
+        let defined = action_at(self.compiled, &failed.action.place);
+        let (Some(defined), Some(context), None) = (defined, &failed.unrendered, &failed.carried)
+        else {
+            return Err(Refusal::new(format_args!(
+                "action {number} cannot be rendered, because version {} no longer has it: skip it",
+                self.state.version
+            )));
+        };
+        self.state.set_round(context.round);
+        let rendered = self.rendered(defined, context.signal.as_ref());
+        self.state.set_round(None);
+        let mut action = rendered.map_err(|miss| {
+            let why = describe(&miss);
+            Refusal::new(format_args!(
+                "action {number} still cannot be rendered: {why}"
+            ))
+        })?;
+        if let Some(full) = self.owes_too_much(action.body.len()) {
+            return Err(Refusal::new(full));
+        }
+        let decides = !self.state.is_ended() && !self.state.is_outdated(number);
+        action.awaited.take_if(|_| !decides);
+        self.emit(EventKind::Retried {
+            action: number,
+            new_key: false,
+            by,
+        });
+        let replacement = self.state.next;
+        self.emit(EventKind::Action(action));
+        if decides {
+            self.await_result(defined, replacement, "pending");
+        }
+        Ok(())
+    }
+
+    /// Retries the actions of this visit whose missing values have arrived soon after them.
+    pub(super) fn render_late(&mut self) {
+        let is_wanted = matches!(self.state.status, Status::Active | Status::Completed);
+        if self.state.failed.is_empty() || !is_wanted || self.replay.is_some() || self.must_wait() {
+            return;
+        }
+        let is_recent = |failed: &&Failed| {
+            let context = failed.unrendered.as_ref();
+            context.is_some_and(|c| c.lacks_value && self.is_of_this_visit(&failed.action, c))
+                && self.at.since(failed.at) <= limits::LATE_VALUE
+        };
+        let recent: Vec<Failed> = self
+            .state
+            .failed
+            .iter()
+            .filter(is_recent)
+            .cloned()
+            .collect();
+        for (index, failed) in recent.iter().enumerate() {
+            // Of several rounds, only the latest is sent.
+            let mut later = recent[index + 1..].iter();
+            if later.any(|later| later.action.place == failed.action.place) {
+                continue;
+            }
+            let by = By {
+                actor: SYSTEM.to_owned(),
+                reason: "the missing value has arrived".to_owned(),
+            };
+            // A refusal only means that the value is still missing.
+            let _ = self.render_again(failed, by);
+        }
+    }
+
+    /// Whether an action belongs to the current visit. Those of the move that began it do too.
+    fn is_of_this_visit(&self, action: &event::Action, context: &Unrendered) -> bool {
+        let ways = self.compiled.stages.iter().flat_map(|s| &s.transitions);
+        let mut moving = ways
+            .filter(|way| way.to.is_some())
+            .flat_map(|way| &way.actions);
+        let precedes_visit = action.place.split('/').nth(2) == Some("leave")
+            || moving.any(|defined| defined.place == action.place);
+        context.visit.saturating_add(u32::from(precedes_visit)) == self.state.visit.number
+    }
+}

@@ -1,0 +1,64 @@
+//! Finds branches that leave some customers with nowhere to go, and transitions that `otherwise` pre-empts.
+
+use crate::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::customer::Customer;
+use crate::definition::{self, Problems};
+use crate::expr::{Miss, Scope};
+use crate::signal::Identifier;
+use crate::time::Time;
+
+pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
+    for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
+        if let Some(value) = needed_value(compiled, stage) {
+            problems.warning(
+                &written.stage.place,
+                format!("customers without `{value}` cannot leave the stage `{}`, because all of its conditions need that value", stage.name),
+                "add a transition with `otherwise: true`, or a delay if the value may arrive later",
+            );
+        }
+        let ways = written.transitions.iter().flatten().zip(&stage.transitions);
+        for (written, _) in ways.filter(|(_, way)| is_preempted(stage, way)) {
+            problems.warning(
+                &written.place,
+                "`otherwise` leaves the stage at once, so this transition is never taken",
+                "wait in one stage, and branch in the next",
+            );
+        }
+    }
+}
+
+/// A value of the customer without which none of a stage's branches can be taken.
+fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
+    let branches = stage.transitions.iter().filter(|way| way.to.is_some());
+    // A single condition is a deliberate wait.
+    if branches.clone().count() < 2 || stage.deadlines.iter().any(|d| d.to.is_some()) {
+        return None;
+    }
+    let stranger = Customer::new(Identifier::new("key", "unknown").ok()?);
+    let scope = Scope {
+        signal: None,
+        customer: &stranger,
+        execution: None,
+        now: Time::default(),
+    };
+    let mut needed: Option<Vec<String>> = None;
+    for way in branches {
+        let Err(Miss::Unknown(missing)) = way.when.as_ref()?.holds(&compiled.base, &scope) else {
+            return None;
+        };
+        let common = needed.get_or_insert_with(|| missing.clone());
+        common.retain(|path| missing.contains(path));
+    }
+    let mut needed = needed?.into_iter();
+    needed.find(|path| path.starts_with("customer."))
+}
+
+/// Whether a transition waits for a signal or a delay in a stage that `otherwise` always leaves on arrival.
+fn is_preempted(stage: &Stage, way: &Transition) -> bool {
+    let delays = |way: &Transition| {
+        matches!(way.trigger, Trigger::At(_)) || way.when.iter().any(|when| when.uses("action"))
+    };
+    stage.transitions.iter().any(|way| way.otherwise)
+        && !stage.transitions.iter().any(delays)
+        && !matches!(way.trigger, Trigger::Condition | Trigger::ByHand)
+}

@@ -1,0 +1,83 @@
+//! Finds fixed dates that have already passed.
+
+use crate::compiled::{Compiled, Trigger};
+use crate::customer::Customer;
+use crate::definition::{self, Problems};
+use crate::expr::Scope;
+use crate::satisfied::point;
+use crate::signal::Identifier;
+use crate::time::Time;
+use crate::wait::Wait;
+
+pub(crate) fn lint(
+    definition: &definition::Journey,
+    compiled: &Compiled,
+    now: Time,
+    problems: &mut Problems,
+) {
+    // Only a date that depends on no data can be computed for a customer of whom nothing is known.
+    let stranger = Customer::new(Identifier {
+        name: "key".to_owned(),
+        value: String::new(),
+    });
+    let scope = Scope {
+        signal: None,
+        customer: &stranger,
+        execution: None,
+        now,
+    };
+    let base = &compiled.base;
+    let past = |date: Option<Time>| date.filter(|date| *date < now);
+    let end_of = |wait: &Wait| past(wait.due(now, base, &scope).ok());
+    for (written, rule) in definition.entry.iter().flatten().zip(&compiled.entry) {
+        if let Some(date) = past(rule.until.as_ref().map(|until| until.time)) {
+            let message = format!("{date} has passed, so nobody can enter through this rule");
+            problems.warning(&written.place, message, "choose a later date for `until`");
+        }
+    }
+    let mut deadlines = vec![(&definition.deadline, &compiled.deadlines)];
+    for (written, stage) in definition.stages.iter().zip(&compiled.stages) {
+        deadlines.push((&written.deadline, &stage.deadlines));
+        for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
+            let (date, help) = match &way.trigger {
+                Trigger::At(time) if !way.skips_past => (
+                    past(point(time.eval(base, &scope), base).ok()),
+                    "choose a later date, or add `if_past: skip`",
+                ),
+                Trigger::At(time) => (past(point(time.eval(base, &scope), base).ok()), LATER),
+                Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
+                    (end_of(wait), LATER)
+                }
+                _ => continue,
+            };
+            let effect = match way.skips_past {
+                true => "nobody takes this transition",
+                false => "customers take this transition without waiting",
+            };
+            if let Some(date) = date {
+                problems.warning(
+                    &written.place,
+                    format!("{date} has passed, so {effect}"),
+                    help,
+                );
+            }
+        }
+        let reminders = written.remind.iter().flat_map(|several| &several.0);
+        for (written, reminder) in reminders.zip(&stage.reminders) {
+            if let Some(date) = past(reminder.schedule(base, &scope).ok().map(|s| s.expires)) {
+                let message = format!("{date} has passed, so this reminder is never sent");
+                problems.warning(&written.place, message, LATER);
+            }
+        }
+    }
+    for (written, compiled) in deadlines {
+        for (written, deadline) in written.iter().flat_map(|several| &several.0).zip(compiled) {
+            if let Some(date) = end_of(&deadline.after) {
+                let message = format!("{date} has passed, so this deadline is missed at once");
+                problems.warning(&written.place, message, LATER);
+            }
+        }
+    }
+}
+
+const LATER: &str = "choose a later date";

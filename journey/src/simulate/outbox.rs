@@ -1,0 +1,218 @@
+//! Keeps messages pending until the checks before sending release them, and records what was sent to whom.
+
+use super::{FIRED_AT_ONCE, Key, SIMULATED, Simulation};
+use crate::action_kind::Destination;
+use crate::contact::message::Standing;
+use crate::contact::screen::{Audience, Screen, Screened, channel};
+use crate::contact::{ContactPolicy, TIME_ZONE, Verdict};
+use crate::customer::Customer;
+use crate::decide::AttemptResult;
+use crate::event::Action;
+use crate::owed::ready;
+use crate::signal::Identifier;
+use crate::time::Time;
+use crate::wait;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A message that was sent, or that never will be.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// The execution, by the key that it started with.
+    pub execution: Key,
+    /// The action's number.
+    pub number: u64,
+    /// When it was sent or withdrawn.
+    pub at: Time,
+    /// The action, with the recipient that it had then.
+    pub action: Action,
+    /// Whom it is for.
+    pub audience: Audience,
+    /// Why it was not sent; `None` if it was.
+    pub withdrawn: Option<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Outbox {
+    policy: ContactPolicy,
+    messages: Vec<Message>,
+    /// The channel and time of the messages that count towards caps, by the key of the record that sent them.
+    sent: BTreeMap<Identifier, Vec<(String, Time)>>,
+    /// Awaited messages that were sent, and stay pending until the caller gives their result.
+    unanswered: BTreeSet<(Key, u64)>,
+    /// The customers whose messages must be checked, and when.
+    checks: BTreeSet<(Time, Identifier)>,
+}
+
+impl Outbox {
+    pub(super) fn clear(&mut self) {
+        *self = Outbox {
+            policy: std::mem::take(&mut self.policy),
+            ..Outbox::default()
+        };
+    }
+
+    fn judge(&self, customer: &Customer, action: &Action, now: Time) -> Verdict {
+        let sent = customer.owned().filter_map(|key| self.sent.get(key));
+        let sent: Vec<(String, Time)> = sent.flatten().cloned().collect();
+        let zone = customer.attributes.get(TIME_ZONE);
+        let zone = zone.and_then(|zone| wait::zone(&zone.value.to_text()).ok());
+        let channel = channel(action).unwrap_or_default();
+        self.policy.judge(channel, &sent, now, zone.as_ref())
+    }
+}
+
+/// The next thing to do about a customer's messages.
+enum Delivery {
+    Finish(Key, Box<Message>),
+    Postpone(Key, u64, Time, String),
+}
+
+impl Simulation<'_> {
+    /// From now on, emails and the actions for the policy's channels pass the checks that a server makes before sending.
+    pub fn use_outbox(&mut self, policy: ContactPolicy) {
+        self.outbox.get_or_insert_default().policy = policy;
+    }
+
+    /// The messages that have left the outbox, in order.
+    pub fn messages(&self) -> &[Message] {
+        self.outbox.as_ref().map_or(&[], |outbox| &outbox.messages)
+    }
+
+    pub(super) fn is_for_outbox(&self, action: &Action) -> bool {
+        self.outbox.as_ref().is_some_and(|outbox| {
+            let is_channel = action.kind.can_be_message() && outbox.policy.concerns(&action.to);
+            is_channel || action.kind.goes_to(Destination::Relay)
+        })
+    }
+
+    /// Has the next delivery check a customer's messages.
+    pub(super) fn check_messages(&mut self, customer: &Identifier) {
+        let now = self.now();
+        if let Some(outbox) = &mut self.outbox {
+            outbox.checks.insert((now, customer.clone()));
+        }
+    }
+
+    /// Fires the timers that are due, and then sends, postpones or withdraws the messages whose turn it is.
+    pub(super) fn deliver(&mut self) {
+        if self.outbox.is_some() {
+            self.advance(self.now());
+        }
+    }
+
+    /// Makes the checks that are due by `to`, until a timer comes first. The timers of one instant fire before its
+    /// messages leave.
+    pub(super) fn deliver_until(&mut self, to: Time) {
+        while let Some((at, customer)) =
+            self.outbox.as_ref().and_then(|o| o.checks.first().cloned())
+        {
+            if at > to || self.next_due().is_some_and(|due| due <= at) {
+                return;
+            }
+            self.tick(at);
+            self.deliver_to(&self.key_of(&customer).clone());
+            if let Some(outbox) = &mut self.outbox {
+                outbox.checks.remove(&(at, customer));
+            }
+        }
+    }
+
+    fn deliver_to(&mut self, customer: &Identifier) {
+        for _ in 0..FIRED_AT_ONCE {
+            let (Some(delivery), Some(outbox)) = (self.next_delivery(customer), &mut self.outbox)
+            else {
+                return;
+            };
+            let (key, number, result) = match delivery {
+                Delivery::Postpone(key, number, next, error) => {
+                    outbox.checks.insert((next, customer.clone()));
+                    (key, number, AttemptResult::Deferred { error, next })
+                }
+                Delivery::Finish(key, message) => {
+                    outbox.messages.push((*message).clone());
+                    if message.withdrawn.is_none() && message.audience != Audience::Staff {
+                        let name = channel(&message.action).unwrap_or_default().to_owned();
+                        outbox
+                            .sent
+                            .entry(customer.clone())
+                            .or_default()
+                            .push((name, message.at));
+                    }
+                    let detail = SIMULATED.to_owned();
+                    match message.withdrawn {
+                        Some(reason) => (key, message.number, AttemptResult::Skipped { reason }),
+                        None if message.action.awaited.is_none() => {
+                            (key, message.number, AttemptResult::Done { detail })
+                        }
+                        None => {
+                            outbox
+                                .unanswered
+                                .insert((message.execution, message.number));
+                            continue;
+                        }
+                    }
+                }
+            };
+            self.attempted(&key, number, result);
+        }
+        let trouble = format!("the customer {customer} gets messages without end");
+        self.troubles.push(trouble);
+        self.outbox = None;
+    }
+
+    fn next_delivery(&self, key: &Identifier) -> Option<Delivery> {
+        let (record, outbox, now) = (self.customers.get(key)?, self.outbox.as_ref()?, self.now());
+        for execution in record.executions.values() {
+            let screen = Screen {
+                catalog: &self.journeys,
+                customer: &record.customer,
+                execution,
+                is_channel: &|action| outbox.policy.concerns(&action.to),
+                now,
+            };
+            for owed in ready(execution).filter(|owed| self.is_for_outbox(&owed.action)) {
+                let id = (Key::at_start(execution), owed.number);
+                if outbox.unanswered.contains(&id) {
+                    continue;
+                }
+                let Screened {
+                    audience,
+                    standing,
+                    readdressed,
+                } = screen.of(owed);
+                let verdict = match standing {
+                    Standing::Withdrawn(why) => Verdict::Skip { why },
+                    Standing::Paused(_) | Standing::Queued => continue,
+                    Standing::Wanted if owed.next > Some(now) => continue,
+                    Standing::Wanted if audience != Audience::Customer => Verdict::Send,
+                    Standing::Wanted => outbox.judge(&record.customer, &owed.action, now),
+                };
+                let withdrawn = match verdict {
+                    Verdict::Wait { until, why } => {
+                        return Some(Delivery::Postpone(
+                            Key::of(execution),
+                            owed.number,
+                            until,
+                            why,
+                        ));
+                    }
+                    Verdict::Skip { why } => Some(why),
+                    Verdict::Send => None,
+                };
+                let message = Message {
+                    execution: id.0,
+                    number: owed.number,
+                    at: now,
+                    action: Action {
+                        to: readdressed.unwrap_or_else(|| owed.action.to.clone()),
+                        ..owed.action.clone()
+                    },
+                    audience,
+                    withdrawn,
+                };
+                return Some(Delivery::Finish(Key::of(execution), Box::new(message)));
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,98 @@
+//! Compares the messages that a step sent or withdrew with those that it expects.
+
+use super::form::{Expect, ExpectedMessage};
+use super::write::Fields;
+use super::{Did, TestRun};
+use crate::event::Action;
+use crate::simulate::Message;
+use crate::value::Value;
+use serde_json::json;
+
+/// One of `sent` and `withdrawn`: its key, what is expected, and what happened.
+type List<'a> = (&'static str, &'a [ExpectedMessage], Vec<&'a Message>);
+
+impl TestRun<'_> {
+    pub(super) fn compare_messages(&self, expect: &Expect, did: &Did) -> Vec<String> {
+        let wrong = self.lists(expect, did).filter(|list| !agrees(list));
+        let failure = |(key, expected, found): List<'_>| {
+            let found: Vec<String> = found.into_iter().map(describe).collect();
+            format!(
+                "{key}: expected {}, found [{}]",
+                json!(expected),
+                found.join(", ")
+            )
+        };
+        wrong.map(failure).collect()
+    }
+
+    /// The expectations that would pass, for the lists that the step has.
+    pub(super) fn found_messages(&self, expect: &Expect, did: &Did) -> Fields {
+        let field = |list: List<'_>| {
+            let places = list.2.iter().map(|message| &message.action.place);
+            let found = if agrees(&list) {
+                json!(list.1)
+            } else {
+                json!(places.collect::<Vec<_>>())
+            };
+            (list.0, found)
+        };
+        self.lists(expect, did).map(field).collect()
+    }
+
+    fn lists<'a>(&'a self, expect: &'a Expect, did: &Did) -> impl Iterator<Item = List<'a>> {
+        let messages = self.simulation.messages().iter().skip(did.first_message);
+        let (sent, withdrawn) = messages.partition(|message| message.withdrawn.is_none());
+        let lists = [
+            ("sent", &expect.sent, sent),
+            ("withdrawn", &expect.withdrawn, withdrawn),
+        ];
+        (lists.into_iter())
+            .filter_map(|(key, expected, found)| Some((key, expected.as_deref()?, found)))
+    }
+}
+
+fn agrees((_, expected, found): &List<'_>) -> bool {
+    expected.len() == found.len()
+        && expected
+            .iter()
+            .zip(found)
+            .all(|(e, m)| is_match(e, &m.action))
+}
+
+fn is_match(expected: &ExpectedMessage, found: &Action) -> bool {
+    let is_action = |name: &String| *name == found.kind.word() || *name == found.place;
+    let is_subject = |text: &String| subject(found).as_ref() == Some(text);
+    match expected {
+        ExpectedMessage::Any(text) => is_action(text) || is_subject(text) || *text == found.to,
+        ExpectedMessage::Each {
+            action,
+            subject,
+            to,
+        } => {
+            action.iter().all(is_action)
+                && subject.iter().all(is_subject)
+                && to.iter().all(|to| *to == found.to)
+        }
+    }
+}
+
+fn subject(action: &Action) -> Option<String> {
+    match Value::from_json(&action.body) {
+        Ok(Value::Map(body)) => body.get("subject").map(Value::to_text),
+        _ => None,
+    }
+}
+
+fn describe(message: &Message) -> String {
+    let Message {
+        action, withdrawn, ..
+    } = message;
+    let subject = subject(action).map_or_else(String::new, |text| format!(" {text:?}"));
+    let why = withdrawn
+        .as_ref()
+        .map_or_else(String::new, |why| format!("; {why}"));
+    format!(
+        "{}{subject} to {} ({}{why})",
+        action.kind, action.to, action.place
+    )
+}

@@ -1,0 +1,112 @@
+//! What the tests of a file share: the versions of the journey, identity settings and a contact policy.
+
+use super::form::{File, Test};
+use super::problem;
+use crate::compile::{Journey, Known};
+use crate::compiled::Compiled;
+use crate::contact::ContactPolicy;
+use crate::linking::Settings;
+use crate::problem::{Problem, Severity, short};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Returns the text of the journey file at a path, which is relative to the test file.
+pub type Load<'a> = &'a dyn Fn(&str) -> Result<String, String>;
+
+/// The name of the version under test.
+const CURRENT: &str = "current";
+/// The most versions that a file may list.
+const VERSIONS: usize = 8;
+
+pub(super) struct Setting {
+    pub(super) identity: Option<Settings>,
+    contact: Option<ContactPolicy>,
+    versions: BTreeMap<String, Arc<Compiled>>,
+}
+
+pub(super) fn no_files(_path: &str) -> Result<String, String> {
+    Err("files cannot be read here; give the journey's text instead of its path".to_owned())
+}
+
+impl Setting {
+    pub(super) fn of(
+        file: &File,
+        compiled: &Arc<Compiled>,
+        load: Load<'_>,
+    ) -> Result<Setting, Problem> {
+        let mut versions = BTreeMap::from([(CURRENT.to_owned(), compiled.clone())]);
+        for (name, source) in &file.versions {
+            let version = if name == CURRENT {
+                Err("this name is reserved for the journey under test".to_owned())
+            } else if versions.len() > VERSIONS {
+                Err(format!("a file can list at most {VERSIONS} versions"))
+            } else {
+                other_version(&source.value, compiled, load)
+            };
+            let (line, column) = (source.referenced.line(), source.referenced.column());
+            let located = |why| problem(line, column, format!("version `{}`: {why}", short(name)));
+            versions.insert(name.clone(), version.map_err(located)?);
+        }
+        if let Some(policy) = &file.contact {
+            let (line, column) = (policy.referenced.line(), policy.referenced.column());
+            let located = |why| problem(line, column, format!("`contact`: {why}"));
+            policy.value.check().map_err(located)?;
+        }
+        Ok(Setting {
+            identity: file.identity()?,
+            contact: file.contact.as_ref().map(|policy| policy.value.clone()),
+            versions,
+        })
+    }
+
+    /// The version with a name; by default, the one under test.
+    pub(super) fn version(&self, name: Option<&str>) -> Result<&Arc<Compiled>, String> {
+        let name = name.unwrap_or(CURRENT);
+        self.versions.get(name).ok_or_else(|| {
+            let names: Vec<&str> = self.versions.keys().map(String::as_str).collect();
+            format!(
+                "`versions` has no `{}`: expected one of {}",
+                short(name),
+                names.join(", ")
+            )
+        })
+    }
+
+    /// The policy of a test's outbox; `None` if the test needs no outbox.
+    pub(super) fn contact_policy(&self, test: &Test) -> Option<ContactPolicy> {
+        let mut expected = test
+            .steps
+            .iter()
+            .filter_map(|step| step.value.expect.as_ref());
+        let has_messages = expected.any(|e| e.sent.is_some() || e.withdrawn.is_some());
+        self.contact
+            .clone()
+            .or(has_messages.then(ContactPolicy::default))
+    }
+}
+
+fn other_version(
+    source: &str,
+    current: &Compiled,
+    load: Load<'_>,
+) -> Result<Arc<Compiled>, String> {
+    let text = if source.contains('\n') {
+        source.to_owned()
+    } else {
+        load(source)?
+    };
+    let checked = Journey::compile(&text, &Known::default()).map_err(|problems| {
+        let error = problems.iter().find(|p| p.severity == Severity::Error);
+        error.map_or_else(String::new, |p| {
+            format!("its line {}: {}", p.line, p.message)
+        })
+    })?;
+    let compiled = checked.compiled.in_workspace(&current.workspace);
+    if compiled.name != current.name {
+        return Err(format!(
+            "it is the journey `{}`, not `{}`",
+            compiled.name, current.name
+        ));
+    }
+    Ok(Arc::new(compiled))
+}
