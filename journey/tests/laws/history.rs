@@ -1,0 +1,77 @@
+//! Law 7: imported history.
+
+use crate::journeys::EVERYTHING;
+use crate::scenario::{Operation, Row, Scenario};
+use crate::world::{World, time};
+use crate::{check, same};
+use sojourn_journey::value::Value;
+
+#[test]
+fn the_past_acts_on_a_live_run_only_when_it_is_woken() {
+    check(
+        |random| {
+            let mut scenario = Scenario::random(random, EVERYTHING, &["a"]);
+            // Imported attributes count only while the customer has no newer ones.
+            let early = random.below(scenario.steps.len()) + 1;
+            for step in &mut scenario.steps[..early] {
+                if let Operation::Signal(row) = &mut step.what {
+                    row.attributes = "{}".to_owned();
+                }
+            }
+            let later = scenario.steps.split_off(early);
+            let rows = (0..1 + random.below(6))
+                .map(|_| Row::random(random))
+                .collect();
+            scenario.insert(random, 1, "a", Operation::History(rows, true));
+            for step in later {
+                scenario.push(random, step.who, step.what);
+            }
+            scenario
+        },
+        |scenario| {
+            let mut steps = scenario.steps.iter().enumerate();
+            let Some((index, mut import)) = steps.find_map(|(index, step)| {
+                matches!(step.what, Operation::History(..)).then(|| (index, step.clone()))
+            }) else {
+                return Ok(false);
+            };
+            let mut world = World::new(scenario).take(&scenario.steps[..index]);
+            world.simulation.advance(time(import.at));
+            let Some(key) = world.active("a").map(|run| run.customer.clone()) else {
+                return Ok(false);
+            };
+            let state = |world: &World<'_>| {
+                let mut lines = world.behaviour();
+                lines.extend(world.created(time(0)));
+                lines.extend(world.active("a").map(|run| format!("{:?}", run.timers)));
+                lines
+            };
+            let before = state(&world);
+            if let Operation::History(_, wake) = &mut import.what {
+                *wake = false;
+            }
+            world.step(&import);
+            same(&before, &state(&world))?;
+
+            let attributes = &world
+                .simulation
+                .customer(&key)
+                .expect("the customer")
+                .attributes;
+            let values = attributes
+                .iter()
+                .map(|(name, a)| (name.clone(), a.value.clone()));
+            let attributes = Value::Map(values.collect()).to_json();
+            let mut live = scenario.clone();
+            live.steps[index].what = Operation::Signal(Row {
+                attributes,
+                ..Row::plain("y.profile.updated")
+            });
+            same(
+                &World::run(&live).behaviour(),
+                &World::run(scenario).behaviour(),
+            )
+            .map(|()| true)
+        },
+    );
+}

@@ -1,0 +1,327 @@
+//! Random journeys of up to six stages, with loops.
+
+use crate::random::Random;
+use std::fmt::Write;
+
+pub const KINDS: [&str; 4] = ["x.o.a", "x.o.b", "x.o.c", "x.o.d"];
+pub const START: &str = "x.o.start";
+/// The type that leads to the goal from every stage, in a journey that has [`Journey::shortcut`].
+pub const PAID: &str = "x.o.paid";
+
+/// The parts of the language that a law allows.
+#[derive(Clone, Copy)]
+pub struct Allowed {
+    /// `after`, `absent`, repeats and windows.
+    pub timers: bool,
+    /// `all`, `absent` and repeats, which a journey of only `on`, `after` and `sequence` lacks.
+    pub patterns: bool,
+    /// Conditions on facts, variables and the results of tasks.
+    pub state: bool,
+    /// Conditions on the customer.
+    pub customer: bool,
+    pub splits: bool,
+    /// End stages, exit rules and deadlines.
+    pub endings: bool,
+}
+
+pub const EVERYTHING: Allowed = Allowed {
+    timers: true,
+    patterns: true,
+    state: true,
+    customer: true,
+    splits: true,
+    endings: true,
+};
+
+#[derive(Clone)]
+pub struct Journey {
+    pub reentry: &'static str,
+    pub stages: Vec<Stage>,
+    /// Top-level keys.
+    pub extras: Vec<String>,
+    /// The goal's stage and window.
+    pub goal: Option<(usize, &'static str)>,
+    /// Whether every stage leads to the goal on [`PAID`].
+    pub shortcut: bool,
+}
+
+#[derive(Clone, Default)]
+pub struct Stage {
+    /// Keys that name no stage.
+    pub extras: Vec<String>,
+    pub repeat: Option<String>,
+    pub ways: Vec<Way>,
+    pub split: Option<[usize; 2]>,
+    pub end: Option<&'static str>,
+}
+
+#[derive(Clone)]
+pub struct Way {
+    pub to: Option<usize>,
+    /// `all` or `sequence`, and its types.
+    pub list: Option<(&'static str, Vec<&'static str>)>,
+    pub keys: Vec<String>,
+}
+
+/// Differences in a journey's text that must not change what it does.
+#[derive(Clone, Copy, Default)]
+pub struct Disguise {
+    pub renamed: bool,
+    pub reordered: bool,
+    pub padded: bool,
+}
+
+struct Generator<'a> {
+    random: &'a mut Random,
+    allowed: Allowed,
+    stages: usize,
+    emails: usize,
+}
+
+impl Journey {
+    pub fn random(random: &mut Random, allowed: Allowed) -> Journey {
+        let stages = 2 + random.below(5);
+        let mut generator = Generator {
+            random,
+            allowed,
+            stages,
+            emails: 0,
+        };
+        let stages: Vec<Stage> = (0..stages).map(|n| generator.stage(n)).collect();
+        let mut extras = Vec::new();
+        if allowed.endings && random.one_in(3) {
+            let on_customer = allowed.customer && random.one_in(2);
+            let rule = if on_customer {
+                "when: customer.plan == 'gone'"
+            } else {
+                "on: x.o.d, where: signal.data.n == 0"
+            };
+            extras.push(format!("exit: [{{ {rule}, outcome: left }}]"));
+        }
+        if allowed.endings && allowed.timers && allowed.patterns && random.one_in(5) {
+            extras.push("deadline: { after: 90h }".to_owned());
+        }
+        let goal = (stages.len() - 1, random.pick(&["", ", within: 30h"]));
+        Journey {
+            reentry: random.pick(&["never", "after_exit", "after_exit"]),
+            goal: random.one_in(2).then_some(goal),
+            shortcut: false,
+            stages,
+            extras,
+        }
+    }
+
+    pub fn has_split(&self) -> bool {
+        self.stages.iter().any(|stage| stage.split.is_some())
+    }
+
+    pub fn text(&self, disguise: Disguise) -> String {
+        let mut text = format!(
+            "journey: j\nentry: [{{ on: {START} }}]\nreentry: {{ mode: {} }}\nvariables: {{ n: {{ from: signal.data.v }} }}\n",
+            self.reentry
+        );
+        text.extend(self.extras.iter().map(|extra| format!("{extra}\n")));
+        if let Some((stage, within)) = self.goal {
+            let _ = writeln!(text, "goal: {{ stage: {}{within} }}", disguise.name(stage));
+        }
+        text.push_str("stages:\n");
+        for (number, stage) in self.stages.iter().enumerate() {
+            let _ = writeln!(text, "  - stage: {}", disguise.name(number));
+            text.extend(
+                self.keys(number, stage, disguise)
+                    .iter()
+                    .map(|key| format!("    {key}\n")),
+            );
+        }
+        text
+    }
+
+    fn keys(&self, number: usize, stage: &Stage, disguise: Disguise) -> Vec<String> {
+        let mut keys = stage.extras.clone();
+        if let Some(outcome) = stage.end {
+            keys.push(format!("end: {outcome}"));
+        } else if let Some(targets) = stage.split {
+            let [a, b] = targets.map(|to| disguise.name(to));
+            keys.push(format!("split: {{ name: e{number}, groups: [{{ group: a, share: 50, to: {a} }}, {{ group: b, share: 50, to: {b} }}] }}"));
+        } else {
+            let (mut repeats, mut ways) = (Vec::new(), Vec::new());
+            if disguise.padded {
+                let first = disguise.name(0);
+                repeats
+                    .push("{ every: 17h, when: x.o.never == 1, do: [{ log: never }] }".to_owned());
+                ways.push(format!("{{ to: {first}, on: x.o.never }}"));
+                ways.push(format!("{{ to: {first}, all: [x.o.a, x.o.never] }}"));
+            }
+            if self.shortcut {
+                ways.push(format!(
+                    "{{ to: {}, on: {PAID} }}",
+                    disguise.name(self.stages.len() - 1)
+                ));
+            }
+            repeats.extend(stage.repeat.clone());
+            ways.extend(stage.ways.iter().map(|way| way.text(disguise)));
+            keys.extend((!repeats.is_empty()).then(|| format!("repeat: [{}]", repeats.join(", "))));
+            keys.extend((!ways.is_empty()).then(|| "transitions:".to_owned()));
+            keys.extend(ways.iter().map(|way| format!("  - {way}")));
+        }
+        keys
+    }
+}
+
+impl Disguise {
+    pub fn name(self, stage: usize) -> String {
+        format!("{}{stage}", if self.renamed { 'r' } else { 's' })
+    }
+}
+
+impl Way {
+    fn text(&self, disguise: Disguise) -> String {
+        let mut keys = Vec::from_iter(self.to.map(|to| format!("to: {}", disguise.name(to))));
+        if let Some((key, mut kinds)) = self.list.clone() {
+            if disguise.reordered && key == "all" {
+                kinds.rotate_left(1);
+            }
+            keys.push(format!("{key}: [{}]", kinds.join(", ")));
+        }
+        keys.extend(self.keys.iter().cloned());
+        format!("{{ {} }}", keys.join(", "))
+    }
+}
+
+/// The entries of an `all` or `sequence`.
+pub fn random_list(random: &mut Random) -> Vec<&'static str> {
+    let count = 2 + random.below(2);
+    let mut kinds = random.some(&KINDS, count);
+    if random.one_in(5) {
+        kinds.push(random.pick(&[
+            "{ on: x.o.a, where: signal.data.n > 0 }",
+            "{ on: x.o.b, where: signal.data.n < 2 }",
+        ]));
+    }
+    kinds
+}
+
+impl Generator<'_> {
+    fn stage(&mut self, number: usize) -> Stage {
+        let Allowed {
+            timers,
+            patterns,
+            state,
+            splits,
+            endings,
+            ..
+        } = self.allowed;
+        let mut stage = Stage::default();
+        let later = self.stages - number - 1;
+        if splits && later > 0 && self.random.one_in(5) {
+            stage.split = Some([(); 2].map(|()| number + 1 + self.random.below(later)));
+            return stage;
+        }
+        let mut enter: Vec<String> = (0..self.random.below(3)).map(|_| self.email("")).collect();
+        if endings && number > 0 && self.random.one_in(if later == 0 { 1 } else { 6 }) {
+            stage.end = Some(self.random.pick(&["converted", "lost"]));
+        } else {
+            if state && self.random.one_in(2) {
+                let cancel = self.random.pick(&["", "", ", cancel_on_leave: true"]);
+                enter.push(format!(
+                    "{{ task: {{ to: staff, title: Check, await: check{cancel} }} }}"
+                ));
+            }
+            if timers && patterns && self.random.one_in(4) {
+                let (every, email) = (self.random.pick(&[3, 7]), self.email(" {{ round }}"));
+                stage.repeat = Some(format!("{{ every: {every}h, at_most: 4, do: [{email}] }}"));
+            }
+            stage.ways = (0..1 + self.random.below(3))
+                .map(|_| self.way(number))
+                .collect();
+        }
+        stage
+            .extras
+            .extend((!enter.is_empty()).then(|| format!("enter: [{}]", enter.join(", "))));
+        stage
+    }
+
+    /// An email with a subject that no other action has.
+    fn email(&mut self, round: &str) -> String {
+        self.emails += 1;
+        let option =
+            self.random
+                .pick(&["", "", "", "", ", required: true", ", only_in_stage: true"]);
+        format!(
+            "{{ email: {{ to: ann@example.org, internal: false, subject: 'm{}{round}', text: x{option} }} }}",
+            self.emails
+        )
+    }
+
+    fn way(&mut self, from: usize) -> Way {
+        let Allowed {
+            timers, patterns, ..
+        } = self.allowed;
+        let (kind, other) = match self.random.some(&KINDS, 2)[..] {
+            [kind, other] => (kind, other),
+            _ => unreachable!("two types were chosen"),
+        };
+        let hours = self.random.pick(&[2, 5, 11, 26]);
+        let mut way = Way {
+            to: Some(self.random.below(self.stages)),
+            list: None,
+            keys: Vec::new(),
+        };
+        let mut has_signal = true;
+        match self.random.below(9) {
+            0 | 1 if patterns => way.list = Some(("all", random_list(self.random))),
+            2 => way.list = Some(("sequence", random_list(self.random))),
+            3 if timers => {
+                way.keys.push(format!("after: {hours}h"));
+                has_signal = false;
+            }
+            4 if timers && patterns => {
+                way.keys.push(format!("absent: {kind}, within: {hours}h"));
+                way.keys
+                    .extend(self.random.one_in(2).then(|| format!("after: {other}")));
+            }
+            // Only forwards, so that conditions cannot form a loop that never waits.
+            5 | 6 if from + 1 < self.stages && !self.conditions().is_empty() => {
+                way.to = Some(from + 1 + self.random.below(self.stages - from - 1));
+                way.keys
+                    .push(self.random.pick(&self.conditions()).to_owned());
+                return way;
+            }
+            _ => way.keys.push(format!("on: {kind}")),
+        }
+        if way.list.is_some() && timers && self.random.one_in(4) {
+            way.keys.push("within: 40h".to_owned());
+        }
+        if has_signal && self.random.one_in(4) {
+            way.keys.push("where: signal.data.n > 0".to_owned());
+        }
+        if !self.conditions().is_empty() && self.random.one_in(5) {
+            way.keys
+                .push(self.random.pick(&self.conditions()).to_owned());
+        }
+        if self.random.one_in(5) {
+            way.to = None;
+        }
+        if way.to.is_none() || self.random.one_in(4) {
+            way.keys.push(format!("do: [{}]", self.email("")));
+        }
+        way
+    }
+
+    fn conditions(&self) -> Vec<&'static str> {
+        let state = [
+            "when: x.o.n == 2",
+            "when: vars.n == 1",
+            "when: action.check.result == 'yes'",
+            "when: action.check.status == 'done'",
+        ];
+        let customer = [
+            "when: customer.plan == 'pro'",
+            "when: customer.plan == 'free'",
+        ];
+        let state = state.into_iter().filter(|_| self.allowed.state);
+        state
+            .chain(customer.into_iter().filter(|_| self.allowed.customer))
+            .collect()
+    }
+}

@@ -1,0 +1,65 @@
+//! Laws that hold where features meet, checked on random journeys and operations.
+//!
+//! `SOJOURN_SEEDS=1..20001` runs other seeds. A failure is shrunk, and printed as a journey and a test file.
+
+mod history;
+mod journeys;
+mod merges;
+mod messages;
+mod migrations;
+mod print;
+mod random;
+mod scenario;
+mod world;
+
+use random::Random;
+use scenario::Scenario;
+
+/// Whether a scenario met the law's conditions, or how it broke the law.
+type Checked = Result<bool, String>;
+
+/// Checks a law on one generated scenario per seed.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the environment only selects seeds"
+)]
+fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
+    let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..201".to_owned());
+    let ends = range.split_once("..");
+    let seeds = ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?));
+    let (mut tried, mut applied) = (0, 0);
+    for seed in seeds.expect("SOJOURN_SEEDS is a range such as 1..20001") {
+        let scenario = generate(&mut Random(seed));
+        let Ok(applies) = law(&scenario) else {
+            let small = scenario.shrink(|smaller| law(smaller).is_err());
+            let why = law(&small).expect_err("the shrunk scenario fails");
+            let (journey, tests) = print::files(&small);
+            panic!("seed {seed}: {why}\n\n# j.yaml\n{journey}\n# j.test.yaml\n{tests}");
+        };
+        tried += 1;
+        applied += u32::from(applies);
+    }
+    assert!(
+        tried < 100 || applied * 10 >= tried,
+        "only {applied} of {tried} scenarios met the law's conditions"
+    );
+}
+
+/// Fails with the lines that only one of two behaviours has.
+fn same(expected: &[String], found: &[String]) -> Result<(), String> {
+    if expected == found {
+        return Ok(());
+    }
+    let only = |one: &[String], other: &[String]| -> Vec<String> {
+        one.iter()
+            .filter(|line| !other.contains(line))
+            .take(8)
+            .cloned()
+            .collect()
+    };
+    Err(format!(
+        "missing: {:#?}\nunexpected: {:#?}",
+        only(expected, found),
+        only(found, expected)
+    ))
+}

@@ -1,0 +1,239 @@
+//! Laws 4, 5, 6 and 9: merges and the goals of experiments.
+
+use crate::journeys::{Allowed, EVERYTHING, PAID, START, Stage, Way};
+use crate::random::Random;
+use crate::scenario::{Operation, Row, Scenario};
+use crate::world::{WORKSPACE, World, other, time};
+use crate::{check, same};
+use sojourn_journey::event::EventKind;
+use sojourn_journey::simulate::Key;
+
+fn with_merge(random: &mut Random, allowed: Allowed) -> Scenario {
+    let mut scenario = Scenario::random(random, allowed, &["a", "b"]);
+    let who = random.pick(&["a", "b"]);
+    scenario.insert(random, 2, who, Operation::Merge);
+    scenario
+}
+
+fn unmerged(scenario: &Scenario) -> Scenario {
+    scenario.without(|step| step.what == Operation::Merge)
+}
+
+#[test]
+fn a_merge_adds_no_message() {
+    let allowed = Allowed {
+        patterns: false,
+        state: false,
+        customer: false,
+        splits: false,
+        ..EVERYTHING
+    };
+    check(
+        |random| {
+            let mut scenario = with_merge(random, allowed);
+            let merge = scenario.find(&Operation::Merge).expect("a merge");
+            scenario.steps.truncate(merge + 1);
+            // Only timers create messages once the signals have stopped.
+            let stages = scenario.journey.stages.len();
+            for (number, stage) in scenario.journey.stages.iter_mut().enumerate() {
+                let email =
+                    format!("email: {{ to: ann@example.org, subject: late{number}, text: x }}");
+                stage.ways.push(Way {
+                    to: (!random.one_in(3)).then(|| random.below(stages)),
+                    list: None,
+                    keys: vec![format!(
+                        "after: {}h, do: [{{ {email} }}]",
+                        20 + random.below(30)
+                    )],
+                });
+            }
+            scenario
+        },
+        |scenario| {
+            let Some(index) = scenario.find(&Operation::Merge) else {
+                return Ok(false);
+            };
+            let from = time(scenario.steps[index].at);
+            let mut alone = World::run(&unmerged(scenario)).created(from);
+            let applies = !alone.is_empty();
+            for subject in World::run(scenario).created(from) {
+                let found = alone.iter().position(|known| *known == subject);
+                alone.remove(found.ok_or(format!("neither side would have created {subject}"))?);
+            }
+            Ok(applies)
+        },
+    );
+}
+
+#[test]
+fn which_key_survives_changes_nothing() {
+    check(
+        |random| with_merge(random, EVERYTHING),
+        |scenario| {
+            let Some(index) = scenario.find(&Operation::Merge) else {
+                return Ok(false);
+            };
+            let mut mirrored = scenario.clone();
+            mirrored.steps[index].who = other(scenario.steps[index].who);
+            let inheritance = |scenario: &Scenario| {
+                let world = World::new(scenario).take(&scenario.steps[..=index]);
+                let log = world.log.borrow();
+                // The key is part of a split's draw, so whatever follows one may differ.
+                let events = log
+                    .events
+                    .iter()
+                    .filter(|(_, event)| event.at == time(scenario.steps[index].at));
+                let mut drawn = Vec::new();
+                let mut lines: Vec<String> = Vec::new();
+                for (key, event) in events {
+                    drawn.extend(matches!(event.what, EventKind::Assigned(_)).then_some(key));
+                    lines.extend((!drawn.contains(&key)).then(|| format!("{key:?} {event:?}")));
+                }
+                lines.sort();
+                lines
+            };
+            let inherited = inheritance(scenario);
+            same(&inherited, &inheritance(&mirrored))?;
+            if !scenario.journey.has_split() {
+                same(
+                    &World::run(scenario).moves(|_| true),
+                    &World::run(&mirrored).moves(|_| true),
+                )?;
+            }
+            Ok(!inherited.is_empty())
+        },
+    );
+}
+
+#[test]
+fn an_earlier_purchase_does_not_disturb_a_later_one() {
+    let allowed = Allowed {
+        customer: false,
+        splits: false,
+        ..EVERYTHING
+    };
+    check(
+        |random| {
+            let mut scenario = Scenario::random(random, allowed, &["b"]);
+            scenario.journey.reentry = "after_exit";
+            scenario.steps.truncate(12);
+            scenario.push(random, "b", Operation::Stop);
+            let started = scenario.steps.len() + 1;
+            for step in Scenario::random(random, allowed, &["a"])
+                .steps
+                .into_iter()
+                .take(26)
+            {
+                scenario.push(random, "a", step.what);
+            }
+            let who = random.pick(&["a", "b"]);
+            scenario.insert(random, started, who, Operation::Merge);
+            scenario
+        },
+        |scenario| {
+            let first = scenario
+                .steps
+                .iter()
+                .position(|step| step.who == "a" && step.what != Operation::Merge);
+            let Some(first) = first.filter(|first| Some(*first) < scenario.find(&Operation::Merge))
+            else {
+                return Ok(false);
+            };
+            if World::new(scenario)
+                .take(&scenario.steps[..first])
+                .active("b")
+                .is_some()
+            {
+                return Ok(false);
+            }
+            let from = time(scenario.steps[first].at).to_string();
+            let later = |scenario: &Scenario| {
+                let mut moves = World::run(scenario).moves(|_: &Key| true);
+                moves.retain(|line| *line >= from);
+                moves
+            };
+            same(&later(&unmerged(scenario)), &later(scenario)).map(|()| true)
+        },
+    );
+}
+
+/// Each group's customers and goals.
+fn groups(scenario: &Scenario) -> Vec<(u64, u64)> {
+    let world = World::run(scenario);
+    let splits = world.log.borrow().tally.total(WORKSPACE, "j", 0).splits;
+    let groups = splits.values().flat_map(|split| split.groups.values());
+    groups.map(|group| (group.customers, group.goals)).collect()
+}
+
+#[test]
+fn no_group_has_more_goals_than_customers() {
+    check(
+        |random| with_merge(random, EVERYTHING),
+        |scenario| match groups(scenario) {
+            groups if groups.iter().any(|(customers, goals)| goals > customers) => {
+                Err(format!("{groups:?}"))
+            }
+            groups => Ok(!groups.is_empty()),
+        },
+    );
+}
+
+#[test]
+fn every_assignment_is_credited_if_the_person_reaches_the_goal() {
+    check(
+        |random| {
+            let mut scenario = Scenario::random(
+                random,
+                Allowed {
+                    endings: false,
+                    ..EVERYTHING
+                },
+                &["a", "b"],
+            );
+            let journey = &mut scenario.journey;
+            let window = random.pick(&["", ", within: 60d"]);
+            journey.goal = random.one_in(2).then_some((journey.stages.len(), window));
+            journey.stages.push(Stage {
+                end: Some("converted"),
+                ..Stage::default()
+            });
+            journey.shortcut = true;
+            let (payer, target) = (random.pick(&["a", "b"]), random.pick(&["a", "b"]));
+            scenario.push(random, payer, Operation::Signal(Row::plain(PAID)));
+            // The payer may begin another purchase before the merge.
+            if random.one_in(3) {
+                scenario.push(random, payer, Operation::Signal(Row::plain(START)));
+            }
+            let earliest = if random.one_in(2) {
+                2
+            } else {
+                scenario.steps.len() - 1
+            };
+            scenario.insert(random, earliest, target, Operation::Merge);
+            scenario
+        },
+        |scenario| {
+            let world = World::run(scenario);
+            let log = world.log.borrow();
+            let times = |is_it: fn(&EventKind) -> bool| {
+                log.events.iter().filter(move |(_, e)| is_it(&e.what))
+            };
+            let paid = times(
+                |what| matches!(what, EventKind::Ended { outcome, .. } if outcome.as_deref() == Some("converted")),
+            );
+            let assigned =
+                times(|what| matches!(what, EventKind::Assigned(assigned) if assigned.counted));
+            let last_assigned = assigned.map(|(_, event)| event.occurred).max();
+            let is_after_all = paid.map(|(_, event)| event.occurred).max() > last_assigned;
+            if scenario.find(&Operation::Merge).is_none() || !is_after_all {
+                return Ok(false);
+            }
+            match groups(scenario) {
+                groups if groups.iter().any(|(customers, goals)| goals != customers) => {
+                    Err(format!("{groups:?}"))
+                }
+                groups => Ok(!groups.is_empty()),
+            }
+        },
+    );
+}

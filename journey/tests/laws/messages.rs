@@ -1,0 +1,156 @@
+//! Laws 3 and 8: holds, the order of messages, and outdated results.
+
+use crate::journeys::{Allowed, EVERYTHING};
+use crate::scenario::{Operation, Scenario};
+use crate::world::{World, time};
+use crate::{check, same};
+use sojourn_journey::contact::screen::Audience;
+use sojourn_journey::event::EventKind;
+use sojourn_journey::simulate::Key;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[test]
+fn no_message_is_sent_during_a_hold_or_twice_or_out_of_order() {
+    check(
+        |random| {
+            let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
+            scenario.insert(random, 2, "a", Operation::Merge);
+            scenario
+        },
+        |scenario| {
+            let world = World::run(scenario);
+            let log = world.log.borrow();
+            let (mut seen, mut latest) = (BTreeSet::new(), BTreeMap::new());
+            for message in world
+                .simulation
+                .messages()
+                .iter()
+                .filter(|m| m.withdrawn.is_none())
+            {
+                let events = log
+                    .events
+                    .iter()
+                    .filter(|(key, e)| *key == message.execution && e.at <= message.at);
+                let mut holds = events.filter_map(|(_, event)| match event.what {
+                    EventKind::Held { .. } => Some(true),
+                    EventKind::Resumed { .. } | EventKind::Ended { .. } => Some(false),
+                    _ => None,
+                });
+                let last = latest.entry(&message.execution).or_insert(0);
+                if holds.next_back() == Some(true) {
+                    return Err(format!("sent during a hold: {message:?}"));
+                } else if !seen.insert((&message.execution, message.number)) {
+                    return Err(format!("sent twice: {message:?}"));
+                } else if message.number < *last {
+                    return Err(format!("sent after a later message: {message:?}"));
+                } else if message.audience != Audience::Required {
+                    *last = message.number;
+                }
+            }
+            Ok(!seen.is_empty())
+        },
+    );
+}
+
+#[test]
+fn holding_and_resuming_changes_neither_the_messages_nor_the_last_stage() {
+    let allowed = Allowed {
+        timers: false,
+        state: false,
+        customer: false,
+        ..EVERYTHING
+    };
+    check(
+        |random| {
+            let mut scenario = Scenario::random(random, allowed, &["a"]);
+            scenario.journey.reentry = "never";
+            scenario.insert(random, 1, "a", Operation::Hold);
+            scenario.push(random, "a", Operation::Resume);
+            scenario
+        },
+        |scenario| {
+            if scenario
+                .steps
+                .last()
+                .is_none_or(|last| last.what != Operation::Resume)
+            {
+                return Ok(false);
+            }
+            let result = |scenario: &Scenario| {
+                let world = World::run(scenario);
+                let mut lines = world.created(time(0));
+                lines.extend(
+                    world
+                        .simulation
+                        .executions()
+                        .map(|e| format!("{} {:?}", e.visit.stage, e.status)),
+                );
+                lines
+            };
+            let unheld = scenario.without(|step| step.what == Operation::Hold);
+            same(&result(&unheld), &result(scenario)).map(|()| true)
+        },
+    );
+}
+
+#[test]
+fn the_result_of_an_outdated_action_changes_nothing() {
+    check(
+        |random| {
+            let mut scenario = Scenario::random(
+                random,
+                Allowed {
+                    endings: false,
+                    ..EVERYTHING
+                },
+                &["a"],
+            );
+            for stage in scenario
+                .journey
+                .stages
+                .iter_mut()
+                .filter(|stage| stage.split.is_none())
+            {
+                stage.extras =
+                    vec!["enter: [{ task: { to: staff, title: Check, await: check } }]".to_owned()];
+            }
+            scenario
+                .journey
+                .extras
+                .push("exit: [{ on: action.failed, outcome: failed }]".to_owned());
+            scenario
+        },
+        |scenario| {
+            let (mut world, mut changed, mut applies) =
+                (World::new(scenario), scenario.clone(), false);
+            for (step, other) in scenario.steps.iter().zip(&mut changed.steps) {
+                world.simulation.advance(time(step.at));
+                if let Operation::Task(nth, result) = &mut other.what
+                    && let Some(number) = world.task(step.who, *nth)
+                {
+                    let run = world.active(step.who).map(Key::of);
+                    let mut tasks = world
+                        .simulation
+                        .actions()
+                        .iter()
+                        .filter(|a| a.action.awaited.is_some());
+                    if tasks
+                        .any(|task| Some(&task.execution) == run.as_ref() && task.number > number)
+                    {
+                        *result = match *result {
+                            Some("yes") => None,
+                            _ => Some("yes"),
+                        };
+                        applies = true;
+                    }
+                }
+                world.step(step);
+            }
+            same(
+                &world.finish().behaviour(),
+                &World::run(&changed).behaviour(),
+            )
+            .map(|()| applies)
+        },
+    );
+}

@@ -1,0 +1,289 @@
+//! Runs a scenario in a simulation, and records its behaviour.
+
+use crate::journeys::Disguise;
+use crate::scenario::{Operation, Row, Scenario, Step};
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::contact::ContactPolicy;
+use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::event::{Action, Event, EventKind};
+use sojourn_journey::execution::Execution;
+use sojourn_journey::linking::Settings;
+use sojourn_journey::migration::Migration;
+use sojourn_journey::signal::{Identifier, Signal};
+use sojourn_journey::simulate::{Key, Simulation};
+use sojourn_journey::tally::Tally;
+use sojourn_journey::time::{Span, Time};
+use sojourn_journey::value::Value;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+pub const WORKSPACE: &str = "test";
+/// The end of every scenario, in seconds. It is days after the last step of almost all of them.
+const END: i64 = 12 * 86_400;
+
+/// The time that is this many seconds from the start of a scenario.
+pub fn time(seconds: i64) -> Time {
+    let start = Time::parse(sojourn_journey::testfile::DEFAULT_START).expect("a time");
+    start.plus(Span::from_seconds(seconds))
+}
+
+/// The time of an imported row, by its position in the import.
+pub fn row_time(index: usize) -> Time {
+    time((index as i64 - 30) * 86_400)
+}
+
+pub fn other(who: &str) -> &'static str {
+    if who == "a" { "b" } else { "a" }
+}
+
+pub fn compile(text: &str) -> Arc<Compiled> {
+    thread_local!(static LATEST: RefCell<Vec<(String, Arc<Compiled>)>> = RefCell::default());
+    LATEST.with_borrow_mut(|latest| {
+        if let Some((_, compiled)) = latest.iter().find(|(known, _)| known == text) {
+            return compiled.clone();
+        }
+        let checked = Journey::compile(text, &Known::default());
+        let compiled = Arc::new(checked.unwrap_or_else(|p| panic!("{p:?}\n{text}")).compiled);
+        latest.truncate(1);
+        latest.insert(0, (text.to_owned(), compiled.clone()));
+        compiled
+    })
+}
+
+pub fn subject(action: &Action) -> Option<String> {
+    match Value::from_json(&action.body) {
+        Ok(Value::Map(body)) => body.get("subject").map(Value::to_text),
+        _ => None,
+    }
+}
+
+fn customer(who: &str) -> Identifier {
+    Identifier::new("id", who).expect("an identifier")
+}
+
+#[derive(Default)]
+pub struct Log {
+    /// Every event, with the key that its execution started with.
+    pub events: Vec<(Key, Event)>,
+    pub tally: Tally,
+}
+
+pub struct World<'s> {
+    scenario: &'s Scenario,
+    pub simulation: Simulation<'static>,
+    pub log: Rc<RefCell<Log>>,
+}
+
+impl<'s> World<'s> {
+    pub fn new(scenario: &'s Scenario) -> World<'s> {
+        let first = compile(&scenario.journey.text(Disguise::default()));
+        let mut simulation = Simulation::new([first], WORKSPACE);
+        simulation
+            .link_identifiers(Settings::new(vec!["id".into()], vec![], vec![]).expect("settings"));
+        simulation.use_outbox(ContactPolicy::read(scenario.policy).expect("a policy"));
+        simulation.keep_timelines();
+        let log = Rc::new(RefCell::new(Log::default()));
+        let shared = log.clone();
+        simulation.watch(move |happened| {
+            let log = &mut *shared.borrow_mut();
+            let key = happened
+                .before
+                .map_or_else(|| happened.key.clone(), Key::at_start);
+            log.tally.count(
+                WORKSPACE,
+                happened.before,
+                std::slice::from_ref(happened.event),
+            );
+            log.events.push((key, happened.event.clone()));
+        });
+        simulation.advance(time(0));
+        World {
+            scenario,
+            simulation,
+            log,
+        }
+    }
+
+    /// Runs all steps, and lets time pass.
+    pub fn run(scenario: &'s Scenario) -> World<'s> {
+        World::new(scenario).take(&scenario.steps).finish()
+    }
+
+    pub fn take(mut self, steps: &[Step]) -> Self {
+        steps.iter().for_each(|step| self.step(step));
+        self
+    }
+
+    /// Lets time pass until the same moment in every scenario.
+    pub fn finish(mut self) -> Self {
+        self.simulation.advance(time(END));
+        assert_eq!(self.simulation.troubles(), [] as [String; 0]);
+        self
+    }
+
+    /// The active execution of a customer.
+    pub fn active(&self, who: &str) -> Option<&Execution> {
+        let key = self.simulation.key_for(&[customer(who)]).ok()??;
+        self.simulation.executions_of(&key).find(|e| !e.is_ended())
+    }
+
+    /// The number of an open task of the customer's active execution.
+    pub fn task(&self, who: &str, nth: usize) -> Option<u64> {
+        let mut tasks = self
+            .active(who)?
+            .owed
+            .iter()
+            .filter(|o| o.action.awaited.is_some());
+        tasks.nth(nth).map(|task| task.number)
+    }
+
+    /// Takes a step. One that makes no sense now, such as resuming an execution that is not held, does nothing.
+    pub fn step(&mut self, step: &Step) {
+        self.simulation.advance(time(step.at));
+        match &step.what {
+            Operation::Signal(row) => self.send(step, row, None),
+            Operation::Hold => self.command(step.who, ByHand::Hold),
+            Operation::Resume => self.command(step.who, ByHand::Resume),
+            Operation::Stop => self.command(step.who, ByHand::Stop { outcome: None }),
+            Operation::Task(nth, result) => {
+                let Some(action) = self.task(step.who, *nth) else {
+                    return;
+                };
+                let result = result
+                    .map(|text| Value::String(text.to_owned()))
+                    .ok_or_else(|| "no".to_owned());
+                self.command(
+                    step.who,
+                    ByHand::CompleteTask {
+                        action,
+                        result,
+                        notes: String::new(),
+                    },
+                );
+            }
+            Operation::Merge => drop(
+                self.simulation
+                    .merge(&customer(other(step.who)), &customer(step.who)),
+            ),
+            Operation::Migrate => self.migrate(),
+            Operation::History(rows, wake) => {
+                for (index, row) in rows.iter().enumerate() {
+                    self.send(step, row, Some(index));
+                }
+                self.simulation.end_history(*wake);
+            }
+        }
+    }
+
+    fn send(&mut self, step: &Step, row: &Row, imported: Option<usize>) {
+        let map = |json: &str| match Value::from_json(json.as_bytes()) {
+            Ok(Value::Map(map)) => map,
+            _ => panic!("not an object: {json}"),
+        };
+        self.simulation.signal(&Signal {
+            id: format!("{}/{imported:?}", step.at),
+            source: "x".to_owned(),
+            kind: row.kind.to_owned(),
+            time: Some(imported.map_or(time(step.at), row_time)),
+            identifiers: vec![customer(step.who)],
+            data: map(&row.data),
+            attributes: map(&row.attributes),
+            history: imported.is_some(),
+        });
+    }
+
+    fn command(&mut self, who: &str, what: ByHand) {
+        let command = Command {
+            id: String::new(),
+            actor: "test".to_owned(),
+            reason: String::new(),
+            expected_visit: None,
+            what,
+        };
+        if let Some(key) = self.active(who).map(Key::of) {
+            let _ = self.simulation.command(&key, &command);
+        }
+    }
+
+    fn migrate(&mut self) {
+        let (journey, disguise) = self
+            .scenario
+            .next
+            .as_ref()
+            .expect("a version to migrate to");
+        let migration = Migration {
+            from: 1,
+            to: self.simulation.publish(compile(&journey.text(*disguise))),
+            stages: stage_map(self.scenario),
+            ..Migration::default()
+        };
+        let active = self.simulation.executions().filter(|e| !e.is_ended());
+        for key in active.map(Key::of).collect::<Vec<_>>() {
+            self.simulation
+                .migrate(&key, &migration)
+                .expect("the migration is accepted");
+        }
+    }
+
+    /// The moves of the runs that `keeps` selects, with their times. Stages are named by number.
+    pub fn moves(&self, keeps: impl Fn(&Key) -> bool) -> Vec<String> {
+        let log = self.log.borrow();
+        let lines = log
+            .events
+            .iter()
+            .filter(|(key, _)| keeps(key))
+            .filter_map(|(_, event)| {
+                let what = match &event.what {
+                    EventKind::Started { stage, .. } => format!("starts in {}", &stage[1..]),
+                    EventKind::Moved { from, to, .. } => {
+                        format!("moves from {} to {}", &from[1..], &to[1..])
+                    }
+                    EventKind::Ended { stage, outcome, .. } => {
+                        format!("ends in {} as {outcome:?}", &stage[1..])
+                    }
+                    _ => return None,
+                };
+                Some(format!("{} {what}", event.at))
+            });
+        let mut lines: Vec<String> = lines.collect();
+        lines.sort();
+        lines
+    }
+
+    /// The moves and sent messages with their times, ignoring IDs and the order within an instant.
+    pub fn behaviour(&self) -> Vec<String> {
+        let sent = self
+            .simulation
+            .messages()
+            .iter()
+            .filter(|m| m.withdrawn.is_none());
+        let mut lines = self.moves(|_| true);
+        lines.extend(sent.map(|m| format!("{} sends {:?}", m.at, subject(&m.action))));
+        lines.sort();
+        lines
+    }
+
+    /// The subjects of the messages that were created from a time on, sorted.
+    pub fn created(&self, from: Time) -> Vec<String> {
+        let actions = self.simulation.actions().iter().filter(|a| a.at >= from);
+        let mut subjects: Vec<String> = actions.filter_map(|a| subject(&a.action)).collect();
+        subjects.sort();
+        subjects
+    }
+}
+
+pub fn stage_map(scenario: &Scenario) -> BTreeMap<String, String> {
+    let renamed = scenario
+        .next
+        .as_ref()
+        .map(|(_, disguise)| *disguise)
+        .filter(|d| d.renamed);
+    let names = |disguise: Disguise| {
+        (0..scenario.journey.stages.len())
+            .map(move |n| (Disguise::default().name(n), disguise.name(n)))
+    };
+    renamed.into_iter().flat_map(names).collect()
+}
