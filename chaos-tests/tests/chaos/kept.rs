@@ -126,7 +126,10 @@ async fn answers(server: &Server) -> Result<serde_json::Value> {
 fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
     use serde_json::Value as V;
     let key = place.rsplit('/').next().unwrap_or_default();
-    let passing = PASSING.contains(&key) || place.ends_with("/nodes/version");
+    // These describe the running release, not the data.
+    let is_release =
+        place.ends_with("/nodes/version") || matches!(key, "max_feature_level" | "upgrade_pending");
+    let passing = PASSING.contains(&key) || is_release;
     match (then, now) {
         (V::Object(then), V::Object(now)) => {
             let of = |(key, then)| {
@@ -144,6 +147,7 @@ fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Ve
                 .collect()
         }
         (V::Number(_), V::Number(_)) | (V::String(_), V::String(_)) if passing => Vec::new(),
+        (V::Bool(_), V::Bool(_)) if is_release => Vec::new(),
         _ if then == now => Vec::new(),
         _ => vec![format!("{place} was {then} and is {now}")],
     }
