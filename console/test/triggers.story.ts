@@ -1,0 +1,102 @@
+// Triggers for tasks, dates and everyone else, built with the forms alone.
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { afterEach, expect, inject, test } from "vitest";
+import { Workspaces } from "../src/api/generated/sojourn/v1/workspaces_pb";
+import { plain } from "../src/document";
+import { blankCanvas, button, choose, enter } from "./canvas";
+import { apiOf } from "./server";
+import { everybodyLeaves } from "./user";
+import { run, send } from "./world";
+
+const api = apiOf(inject("server"));
+const workspaces = createClient(Workspaces, createGrpcWebTransport({ baseUrl: inject("server") }));
+
+afterEach(everybodyLeaves);
+
+const draftOf = (workspace: string, journey: string) =>
+  expect.poll(async () => plain((await api.journeys.getDraft({ workspace, journey })).draft?.text ?? ""));
+
+test("a duplicated stage waits for its own task, and a date is picked in the workspace's time zone", async () => {
+  const workspace = `tasks-${run}`;
+  await workspaces.create({ workspace, settings: { timeZone: "Europe/Berlin" } });
+  const { user, page, panel, card, block, select } = await blankCanvas(workspace);
+  await block("Stage").click();
+  await page.keyboard.type("Review\n");
+  await block("Create task").click();
+  await enter(panel, "Outcomes", "Approved");
+  await enter(panel, "Outcomes", "Declined");
+  await block("Task completed as…").click();
+  await card("review").getByText("Task completed as Approved").waitFor();
+  await choose(panel, "Completed as", "Declined");
+  await choose(panel, "Next stage", "New end stage: lost");
+  await select("review");
+  await button(panel, "Duplicate stage").click();
+  await card("review_copy").getByText("Task completed as Declined").waitFor();
+  await block("Wait until date").click();
+  await user.sees("In the journey’s time zone, Europe/Berlin.");
+  await enter(panel, "Date and time", "2040-12-24T09:00");
+  await choose(panel, "If the date has already passed", "Skip this transition");
+  await card("review_copy").getByText("On 24 Dec 2040 at 09:00").waitFor();
+
+  const waitingFor = (name: string, ...more: object[]) => ({
+    enter: [{ task: { await: name } }],
+    transitions: [{ to: "lost", when: `action.${name}.result == "Declined"` }, ...more],
+  });
+  await draftOf(workspace, "new_journey").toMatchObject({
+    zone: "Europe/Berlin",
+    stages: [waitingFor("task"), waitingFor("task_2", { at: "2040-12-24T09:00", if_past: "skip" }), { end: "lost" }],
+  });
+  expect(user.errors).toEqual([]);
+});
+
+test("Test starts now and says why an entry is refused; Otherwise takes a customer without the value", async () => {
+  const workspace = `otherwise-${run}`;
+  const { user, page, panel, card, tests, block } = await blankCanvas(workspace);
+  await enter(panel, "Signal", "joined");
+  await panel.getByText("More options").first().click();
+  await enter(panel, "First day", "2040-01-01");
+  await block("Condition is met").click();
+  await enter(panel, "Field", "language");
+  await enter(panel, "Value", "de");
+  await choose(panel, "Next stage", "New end stage: converted");
+  await card("new_stage").getByText("Otherwise").click();
+  await choose(panel, "Next stage", "New end stage: lost");
+
+  await button(page, "Test").click();
+  const start = tests.getByLabel(/^Starts/);
+  const today = new Date().toLocaleDateString("sv-SE", { timeZone: "Europe/Amsterdam" });
+  expect(Math.abs(Date.parse((await start.inputValue()).slice(0, 10)) - Date.parse(today))).toBeLessThanOrEqual(
+    86_400_000,
+  );
+  await button(tests, "Send joined").click();
+  await tests.getByText(/^ ?Entry refused: .*2040/).waitFor();
+  await start.fill("2040-06-01T09:00");
+  await card("lost").getByText("Test ended here").waitFor();
+  expect(await card("new_stage").locator("[data-taken]").textContent()).toContain("Otherwise");
+  expect(await user.barriers()).toEqual([]);
+  expect(user.errors).toEqual([]);
+});
+
+test("a task that a newer one has replaced is flagged, and completing it moves nobody", async () => {
+  const workspace = `outdated-${run}`;
+  const text = `journey: loan
+entry: [{ on: applied }]
+stages:
+  - { stage: one, enter: [{ task: { to: desk, title: First, await: true } }], transitions: [{ to: two, on: next }] }
+  - stage: two
+    enter: [{ task: { to: desk, title: Second, await: true } }]
+    transitions: [{ to: done, when: action.task.status == "done" }]
+  - { stage: done, end: converted }
+`;
+  await api.journeys.publish({ workspace, text, actor: "Ada" });
+  for (const type of ["applied", "next"]) await send(api, [{ who: "ann@example.com", type }], workspace);
+  const { user, page } = await blankCanvas(workspace);
+  await user.open(`/w/${workspace}/tasks`);
+  const outdated = page.getByRole("row").filter({ hasText: "Outdated" });
+  await outdated.getByText("First").waitFor();
+  expect(await outdated.count()).toBe(1);
+  await button(outdated, "Complete…").click();
+  await user.sees(/Completing it does not move the customer/);
+  expect(user.errors).toEqual([]);
+});
