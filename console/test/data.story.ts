@@ -122,7 +122,7 @@ test("customers are browsed page by page, found by name, and corrected", async (
   await user.click(user.button("Save attribute"));
   await user.sees("name saved");
   await user.open(`/w/${workspace}/customers#_search=city%3Dlyon`);
-  await row(user, /^z@example.com None city Lyon/).waitFor();
+  await row(user, /^z@example.com Lyon .* City Lyon$/).waitFor();
   expect(user.errors).toEqual([]);
 });
 

@@ -126,17 +126,17 @@ describe("a support person", () => {
       "journey: note",
       "entry: [{ on: desk.ticket.opened }]",
       "stages:",
-      "  - { stage: open, transitions: [{ to: done, on: desk.ticket.closed }] }",
-      '  - { stage: done, enter: [{ log: "by {{ signal.data.agent }}" }], end: done }',
+      '  - { stage: open, transitions: [{ to: done, on: desk.ticket.closed, keep: { rate: "1 / signal.data.hours" } }] }',
+      "  - { stage: done, end: done }",
     ].join("\n");
     await publish(api, note, "Kim", own);
     const who = "gil@example.com";
     await send(api, [{ who, type: "desk.ticket.opened" }], own);
-    await send(api, [{ who, type: "desk.ticket.closed" }], own);
+    await send(api, [{ who, type: "desk.ticket.closed", data: { hours: 0 } }], own);
     const user = await User.with(browser, inject("console"));
     await user.open(`/w/${own}/`);
     await find(user, "gil");
-    await user.sees(/action not owed/);
+    await user.sees(/cannot be computed/);
     user.begin();
     await user.click(user.button("Clear incident…"));
     await user.type("He has been informed");
@@ -148,6 +148,31 @@ describe("a support person", () => {
       execution: { workspace: own, customer: email("gil"), journey: "note" },
     });
     expect(execution?.incident).toBeUndefined();
+    expect(user.errors).toEqual([]);
+  });
+
+  test("retries an action that could not be prepared, once its value is known", async () => {
+    const own = `unrendered-${run}`;
+    const note = [
+      "journey: note",
+      "entry: [{ on: desk.ticket.opened }]",
+      "stages:",
+      '  - { stage: open, enter: [{ log: "in {{ customer.city }}" }], transitions: [{ to: done, on: desk.ticket.closed }] }',
+      "  - { stage: done, end: done }",
+    ].join("\n");
+    await publish(api, note, "Kim", own);
+    const who = "hal@example.com";
+    for (const type of ["desk.ticket.opened", "desk.ticket.closed"]) await send(api, [{ who, type }], own);
+    const user = await User.with(browser, inject("console"));
+    await user.open(`/w/${own}/customers#email=${who}`);
+    await user.sees(/log entry could not be prepared: .*city has never arrived/);
+    await user.click(user.button("Retry…"));
+    expect(await user.page.getByLabel("Use a new idempotency key").count()).toBe(0);
+    await user.click(user.button("Retry action"));
+    await user.sees(/still cannot be rendered/);
+    await send(api, [{ who, type: "crm.synced", attributes: { city: "Delft" } }], own);
+    await user.click(user.button("Retry action"));
+    await user.sees(/log entry retried by Kim/);
     expect(user.errors).toEqual([]);
   });
 

@@ -120,3 +120,39 @@ test("an imported action is skipped without a warning, and is not listed as queu
     { text: "Viewed → Booked; email to ann@example.org skipped: history import", tone: "plain" },
   ]);
 });
+
+test("an action that could not be rendered is reported once, and keeps its name when it is retried", () => {
+  const error = "customer.city has never arrived";
+  const items = itemsOf(
+    [
+      entry(-2, signal("web.form.submitted"), [
+        { number: 4n, what: { case: "unrendered", value: { action: { kind: "email" }, error } } },
+        { what: { case: "incident", value: { place: "stage/applied/enter/0", message: error, action: 4n } } },
+      ]),
+      entry(-1, { case: "command", value: "retry" }, [{ what: { case: "retried", value: { action: 4n } } }]),
+    ],
+    none,
+  );
+  expect(items.flatMap(({ effects }) => effects)).toMatchObject([
+    { text: "email retried" },
+    { text: `email could not be prepared: ${error}`, tone: "bad" },
+  ]);
+});
+
+test("a merge names the record that was taken over, and the experiment that it credits", () => {
+  const assigned = { split: "offer_test", group: "discount" };
+  const customer = { name: "email", value: "ada@example.com" };
+  const [merged] = itemsOf(
+    [
+      entry(-1, { case: "other", value: "linked email=ada@example.com" }, [
+        { what: { case: "inherited", value: { customer, experiments: [assigned] } } },
+        { what: { case: "credited", value: assigned } },
+      ]),
+    ],
+    none,
+  );
+  expect(merged?.effects[0]?.text.split("; ")).toEqual([
+    "took over from the record of ada@example.com, in group Discount of Offer test",
+    "counted as a success for group Discount of Offer test",
+  ]);
+});

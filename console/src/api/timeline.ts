@@ -6,7 +6,7 @@ import { placeOf, placeWords, titleOf } from "../words/states";
 import { at as atTime, dayKey } from "../words/times";
 import type { ExecutionEvents, TimelineEntry } from "./generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "./generated/sojourn/v1/types_pb";
-import { type ActionLabels, describeAction } from "./actions";
+import { type ActionLabels, actionName, describeAction } from "./actions";
 import { statusWord } from "./list";
 import { attributeEdit } from "./signals";
 import { readJson, showPlain, valueText } from "./values";
@@ -100,6 +100,15 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
       return say(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
     case "goalReached":
       return what.value.within ? say("goal reached", "good") : say("goal reached late", "warn");
+    case "credited":
+      return say(`counted as a success for group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`, "good");
+    case "inherited": {
+      const groups = what.value.experiments.map(({ group, split }) => `group ${titleOf(group)} of ${titleOf(split)}`);
+      const from = what.value.customer?.value ?? "a merged customer";
+      return say(`took over from the record of ${from}${groups.length > 0 ? `, in ${list(groups)}` : ""}`);
+    }
+    case "unrendered":
+      return say(`${actionName(what.value.action)} could not be prepared: ${what.value.error}`, "bad");
     case "overdue":
       return say("overdue", "warn");
     case "stalled":
@@ -169,8 +178,8 @@ const worst = (tones: Tone[]): Tone =>
   (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
 
 function effectOf(part: ExecutionEvents, telling: Telling): Effect {
-  // An action that failed for good is also an incident and a fact: reported once.
-  const settled = part.events.some(({ what }) => what.case === "settled");
+  // An action that failed for good, or could not be rendered, is also an incident and a fact: reported once.
+  const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
   const reported = part.events.filter(
     ({ what }) =>
       !(settled && what.case === "incident" && what.value.action !== undefined) &&
@@ -289,9 +298,9 @@ const later = 60_000_000n;
 export function itemsOf(entries: readonly TimelineEntry[], find: Find): Item[] {
   const actions: Actions = new Map();
   for (const part of entries.flatMap((entry) => entry.parts)) {
-    for (const event of part.events) {
-      if (event.what.case === "action")
-        actions.set(`${part.execution} ${event.number}`, describeAction(event.what.value));
+    for (const { what, number } of part.events) {
+      const action = what.case === "action" ? what.value : what.case === "unrendered" ? what.value.action : undefined;
+      if (action) actions.set(`${part.execution} ${number}`, describeAction(action));
     }
   }
   const items: Item[] = [];

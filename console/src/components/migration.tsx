@@ -2,7 +2,7 @@
 import { inPlainWords } from "../document/sentences";
 import type { ApiError } from "../words/api-error";
 import { list, many, number } from "../words/numbers";
-import { placeOf } from "../words/states";
+import { placeOf, sentence } from "../words/states";
 import { Check, SelectField } from "./field";
 import style from "./migration.module.css";
 import { Notice } from "./notice";
@@ -24,6 +24,7 @@ interface Plan extends Record<Count, bigint> {
   targets: readonly { stage: string; canWait: boolean }[];
   timers: readonly (Record<(typeof fates)[number][0], bigint> & { place: string; description: string })[];
   refusals: readonly { reason: string; executions: bigint }[];
+  losses: readonly string[];
   atLeast: boolean;
   missingShards: readonly number[];
 }
@@ -118,6 +119,11 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
         {plan.held > 0n && ` ${many(plan.held, "paused customer")} may move or be contacted when resumed.`}
         {isPartial && ` These counts cover only ${many(plan.examined, "customer")}, and there are more.`}
       </Notice>
+      {plan.losses.map((loss) => (
+        <Notice key={loss} tone="warn">
+          {sentence(inPlainWords(loss, (name) => title(name, from)))}
+        </Notice>
+      ))}
       {plan.refusals.map(({ reason, executions }) => (
         <Notice key={reason} tone="warn">
           {many(executions, "customer")} would stay on version {from}:{" "}

@@ -193,6 +193,8 @@ export function Settle({
   const who = useWho({ optional: !skip });
   const [newKey, setNewKey] = useState(false);
   const what = actionName(action.action);
+  // An action that could not be rendered was never sent, so no receiver has seen its key.
+  const wasSent = action.attempts > 0;
   const { act } = useCommands([execution], (_, id) => {
     // The action is named; in which stage the execution is by now is of no concern.
     const reason = who.reason || "retried from the console";
@@ -213,11 +215,12 @@ export function Settle({
       done={skip ? "Action skipped" : "Action queued for retry"}
     >
       <p>
-        {placeWords(action.action?.place ?? "", titles(journey))} failed after {many(action.attempts, "attempt")}:{" "}
-        {action.error}
+        {placeWords(action.action?.place ?? "", titles(journey))}{" "}
+        {wasSent ? `failed after ${many(action.attempts, "attempt")}` : "could not be prepared"}: {action.error}
       </p>
+      {!skip && !wasSent && <p>A retry prepares it again with the customer’s current values.</p>}
       {who.fields}
-      {!skip && (
+      {!skip && wasSent && (
         <Check
           label="Use a new idempotency key"
           hint="The receiver treats it as a new request, even if it processed the first one."

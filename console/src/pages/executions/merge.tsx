@@ -4,12 +4,14 @@ import type { Identifier } from "../../address";
 import { Decision, Notice, Quiet, Shown, TextField, useWho } from "../../components";
 import { newId } from "../../words/ids";
 import { list, many } from "../../words/numbers";
-import { sentence, titleOf } from "../../words/states";
+import { sentence } from "../../words/states";
 import { change, identifierOf, refreshAll, useRead, useSettled, valueText } from "../../api";
 import { identifierText, Linking, type MergeResponse } from "../../api/linking";
+import { useTitles } from "../../api/titles";
 import style from "./executions.module.css";
 
-function Preview({ result }: { result: MergeResponse }) {
+function Preview({ workspace, result }: { workspace: string; result: MergeResponse }) {
+  const titles = useTitles(workspace);
   const { customer, attributes, superseded, leftOut, warnings } = result;
   if (result.unchanged || !customer) return <Notice tone="good">They are already one customer.</Notice>;
   const [key, ...others] = customer.identifiers.map(identifierText);
@@ -29,8 +31,10 @@ function Preview({ result }: { result: MergeResponse }) {
         <li>They will be in {many(active, "journey")}.</li>
         {superseded.map(({ journey, ends, continues }) => (
           <li key={ends}>
-            {titleOf(journey)}: the later entry ends as merged
-            {continues === "" ? ", because the journey allows only one." : ", and the earlier one continues."}
+            {titles.journey(journey)}:{" "}
+            {continues === ""
+              ? "the entry in progress ends as merged, because the other customer’s entry has already ended."
+              : "one entry ends as merged, and another continues."}
           </li>
         ))}
       </ul>
@@ -88,7 +92,7 @@ export function Merge({ workspace, into, suggested, close }: MergeProps) {
           <Notice tone="warn">There is no customer {identifierText(from)}.</Notice>
         ) : (
           <Shown read={read} lines={3}>
-            {(result) => <Preview result={result} />}
+            {(result) => <Preview workspace={workspace} result={result} />}
           </Shown>
         ))}
       <Quiet>You can unlink an identifier later, but attributes and journeys stay with the merged customer.</Quiet>

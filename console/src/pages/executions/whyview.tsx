@@ -259,7 +259,9 @@ function Incident({
                 {actionName(action.action)} failed
               </Tag>
               <p>
-                {action.error} · {many(action.attempts, "attempt")}, most recently <Time at={action.at} />
+                {action.error} ·{" "}
+                {action.attempts === 0 ? "could not be prepared" : `${many(action.attempts, "attempt")}, most recently`}{" "}
+                <Time at={action.at} />
               </p>
             </div>
             <Button needs="executions.act" small onClick={() => setOpen({ action, skip: false })}>

@@ -13,7 +13,11 @@ const MIN_CUSTOMERS = 100;
 /** A difference in rates, in percentage points. */
 const points = (fraction: number) => `${fraction < 0 ? "−" : "+"}${decimal(Math.abs(fraction) * 100)}`;
 
-const columns: Column<ExperimentGroup>[] = [
+/** Without a goal, an outcome counts as a success. */
+const successTitle = ({ goal, outcome }: ExperimentPeriod) =>
+  goal === "" && outcome !== "" ? titleOf(outcome) : "Reached the goal";
+
+const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   {
     key: "group",
     title: "Group",
@@ -26,7 +30,7 @@ const columns: Column<ExperimentGroup>[] = [
   },
   { key: "share", title: "Share", number: true, render: ({ share }) => `${decimal(share)} %` },
   { key: "customers", title: "Customers", number: true, render: ({ customers }) => number(customers) },
-  { key: "goals", title: "Reached the goal", number: true, render: ({ goals }) => number(goals) },
+  { key: "goals", title: successTitle(period), number: true, render: ({ goals }) => number(goals) },
   {
     key: "rate",
     title: "Rate",
@@ -63,8 +67,8 @@ const columns: Column<ExperimentGroup>[] = [
   },
 ];
 
-function whyNoWinner({ goal, groups, current }: ExperimentPeriod): string {
-  if (goal === "") return "Give the journey a goal to compare the groups.";
+function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): string {
+  if (goal === "" && outcome === "") return "Give the journey a goal or a converted end to compare the groups.";
   if (groups.length < 2) return "Only one group has a share, so there is nothing to compare.";
   if (!current) return "No group was clearly ahead.";
   if (groups.some(({ customers }) => customers < MIN_CUSTOMERS))
@@ -81,7 +85,7 @@ function Period({ split, period }: { split: string; period: ExperimentPeriod }) 
     <div className={style.period}>
       <Table
         caption={`${titleOf(split)}: ${periodName(period)}`}
-        columns={columns}
+        columns={columnsOf(period)}
         rows={groups}
         keyOf={({ group }) => group}
       />

@@ -13,6 +13,8 @@ interface Props {
 export function NextStage({ workspace, task, completion }: Props) {
   const request = { workspace, id: task.id, ...completion };
   const { data } = useRead(Tasks.method.preview, request, { when: completion !== undefined });
+  if (data?.outdated ?? task.outdated)
+    return <p role="status">A newer action has replaced this task. Completing it does not move the customer.</p>;
   if (completion === undefined || !data) return <p role="status" />;
   const stage = <b>{data.stageTitle === data.stage ? titleOf(data.stage) : data.stageTitle}</b>;
   const ended = data.status !== Status.ACTIVE && data.status !== Status.HELD;

@@ -1,10 +1,14 @@
-// Flags open tasks whose customer has moved on since the task was created.
+// Flags open tasks whose customer has moved on, or whose result a newer action has replaced.
 import { Tag } from "../../components";
 import type { Task } from "../../api/tasks";
 
-export const StaleTag = ({ task: { staleReason } }: { task: Task }) =>
-  staleReason !== "" && (
+export function StaleTag({ task: { staleReason, outdated } }: { task: Task }) {
+  if (staleReason === "" && !outdated) return null;
+  return (
     <Tag tone="warn" icon="flag">
-      {staleReason.charAt(0).toUpperCase() + staleReason.slice(1)}
+      {outdated
+        ? `Outdated: ${staleReason || "a newer action has replaced it"}`
+        : staleReason.charAt(0).toUpperCase() + staleReason.slice(1)}
     </Tag>
   );
+}

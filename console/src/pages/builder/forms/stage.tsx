@@ -168,7 +168,7 @@ const STAY = "=";
 const triggerHints: Partial<Record<TriggerKind, string>> = {
   manual: "Customers only take this transition when somebody moves them.",
   otherwise:
-    "Taken as soon as a customer arrives, if none of this stage’s conditions is met or a value is missing. It does not wait for signals, tasks or delays.",
+    "Taken if none of this stage’s conditions is met, or a value is missing. It waits while a task or other result that a condition tests is pending, and while a “Wait until date” is scheduled. It does not wait for signals or time delays.",
 };
 
 export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
