@@ -139,7 +139,7 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_active_runs_the_older_continues_with_the_newer_facts() -> Result<()> {
+async fn of_two_runs_in_one_stage_the_older_continues_with_the_newer_facts() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CART).await?;
@@ -254,7 +254,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
     link_identifiers(&server.client()?).await?;
     let identifier = |name: &str| wire::Identifier {
         name: name.into(),
-        value: "ada".into(),
+        value: "ada@example.com".into(),
     };
     let signals = (0..150).map(|number| {
         let linked = match number {

@@ -29,7 +29,7 @@ stages:
 "#;
 
 /// Quiet hours from half an hour ago to half an hour from now.
-fn quiet_now(channels: &str) -> Result<String> {
+pub fn quiet_now(channels: &str) -> Result<String> {
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
     let clock = |minutes: i64| {
         anyhow::Ok(

@@ -26,7 +26,7 @@ stages:
 "#;
 
 /// Waits until a queue has this many tasks, and returns them.
-async fn tasks(cli: &Cli, queue: &str, count: usize) -> Result<Vec<Value>> {
+pub async fn tasks(cli: &Cli, queue: &str, count: usize) -> Result<Vec<Value>> {
     until(
         "the tasks are listed",
         Duration::from_secs(60),
@@ -62,8 +62,7 @@ async fn an_outcome_is_previewed_checked_and_recorded_with_its_notes() -> Result
     let preview = cli
         .json(&["task", "complete", id, "--outcome", "LOST", "--dry-run"])
         .await?;
-    let expected =
-        json!({ "stage": "lost", "moves": true, "status": "completed", "outcome": "lost" });
+    let expected = json!({ "stage": "lost", "moves": true, "status": "completed", "outcome": "lost", "outdated": false });
     ensure!(preview == expected, "{preview}");
     ensure!(execution(&client, &ann, "sale").await?.stage == "calling");
 

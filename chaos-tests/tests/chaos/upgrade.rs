@@ -34,10 +34,14 @@ stages:
 
 /// Starts this version on a folder from `chaos-tests/kept`.
 pub async fn start_on_kept(name: &str) -> Result<Server> {
+    start_on_kept_with(name, Setup::default()).await
+}
+
+pub async fn start_on_kept_with(name: &str, setup: Setup) -> Result<Server> {
     let kept = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("kept")
         .join(name);
-    let mut server = Server::new(Setup::default())?;
+    let mut server = Server::new(setup)?;
     let data = GzDecoder::new(std::fs::File::open(kept.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
     server.again().await?;

@@ -159,11 +159,12 @@ impl Deciding<'_> {
         for variable in &compiled.variables {
             match &variable.from {
                 Some(from) if from.uses("vars") => {}
-                Some(from) if from.uses("signal") => {
-                    if value_since(other, &variable.name) >= earliest {
-                        self.inherit_variable(variable, other);
-                    }
+                Some(from)
+                    if from.uses("signal") && value_since(other, &variable.name) >= earliest =>
+                {
+                    self.inherit_variable(variable, other);
                 }
+                Some(from) if from.uses("signal") => {}
                 Some(from) if !from.mentions().is_empty() => self.take_variable(variable, None),
                 _ => {}
             }

@@ -69,9 +69,10 @@ impl Clients {
     }
 
     fn identifier(&mut self, family: u64, (name, values): (&str, u64)) -> Identifier {
+        let domain = if name == "email" { "@example.org" } else { "" };
         Identifier {
             name: name.to_owned(),
-            value: format!("f{family}-{}", self.dice.below(values)),
+            value: format!("f{family}-{}{domain}", self.dice.below(values)),
         }
     }
 
