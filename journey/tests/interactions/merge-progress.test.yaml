@@ -1,0 +1,129 @@
+# Two runs in the same stage combine their progress. A hold on either side comes first.
+identity: { names: [crm_id, email, phone, visitor] }
+tests:
+  - test: the union completes an all, which opens once
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.payslip, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: complete, sent: [Complete] } }
+
+  - test: the same when the other key survives
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.payslip, customer: { email: b@x.test } }
+      - after: 1h
+        merge: { email: a@x.test }
+        customer: { email: b@x.test }
+        expect: { stage: complete, sent: [Complete] }
+
+  - test: the same entry on both sides counts once
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { signal: doc.uploaded, data: { kind: tax } }
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.uploaded, data: { kind: tax }, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: collecting } }
+      - { signal: doc.uploaded, data: { kind: bank }, expect: { stage: complete } }
+
+  - test: an inherited entry with a condition stays satisfied
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.uploaded, data: { kind: bank }, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { signal: doc.uploaded, data: { kind: bank }, expect: { stage: collecting } }
+      - { signal: doc.uploaded, data: { kind: tax }, expect: { stage: complete } }
+
+  - test: the longer sequence is kept
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: offer.sent
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: offer.sent, customer: { email: b@x.test } }
+      - { signal: offer.read, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: collecting } }
+      - { signal: offer.signed, expect: { stage: signed } }
+
+  - test: sequences are not joined, because no signal is replayed
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: offer.sent
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: offer.read, customer: { email: b@x.test } }
+      - { signal: doc.refused, customer: { email: b@x.test }, expect: { sent: [Refused] } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { sent: [] } }
+      - { signal: offer.signed, expect: { stage: collecting } }
+
+  - test: an absence that the other run cancelled stays cancelled
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: app.opened, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { after: 5d, expect: { sent: [] } }
+
+  - test: what has acted in the other run does not act again
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: call.made, customer: { email: b@x.test }, expect: { sent: [Thanks] } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { sent: [] } }
+      - { signal: call.made, expect: { sent: [] } }
+
+  - test: progress in another stage is not inherited
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: offer.sent
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { override: complete, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: complete } }
+      - { signal: offer.signed, expect: { stage: complete } }
+
+  - test: the other run's hold applies before anything moves
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.payslip, customer: { email: b@x.test } }
+      - { hold: fraud check, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: collecting, sent: [] } }
+      - { after: 1h, signal: app.opened, expect: { receipt: held } }
+      - { after: 1h, resume: cleared, expect: { stage: complete, sent: [Complete] } }
+
+  - test: the survivor's own hold does too
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - hold: fraud check
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: doc.payslip, customer: { email: b@x.test } }
+      - after: 1h
+        merge: { email: a@x.test }
+        customer: { email: b@x.test }
+        expect: { stage: collecting, sent: [] }
+      - { after: 1h, resume: cleared, expect: { stage: complete, sent: [Complete] } }
+
+  - test: a timer that came due during an inherited hold fires once on resume
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { hold: fraud check, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { after: 5d, expect: { sent: [] } }
+      - { resume: cleared, expect: { sent: [Try the app] } }

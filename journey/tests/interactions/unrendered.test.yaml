@@ -1,0 +1,109 @@
+# An action that lacks a value is kept. It runs by itself if the value arrives within an hour and in the same visit.
+identity: { names: [crm_id, email, phone, visitor] }
+versions:
+  corrected: |
+    journey: welcome
+    entry: [{ on: contact.created }]
+    stages:
+      - stage: new
+        enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: Hi } }]
+        transitions: [{ to: done, on: contact.closed }]
+      - { stage: done, end: done }
+  typo: |
+    journey: welcome
+    entry: [{ on: contact.created }]
+    stages:
+      - stage: new
+        enter: [{ email: { to: "{{ customer.emial }}", subject: Welcome, text: Hi } }]
+        transitions: [{ to: done, on: contact.closed }]
+      - { stage: done, end: done }
+tests:
+  - test: an address that arrives a moment later sends the email once
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email, sent: [] } }
+      - after: 1s
+        signal: crm.updated
+        attributes: { email: a@x.test }
+        expect: { sent: [{ subject: Welcome Ann, to: a@x.test }] }
+      - { after: 1s, signal: crm.updated, attributes: { email: b@x.test }, expect: { sent: [] } }
+      - { retry: true, expect: { refused: no failed actions } }
+
+  - test: so does one that arrives as an identifier
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 59m, signal: web.login, customer: { crm_id: c, email: a@x.test }, expect: { sent: [Welcome Ann] } }
+
+  - test: after an hour, only a retry by hand sends it
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 61m, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [] } }
+      - { after: 1d, retry: true, expect: { sent: [Welcome Ann] } }
+
+  - test: a retry is refused while the value is missing
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { retry: true, expect: { refused: still cannot be rendered, sent: [] } }
+
+  - test: it is not sent by itself in a later stage
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: app.used }
+      - { after: 1m, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [] } }
+
+  - test: a new visit sends only its own email
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: contact.reset, data: { name: Anna }, expect: { incident: customer.email } }
+      - { after: 1m, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Welcome Anna] } }
+
+  - test: it is not sent by the signal that exits
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: contact.deleted, attributes: { email: a@x.test }, expect: { status: exited, sent: [] } }
+
+  - test: it is not sent during a hold
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - hold: checking
+      - { after: 1m, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [] } }
+      - { after: 1m, resume: checked, expect: { sent: [Welcome Ann] } }
+
+  - test: an imported address does not send it
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - after: 1m
+        history:
+          - { signal: crm.updated, time: 2024-01-01T00:00:00Z, attributes: { email: a@x.test } }
+        expect: { sent: [] }
+
+  - test: a merge does not send a second welcome
+    customer: { email: a@x.test }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, customer: { visitor: v }, expect: { incident: customer.email } }
+      - { after: 1m, signal: contact.created, data: { name: Ann }, expect: { sent: [Welcome Ann] } }
+      - { after: 1m, link: { visitor: v }, expect: { sent: [] } }
+      - { after: 1m, signal: crm.updated, attributes: { name: Ann }, expect: { sent: [] } }
+
+  - test: an email of the end stage is sent when the address follows
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: contact.closed, expect: { incident: customer.email, status: completed } }
+      - { after: 1s, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Bye] } }
+
+  - test: after a migration, a retry renders the corrected action
+    version: typo
+    customer: { email: a@x.test }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.emial } }
+      - { after: 2h, migrate: { to: corrected }, expect: { sent: [] } }
+      - { retry: true, expect: { sent: [{ subject: Welcome, to: a@x.test }] } }
