@@ -221,3 +221,74 @@ tests:
       - signal: code.due
       - { after: 1h, unlink: { phone: "+3120555001" }, expect: { withdrawn: [call] } }
       - { after: 12h, expect: { sent: [] } }
+
+  - test: a login does not let an older key undo an edit
+    customer: { crm_id: c }
+    steps:
+      - { signal: web.seen, customer: { email: old@x.test }, attributes: { name: Ann } }
+      - { after: 1h, signal: news.joined, attributes: { email: new@x.test } }
+      - { after: 1h, link: { email: old@x.test } }
+      - { after: 1h, signal: news.due, expect: { sent: [new@x.test] } }
+
+  - test: an identifier in another letter case does not undo an edit
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, customer: { crm_id: c, email: old@x.test } }
+      - { after: 1h, signal: crm.updated, attributes: { email: new@x.test } }
+      - { after: 1h, signal: news.due, customer: { crm_id: c, email: Old@X.test }, expect: { sent: [new@x.test] } }
+
+  - test: the duplicate's signals do not undo the choice of a merge
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, customer: { crm_id: c, email: kept@x.test } }
+      - { after: 1h, signal: crm.updated, customer: { crm_id: d, email: dup@x.test }, attributes: { name: Ann } }
+      - { after: 1h, merge: { crm_id: d } }
+      - { after: 1h, signal: news.due, customer: { email: dup@x.test, visitor: v }, expect: { sent: [kept@x.test] } }
+
+  - test: repeating an identifier does not undo two edits
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, customer: { crm_id: c, email: one@x.test } }
+      - { after: 1h, signal: crm.updated, attributes: { email: two@x.test } }
+      - { after: 1h, signal: crm.updated, attributes: { email: three@x.test } }
+      - { after: 1h, signal: news.due, customer: { crm_id: c, email: one@x.test }, expect: { sent: [three@x.test] } }
+
+  - test: an unlinked attribute in another letter case is not used
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, customer: { crm_id: c, email: ann@x.test } }
+      - after: 1h
+        signal: crm.updated
+        customer: { crm_id: c, email: other@x.test }
+        attributes: { email: Other@X.test }
+      - { after: 1h, unlink: { email: other@x.test } }
+      - { after: 1h, signal: news.due, expect: { sent: [ann@x.test] } }
+
+  - test: a newer placeholder on the other record does not replace an address
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, attributes: { email: ann@x.test } }
+      - { after: 1h, signal: web.seen, customer: { visitor: v }, attributes: { email: n/a } }
+      - { after: 1h, link: { visitor: v } }
+      - { after: 1h, signal: news.due, expect: { sent: [ann@x.test] } }
+
+  - test: the email of a completed run follows an edit too
+    start: 2026-01-05T22:00:00Z
+    customer: { email: a@x.test }
+    steps:
+      - signal: news.joined
+      - signal: news.due
+      - signal: news.left
+      - { after: 1h, signal: crm.updated, attributes: { email: new@x.test } }
+      - { after: 12h, expect: { sent: [new@x.test] } }
+
+  - test: the email of a completed run follows a merge
+    start: 2026-01-05T22:00:00Z
+    customer: { email: a@x.test }
+    steps:
+      - { signal: news.joined, customer: { email: b@x.test } }
+      - { signal: news.due, customer: { email: b@x.test } }
+      - { signal: news.left, customer: { email: b@x.test } }
+      - { signal: crm.updated, attributes: { name: Ann } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { after: 12h, expect: { sent: [a@x.test] } }

@@ -137,3 +137,34 @@ tests:
           - { signal: crm.updated, time: 2024-01-01T00:00:00Z, attributes: { status: current } }
           - { signal: app.opened, time: 2026-01-06T09:00:00Z }
         expect: { status: active, sent: [] }
+
+  - test: a later row that corrects an old one leaves the run alone
+    customer: { email: a@x.test }
+    steps:
+      - signal: member.joined
+      - after: 2d
+        history:
+          - { signal: crm.updated, time: 2023-01-01T00:00:00Z, attributes: { status: lapsed } }
+          - { signal: crm.updated, time: 2026-01-06T09:00:00Z, attributes: { status: current } }
+        wake: true
+        expect: { status: active }
+
+  - test: an imported opt-out stops a live run's messages without a wake
+    customer: { email: a@x.test }
+    steps:
+      - signal: member.joined
+      - after: 1h
+        history:
+          - { signal: email.unsubscribed, time: 2024-01-01T00:00:00Z }
+      - { after: 7d, expect: { sent: [], withdrawn: [Upgrade] } }
+
+  - test: an imported entry does not replace today's run
+    customer: { email: a@x.test }
+    steps:
+      - signal: member.joined
+      - after: 1h
+        history:
+          - { signal: member.joined, time: 2024-01-01T00:00:00Z }
+          - { signal: plan.upgraded, time: 2024-02-01T00:00:00Z }
+        wake: true
+        expect: { stage: basic, due: 7d }

@@ -75,3 +75,10 @@ tests:
         wake: true
         expect: { sent: [] }
       - { after: 9d, expect: { sent: [] } }
+
+  - test: a date that has acted does not act again when it is repeated
+    customer: { email: a@x.test }
+    steps:
+      - { signal: guest.invited, attributes: { party: "2026-01-06T09:00:00Z" } }
+      - { after: 2d, expect: { sent: [Today] } }
+      - { signal: crm.updated, attributes: { party: "2026-01-06T09:00:00Z" }, expect: { sent: [] } }

@@ -123,3 +123,55 @@ tests:
       - { after: 1m, merge: { email: b@x.test } }
       - { after: 1h, signal: cart.filled, expect: { receipt: started } }
       - { after: 2d, expect: { sent: [Reminder] } }
+
+  - test: a run that a timer closes after its goal is an ending
+    customer: { email: a@x.test }
+    steps:
+      - { signal: cart.filled, customer: { email: b@x.test } }
+      - { after: 1m, signal: order.paid, customer: { email: b@x.test } }
+      - { after: 1m, signal: cart.filled }
+      - { after: 2h, merge: { email: b@x.test } }
+      - { after: 5d, expect: { sent: [] } }
+
+  - test: an imported purchase from before the cart does not end it, whenever it is imported
+    customer: { email: a@x.test }
+    steps:
+      - signal: cart.filled
+      - after: 1h
+        history:
+          - { signal: cart.filled, time: 2024-03-01T09:00:00Z, customer: { email: b@x.test } }
+          - { signal: order.paid, time: 2024-03-01T10:00:00Z, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: open, status: active } }
+      - { after: 22h, expect: { sent: [Reminder] } }
+
+  - test: an imported purchase from after the cart ends it
+    customer: { email: a@x.test }
+    steps:
+      - signal: cart.filled
+      - after: 5h
+        history:
+          - { signal: cart.filled, time: 2026-01-05T10:00:00Z, customer: { email: b@x.test } }
+          - { signal: order.paid, time: 2026-01-05T11:00:00Z, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { after: 5d, expect: { sent: [] } }
+
+  - test: a login that comes with a new cart starts a run after the old one is ended
+    customer: { email: a@x.test }
+    steps:
+      - signal: cart.filled
+      - { after: 1m, signal: cart.filled, customer: { visitor: v } }
+      - { after: 1m, signal: cart.emptied, customer: { visitor: v } }
+      - after: 58m
+        signal: cart.filled
+        customer: { email: a@x.test, visitor: v }
+        expect: { status: active, due: 25h }
+      - { after: 2d, expect: { sent: [Reminder] } }
+
+  - test: a run that lapsed on resuming from a hold ends nothing
+    customer: { email: a@x.test }
+    steps:
+      - { signal: cart.filled, customer: { email: b@x.test } }
+      - { hold: checking, customer: { email: b@x.test } }
+      - { after: 4d, signal: cart.filled }
+      - { after: 1h, resume: checked, customer: { email: b@x.test }, expect: { outcome: lost } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: open, status: active } }

@@ -127,3 +127,35 @@ tests:
       - { after: 1h, merge: { email: b@x.test } }
       - { after: 5d, expect: { sent: [] } }
       - { resume: cleared, expect: { sent: [Try the app] } }
+
+  - test: the survivor's acted mark is not undone by the other run's progress
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { signal: call.made, expect: { sent: [Thanks] } }
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: a@x.test }, customer: { email: b@x.test } }
+      - { signal: call.made, expect: { sent: [] } }
+
+  - test: a cancelled absence stops a timer that came due during a hold
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - hold: checking
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: app.opened, customer: { email: b@x.test } }
+      - { after: 4d, merge: { email: b@x.test } }
+      - { resume: checked, expect: { sent: [] } }
+
+  - test: three runs combine
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { visitor: v } }
+      - { signal: doc.passport, customer: { visitor: v } }
+      - { after: 1h, signal: loan.asked, customer: { phone: "+3120555001" } }
+      - { signal: doc.payslip, customer: { phone: "+3120555001" } }
+      - after: 1h
+        signal: web.login
+        customer: { email: a@x.test, phone: "+3120555001", visitor: v }
+        expect: { stage: complete, sent: [Complete] }

@@ -82,3 +82,15 @@ tests:
       - { after: 1h, signal: crm.updated, attributes: { name: null }, customer: { email: b@x.test } }
       - { after: 1h, merge: { email: a@x.test }, customer: { email: b@x.test } }
       - { signal: visit.greeted, expect: { sent: [Dear Ann] } }
+
+  - test: a round that was sent for an old date does not block the new date
+    customer: { email: a@x.test }
+    steps:
+      - { signal: visit.booked, data: { starts: "2026-01-08T09:00:00Z" } }
+      - after: 25h
+        signal: visit.booked
+        data: { starts: "2026-01-20T09:00:00Z" }
+        customer: { email: b@x.test }
+        expect: { sent: [Round 1] }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { at: 2026-01-21T09:00:00Z, expect: { sent: [Round 1, Round 2] } }

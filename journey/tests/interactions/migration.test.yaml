@@ -220,3 +220,25 @@ tests:
       - { signal: doc.payslip, customer: { email: b@x.test } }
       - { after: 1h, migrate: {}, expect: { sent: [] } }
       - { after: 1h, merge: { email: b@x.test }, expect: { stage: complete, sent: [Complete] } }
+
+  - test: migrating back and forth repeats no message
+    version: longer
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - signal: doc.payslip
+      - { after: 1d, migrate: {}, expect: { sent: [Complete] } }
+      - { migrate: { to: longer }, expect: { sent: [] } }
+      - { migrate: {}, expect: { sent: [] } }
+
+  - test: a manual move starts a new visit for the replay too
+    version: longer
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - signal: doc.passport
+      - override: complete
+      - override: collecting
+      - signal: doc.payslip
+      - { migrate: {}, expect: { stage: collecting } }

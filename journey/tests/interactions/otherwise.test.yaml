@@ -76,3 +76,11 @@ tests:
     steps:
       - { signal: web.signup, expect: { stage: language } }
       - { after: 9d, migrate: {}, expect: { stage: fallback } }
+
+  - test: a result that arrives during a hold decides on resume
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - hold: checking
+      - { result: { action: score, is: done, gives: 700 }, expect: { stage: scoring } }
+      - { resume: checked, expect: { stage: matched } }

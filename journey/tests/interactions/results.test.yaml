@@ -107,3 +107,12 @@ tests:
       - hold: checking
       - result: { action: check, nth: 1, is: done, gives: approved }
       - { resume: checked, expect: { stage: checking } }
+
+  - test: a result during a hold does not decide for a document that was replaced before it
+    customer: { email: a@x.test }
+    steps:
+      - signal: doc.sent
+      - hold: checking
+      - signal: doc.replaced
+      - { after: 1h, result: { action: check, is: done, gives: approved } }
+      - { after: 1h, resume: checked, expect: { stage: checking } }

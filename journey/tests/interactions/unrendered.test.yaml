@@ -107,3 +107,52 @@ tests:
       - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.emial } }
       - { after: 2h, migrate: { to: corrected }, expect: { sent: [] } }
       - { retry: true, expect: { sent: [{ subject: Welcome, to: a@x.test }] } }
+
+  - test: a survivor's unrendered email is not sent by the merge, but can be retried
+    customer: { visitor: v }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: crm.updated, customer: { email: a@x.test }, attributes: { name: Ann } }
+      - { after: 1m, link: { email: a@x.test }, expect: { sent: [] } }
+      - { retry: true, expect: { sent: [Welcome Ann] } }
+
+  - test: a visitor who logs in a moment later is welcomed
+    customer: { visitor: v }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: web.login, customer: { email: a@x.test, visitor: v }, expect: { sent: [Welcome Ann] } }
+
+  - test: a retry after an exit sends nothing
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: contact.deleted, attributes: { email: a@x.test } }
+      - { retry: true, expect: { sent: [] } }
+
+  - test: an opt-out that comes with the address stops the email
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1m, signal: crm.updated, attributes: { email: a@x.test, unsubscribed: true }, expect: { sent: [] } }
+
+  - test: a hold that lasts more than an hour leaves the retry to a person
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - hold: checking
+      - { after: 1m, signal: crm.updated, attributes: { email: a@x.test } }
+      - { after: 2h, resume: checked, expect: { sent: [] } }
+
+  - test: when neither run could send its welcome, a login sends one
+    customer: { visitor: v }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - after: 1m
+        signal: contact.created
+        data: { name: Ann }
+        customer: { crm_id: c }
+        expect: { incident: customer.email }
+      - after: 1m
+        signal: web.login
+        customer: { crm_id: c, email: a@x.test, visitor: v }
+        expect: { sent: [Welcome Ann] }
