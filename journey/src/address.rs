@@ -154,15 +154,17 @@ impl Customer {
     }
 
     /// Whether a new attribute must be ignored, because it would replace an address with a placeholder. A blank value is a
-    /// deliberate removal.
+    /// deliberate removal, unless it would bring back an identifier that the attribute has corrected.
     pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
-        if !ADDRESSES.contains(&name) {
+        if !ADDRESSES.contains(&name) || !is_placeholder(name, &new.to_text()) {
             return false;
         }
-        let known = self.attributes.get(name);
-        !is_blank(new)
-            && is_placeholder(name, &new.to_text())
-            && known.is_some_and(|known| !is_placeholder(name, &known.value.to_text()))
+        let known = self.attributes.get(name).map(|known| known.value.to_text());
+        let Some(known) = known.filter(|known| !is_placeholder(name, known)) else {
+            return false;
+        };
+        let identifier = self.usable_identifier(name);
+        !is_blank(new) || identifier.is_some_and(|(value, _)| !value.eq_ignore_ascii_case(&known))
     }
 
     fn is_address(&self, name: &str) -> bool {

@@ -355,6 +355,16 @@ pub fn decide_and_evolve(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
+    // The missing value may be a result, or may have arrived during a hold.
+    let supplies = |event: &Event| {
+        matches!(
+            event.what,
+            EventKind::Fact { .. } | EventKind::Resumed { .. }
+        )
+    };
+    if !deciding.state.failed.is_empty() && deciding.events.iter().any(supplies) {
+        deciding.render_late();
+    }
     deciding.complete();
     Ok((deciding.events, deciding.state))
 }

@@ -247,6 +247,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 state.patterns.remove(place);
                 state.patterns.insert(key.clone(), seen.clone());
             }
+            interleave_queues(state);
         }
         EventKind::Unrendered {
             action,
@@ -410,4 +411,15 @@ fn resolve(state: &mut Execution) {
     if !left {
         state.incident.take_if(|i| i.action.is_some());
     }
+}
+
+/// Orders the waiting signals of two merged runs by time. A waiting timer stays behind every signal that came before it.
+fn interleave_queues(state: &mut Execution) {
+    for timer in state.timers.iter_mut().filter(|timer| timer.waits) {
+        let ahead = state.waiting.iter().take(timer.behind as usize);
+        let last = ahead.map(|s| s.time).fold(Some(timer.due), Ord::max);
+        let ahead = state.waiting.iter().filter(|s| s.time <= last).count();
+        timer.behind = u32::try_from(ahead).unwrap_or(u32::MAX);
+    }
+    state.waiting.sort_by_key(|signal| signal.time);
 }

@@ -138,6 +138,8 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
         let earlier = unmeasured.groups.entry(name.clone()).or_default();
         earlier.customers = group.customers.saturating_sub(group.targeted);
         group.customers = group.targeted;
+        // An unmeasured customer can still reach the goal of a version that they were migrated to.
+        group.goals = group.goals.min(group.targeted);
     }
     if counts.groups.values().all(|group| group.customers == 0) {
         unmeasured.merges_across = counts.merges_across;

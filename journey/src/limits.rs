@@ -48,6 +48,9 @@ pub const FAILED_BYTES: usize = 256 * 1024;
 /// How long after an action could not be rendered the arrival of its missing value still sends it.
 pub const LATE_VALUE: Span = Span::from_seconds(3_600);
 
+/// How long a message waits for an earlier one that is itself waiting for a webhook or record update.
+pub const ORDER_PATIENCE: Span = Span::from_seconds(60);
+
 /// The longest that a message waits for a cap to clear. It also never waits more than a quarter of the cap's period.
 pub const CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
 

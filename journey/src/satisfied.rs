@@ -66,9 +66,12 @@ pub(crate) fn satisfied(
     }
 }
 
-/// A value as a point in time.
+/// A value as a point in time. A blank one counts as missing.
 pub(crate) fn point(value: Result<Value, Miss>, base: &Base) -> Result<Time, Miss> {
     let value = value?;
+    if crate::address::is_blank(&value) {
+        return Err(Miss::Unknown(Vec::new()));
+    }
     crate::wait::point(&value, &base.zone).ok_or_else(|| {
         let found = crate::problem::short(&value.to_text());
         Miss::Error(format!(

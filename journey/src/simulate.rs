@@ -239,7 +239,14 @@ impl<'w> Simulation<'w> {
             .map(|p| self.part(key, p, signal, moment))
             .collect();
         let touched = planned.touched.into_iter();
-        parts.extend(touched.filter_map(|t| self.touched(key, t, signal, moment)));
+        for part in touched.filter_map(|t| self.touched(key, t, signal, moment)) {
+            // This replaces the part that only says that the run has ended.
+            parts.retain(|bare| {
+                (&bare.journey, &bare.instance, bare.run)
+                    != (&part.journey, &part.instance, part.run)
+            });
+            parts.push(part);
+        }
         if let Some(simulated) = self.customers.get_mut(key).filter(|_| !parts.is_empty()) {
             simulated.answers.insert(id, parts.clone());
         }

@@ -178,7 +178,7 @@ impl Template {
         marked
     }
 
-    fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
+    pub(crate) fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Text(_) => None,
             Piece::Value(placeholder) => Some(&**placeholder),

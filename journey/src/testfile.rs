@@ -194,6 +194,8 @@ struct Did {
     incidents: Vec<String>,
     /// The index of its first message in the outbox.
     first_message: usize,
+    /// The index of its first entry in [`Noted::credited`].
+    first_credit: usize,
 }
 
 /// What is noted of the events of a test.
@@ -202,6 +204,8 @@ struct Noted {
     incidents: Vec<String>,
     /// Whether the goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
+    /// The groups that have been credited with a success, as `split/group`.
+    credited: Vec<String>,
     /// Everything, where somebody wants to see it.
     shown: Option<trial::Shown>,
 }
@@ -262,6 +266,9 @@ impl<'c> TestRun<'c> {
                         .map_or_else(|| happened.key.clone(), Key::at_start);
                     notes.goals.insert(key, *within);
                 }
+                EventKind::Credited { split, group, .. } => {
+                    notes.credited.push(format!("{split}/{group}"));
+                }
                 _ => {}
             }
         });
@@ -312,21 +319,7 @@ impl<'c> TestRun<'c> {
     }
 
     fn step(&mut self, step: &Step) -> Result<Did, String> {
-        let kinds = [
-            step.signal.is_some(),
-            step.result.is_some(),
-            step.moves.is_some(),
-            step.hold.is_some(),
-            step.resume.is_some(),
-            step.stop.is_some(),
-            step.retry,
-            step.migrate.is_some(),
-            step.link.is_some(),
-            step.merge.is_some(),
-            step.unlink.is_some(),
-            step.history.is_some(),
-        ];
-        let does = kinds.iter().filter(|k| **k).count();
+        let does = step.operations();
         if does > 1 {
             return Err("a step can do only one thing: expected one of signal, result, override, hold, resume, stop, \
                  retry, migrate, link, merge, unlink, history".to_owned());
@@ -342,6 +335,7 @@ impl<'c> TestRun<'c> {
         }
         let mut did = Did {
             first_message: self.simulation.messages().len(),
+            first_credit: self.noted.borrow().credited.len(),
             ..Did::default()
         };
         let now = self.simulation.clock().unwrap_or(self.start);

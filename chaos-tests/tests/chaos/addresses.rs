@@ -37,7 +37,10 @@ async fn a_retry_uses_the_corrected_address_unless_that_is_suppressed() -> Resul
     }
     shop.server.crash().await?;
     shop.client = shop.server.client()?;
-    shop.settled("ann", "receipt").await?;
+    says(
+        &shop.settled("ann", "receipt").await?,
+        "sent to ann@example.org",
+    )?;
     says(&shop.settled("bo", "receipt").await?, "suppression list")?;
     let recipients: Vec<String> = shop.relay.got().into_iter().map(|m| m.to).collect();
     ensure!(recipients == ["ann@example.org"], "{recipients:?}");

@@ -7,6 +7,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::Client;
+use sojourn_client::wire::Status;
 
 const ORDER: &str = r#"
 journey: order
@@ -122,5 +123,24 @@ async fn the_selection_follows_executions_through_a_merge() -> Result<()> {
     }
     ensure!(run(&cli, "resume --batch 1 --customer crm=1").await? == json!([1, 1, 0, 0]));
     ensure!(count(&cli, "--status held").await? == 0);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn resuming_a_batch_releases_a_run_that_inherited_its_hold() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, ORDER).await?;
+    link_identifiers(&client).await?;
+    order(&client, "visitor=v", 1, 10).await?;
+    run(&cli, "hold").await?;
+    let again = signal("shop.ordered", "again", "crm=1").data(&json!({ "order": 1 }))?;
+    let further = send(&client, again).await?.parts[0].execution.clone();
+    run(&cli, "override --to review --customer crm=1").await?;
+    send(&client, signal("web.login", "login", "visitor=v crm=1")).await?;
+    ensure!(by_id(&client, &further).await?.status() == Status::Held);
+
+    run(&cli, "resume --batch 1").await?;
+    ensure!(by_id(&client, &further).await?.status() == Status::Active);
     Ok(())
 }

@@ -1,17 +1,15 @@
 //! Messages and tasks that are pending at feature level 8 are neither lost nor repeated by the upgrade.
 
 use crate::mailing::{eventually, with_relay};
-use crate::support::{customer, publish, says, send, signal, until_execution};
+use crate::support::{customer, execution, publish, says, send, signal, until_execution};
 use crate::task_outcomes::tasks;
 use crate::upgrade::start_on_kept_with;
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::invariants::latest;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::Command;
 
 /// A customer who submits again gets a second task with the same `await` name.
 const REVIEW: &str = r#"
@@ -67,12 +65,14 @@ async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> R
     ensure!(tasks(&cli, "clerks", 5).await? == before);
     ensure!(relay.got().is_empty(), "{:?}", relay.got());
 
-    // Resuming makes the messages due, so that they are checked against the new policy.
+    // A retry by hand saves waiting for the morning.
     client.put_contact_policy("quiet: []", "test").await?;
     for name in PEOPLE {
-        let run = latest(&customer(name), "review");
-        client.hold(&run, &Command::new("kim", "test")).await?;
-        client.resume(&run, &Command::new("kim", "test")).await?;
+        let run = execution(&client, &customer(name), "review").await?;
+        let waiting = run.owed.iter().find(|action| action.next.is_some());
+        let number = waiting.context("a waiting message")?.number.to_string();
+        let retry = ["execution", "retry", &run.id, &number, "--reason", "test"];
+        cli.ends(0, &retry).await?;
     }
     eventually("the messages arrive", || relay.got().len() >= 8).await?;
 

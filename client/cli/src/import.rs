@@ -26,6 +26,7 @@ use progress::Progress;
 use resume::Resume;
 use rows::Rows;
 use sojourn_formats::ReadSettings;
+use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::Source;
 use std::path::PathBuf;
@@ -113,6 +114,10 @@ pub(super) async fn run(
     if args.history {
         client.require_history().await.map_err(CliError::reading)?;
     }
+    if args.wake_at_most.is_some() {
+        let checked = client.require_feature(Feature::HistoryWake, "wake executions");
+        checked.await.map_err(CliError::reading)?;
+    }
     titles::assign_types(
         &client.with_deadline(args.patience),
         &mut mapping,
@@ -177,10 +182,14 @@ pub(super) async fn run(
     }
     if exit == Exit::Done {
         let client = client.with_deadline(args.patience);
-        exit = seen
-            .unwoken
-            .finish(&client, args.wake_at_most, output)
-            .await?;
+        let woken = seen.unwoken.finish(&client, args.wake_at_most, output);
+        exit = woken.await.unwrap_or_else(|trouble| {
+            output.talk(format_args!(
+                "error: the rows were imported, but not every execution was woken: {}",
+                trouble.text
+            ));
+            trouble.exit
+        });
     }
     let incidents = if exit == Exit::Done {
         seen.touched.incidents(&client, output).await

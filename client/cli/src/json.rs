@@ -375,7 +375,7 @@ fn event(e: &v1::Event) -> Value {
         ),
         Some(W::Unrendered(u)) => (
             "unrendered",
-            json!({ "place": u.action.as_ref().map(|a| &a.place), "kind": u.action.as_ref().map(|a| &a.kind), "error": u.error }),
+            json!({ "action": u.action.as_ref().map(action), "error": u.error }),
         ),
         Some(W::Overdue(o)) => ("overdue", json!({ "place": o.place })),
         Some(W::Stalled(_)) => ("stalled", json!({})),

@@ -1,7 +1,7 @@
 //! The `Batches` service, which applies one operation to all executions that match a filter.
 
 use crate::client::Client;
-use crate::error::{Code, Error};
+use crate::error::Error;
 use crate::executions::Command;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
@@ -56,14 +56,8 @@ impl Client {
         if filter.batches.is_empty() {
             return Ok(());
         }
-        let message = match Box::pin(self.who_am_i()).await?.feature_level {
-            level if Feature::BatchSelection.is_available_at(level) => return Ok(()),
-            0 => "cannot filter by batch: the server runs an earlier version of Sojourn; upgrade every node, then run \
-                  `sojourn cluster upgrade --finish`"
-                .to_owned(),
-            level => Feature::BatchSelection.unavailable_at(level),
-        };
-        Err(Error::new(Code::Unsupported, message))
+        self.require_feature(Feature::BatchSelection, "filter by batch")
+            .await
     }
 
     /// Counts the executions that a batch would list, and changes nothing.

@@ -100,6 +100,20 @@ impl Client {
         Ok(self.cluster_status().await?.feature_level)
     }
 
+    /// Checks for a feature of level 9 or later, which an earlier release would ignore. `purpose` follows "cannot".
+    #[doc(hidden)]
+    pub async fn require_feature(&self, feature: Feature, purpose: &str) -> Result<(), Error> {
+        let message = match Box::pin(self.who_am_i()).await?.feature_level {
+            level if feature.is_available_at(level) => return Ok(()),
+            0 => format!(
+                "cannot {purpose}: the server runs an earlier version of Sojourn; upgrade every node, then run \
+                 `sojourn cluster upgrade --finish`"
+            ),
+            level => feature.unavailable_at(level),
+        };
+        Err(Error::new(Code::Unsupported, message))
+    }
+
     /// Checks that the cluster imports history. An earlier release would ignore the mark and act on the signals.
     #[doc(hidden)]
     pub async fn require_history(&self) -> Result<(), Error> {

@@ -199,7 +199,14 @@ impl ActionRunner for ActionContext {
 
 /// Makes an attempt, by the kind of its action.
 async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
-    let result = act(context, attempt, ticket).await;
+    let is_email = attempt.action.kind.goes_to(Destination::Relay);
+    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
+    let readdressed = readdressed.flatten();
+    let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
+    // The timeline otherwise shows only the address that the email was created with.
+    if let (Some(sent), AttemptResult::Done { detail }) = (&readdressed, &mut result) {
+        *detail = format!("{detail}; sent to {}", sent.action.to);
+    }
     if !matches!(result, AttemptResult::Done { .. }) {
         gate::release(context, attempt);
     }
@@ -207,12 +214,6 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
 }
 
 async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
-    let is_email = attempt.action.kind.goes_to(Destination::Relay);
-    let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
-    let attempt = readdressed
-        .as_ref()
-        .and_then(Option::as_deref)
-        .unwrap_or(attempt);
     if context.is_sandbox(&attempt.customer.workspace)
         && let Some(captured) = Box::pin(sandbox::run(context, attempt)).await
     {

@@ -25,7 +25,7 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::{CustomerState, customer_of};
 use crate::shard::state::{AppliedDecision, Look};
 use linking::Errand;
-use sojourn_journey::contact::message::Standing;
+use sojourn_journey::contact::{message::Standing, screen};
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::owed;
@@ -440,8 +440,11 @@ impl Scheduler {
                 }
                 // A worker is sending it already, so its result tells the truth.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
-                // The customer is examined again when the earlier message has a result.
-                (Standing::Queued, _) => {}
+                // The customer is examined again when the earlier message has a result, or is given up on.
+                (Standing::Queued, _) => {
+                    let ends = execution.owed.iter().filter_map(screen::patience_ends);
+                    ends.filter(|end| *end > now).for_each(&mut later);
+                }
                 (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
                 (Standing::Withdrawn(reason), _) => self.withdraw(&ours, owed, reason),
             }

@@ -6,6 +6,7 @@
 
 use super::list::Entry;
 use crate::shard::context::ShardContext;
+use sojourn_journey::activity::Activity;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_proto::v1::BatchOutcome;
@@ -50,6 +51,19 @@ impl Subject {
         let mark = marks.find(|mark| **mark & !OUTCOME_MASK == self.0)?;
         OUTCOMES.get((mark & OUTCOME_MASK) as usize).copied()
     }
+}
+
+/// Makes the batches that changed one execution select another too, because that one has taken over its hold.
+pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionId) {
+    let marks = customer.activity.batches.iter().filter_map(|&mark| {
+        let [old, new] = [from, to].map(|id| Subject::execution(mark >> 36, id));
+        (mark == old.mark(BatchOutcome::Done) || mark == old.reached()).then(|| new.reached())
+    });
+    let passed = Activity {
+        batches: marks.collect(),
+        ..Activity::default()
+    };
+    customer.activity.merge(&passed);
 }
 
 /// Whether one of these batches changed an execution. `record` is the hash of the customer's record on this shard.

@@ -3,12 +3,13 @@
 use super::message::{self, Standing};
 use super::{EMAIL, consent};
 use crate::action_kind::Destination;
-use crate::address::ADDRESSES;
+use crate::address::{ADDRESSES, is_blank};
 use crate::compiled::{Action, Compiled};
 use crate::customer::Customer;
 use crate::event;
 use crate::execution::{Execution, Owed};
 use crate::expr::{Expression, Miss, Scope};
+use crate::limits;
 use crate::lint::templates;
 use crate::owed::predecessors;
 use crate::plan::Catalog;
@@ -76,6 +77,11 @@ pub fn channel(action: &event::Action) -> Option<&str> {
         Destination::Endpoint | Destination::Worker => Some(&action.to),
         Destination::Person | Destination::Journeys | Destination::Log => None,
     }
+}
+
+/// When an action for an endpoint has been pending for so long that messages no longer queue for one that follows it.
+pub fn patience_ends(owed: &Owed) -> Option<Time> {
+    owed.decided.map(|at| at.plus(limits::ORDER_PATIENCE))
 }
 
 impl Screen<'_> {
@@ -175,12 +181,14 @@ impl Screen<'_> {
         let on_channel = |other: &Owed| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
-        // A message that waits for a worker or a failing action in its own list could hold the others up for days.
+        // A message that waits for a worker, or for a slow or failing action in its own list, could hold the others up for days.
+        let is_slow = |action: &Owed| {
+            let is_overdue = patience_ends(action).is_some_and(|end| end <= self.now);
+            is_overdue || action.next.is_some() || action.action.kind.is_work()
+        };
         let is_stuck = |earlier: &Owed| {
-            predecessors(self.execution, earlier).any(|first| {
-                first.attempts > 0
-                    || (!on_channel(first) && (first.next.is_some() || first.action.kind.is_work()))
-            })
+            predecessors(self.execution, earlier)
+                .any(|first| first.attempts > 0 || (!on_channel(first) && is_slow(first)))
         };
         let is_internal = |earlier: &Owed| {
             let version = self.version_of(earlier);
@@ -225,7 +233,7 @@ impl Screen<'_> {
             .map(|to| to.render(&version.base, &scope))
         {
             Some(Ok(to)) if to == action.to => Ok(None),
-            Some(Ok(to)) if !to.trim().is_empty() => Ok(Some(to)),
+            Some(Ok(to)) if to.contains('@') => Ok(Some(to)),
             Some(_) => Err("the customer no longer has this address"),
             None => Ok(None),
         }
@@ -248,27 +256,53 @@ fn has_old_address(
     scope: &Scope<'_>,
 ) -> bool {
     let texts = templates(defined);
-    let reading = |name: &str| {
-        let all = texts
-            .iter()
-            .flat_map(|text| text.expressions().map(move |e| (*text, e)));
-        let reads = |e: &Expression| e.builtins().iter().any(|path| path.0 == ["customer", name]);
-        let found: Vec<_> = all
-            .filter(|(_, e)| reads(e) && reads_only_customer(e))
-            .collect();
-        (!found.is_empty()).then_some(found)
-    };
     let body = String::from_utf8_lossy(&action.body);
-    let is_old = |(text, expression): (&Template, &Expression)| match expression
-        .eval(&version.base, scope)
-    {
-        Ok(value) => {
-            let quoted = Value::String(value.to_text()).to_json();
-            !body.contains(quoted.trim_matches('"')) && !action.to.contains(&value.to_text())
-        }
-        Err(Miss::Unknown(_)) => !text.has_fallback(),
-        Err(Miss::Error(_)) => false,
+    let is_absent = |value: &Value| {
+        let quoted = Value::String(value.to_text()).to_json();
+        !has_whole(&body, quoted.trim_matches('"')) && !has_whole(&action.to, &value.to_text())
     };
-    let recipient = ADDRESSES.into_iter().rev().find_map(reading);
-    recipient.is_some_and(|found| found.into_iter().any(is_old))
+    // A blank leaves no trace of its own, so the whole text has to show whether it was there before.
+    let was_blank = |text: &Template| {
+        let now = text.value(&version.base, scope);
+        !text.expressions().all(reads_only_customer)
+            || now.is_ok_and(|now| body.contains(&now.to_json()))
+    };
+    let placeholders = || {
+        let texts = texts.iter();
+        texts.flat_map(|text| text.placeholders().map(move |p| (*text, p)))
+    };
+    let reads = |e: &Expression, name: &str| {
+        let mut paths = e.builtins().iter();
+        paths.any(|path| path.0 == ["customer", name])
+    };
+    let is_used =
+        |name: &&str| placeholders().any(|(_, p)| p.expressions().any(|e| reads(e, name)));
+    let Some(name) = ADDRESSES.into_iter().rev().find(is_used) else {
+        return false;
+    };
+    placeholders().any(|(text, placeholder)| {
+        // A fallback that is not needed says nothing about the recipient.
+        let (tried, value) = placeholder.choose(&version.base, scope);
+        let tried = || placeholder.expressions().take(tried);
+        tried().all(reads_only_customer)
+            && tried().any(|e| reads(e, name))
+            && match value {
+                Ok(value) if is_blank(&value) => !was_blank(text),
+                Ok(value) => is_absent(&value),
+                Err(miss) => matches!(miss, Miss::Unknown(_)),
+            }
+    })
+}
+
+/// Whether a JSON text has this address, and not only a longer one that contains it.
+fn has_whole(text: &str, address: &str) -> bool {
+    let extends = |c: char| c.is_alphanumeric() || c == '_';
+    text.match_indices(address).any(|(at, _)| {
+        let (before, after) = (&text[..at], &text[at + address.len()..]);
+        let is_escape = ["\\n", "\\r", "\\t"].iter().any(|e| before.ends_with(e));
+        // A country code may be written in front of a number.
+        let may_extend = address.contains('@') && !is_escape;
+        let before = before.strip_suffix(['.', '-', '+']).unwrap_or(before);
+        !(after.starts_with(extends) || (may_extend && before.ends_with(extends)))
+    })
 }

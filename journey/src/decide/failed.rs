@@ -54,16 +54,24 @@ impl Deciding<'_> {
         Ok(())
     }
 
-    /// Retries or skips each failed action, oldest first.
+    /// Retries or skips each failed action, oldest first. One that still cannot be rendered does not hold up the others.
     pub(super) fn each_failed(
         &mut self,
         settle: impl Fn(&mut Self, u64) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let numbers: Vec<u64> = self.state.failed.iter().map(|f| f.number).collect();
-        if numbers.is_empty() {
-            return Err(Refusal::new("this execution has no failed actions"));
+        let failed = self.state.failed.iter();
+        let failed: Vec<(u64, bool)> = failed.map(|f| (f.number, f.unrendered.is_some())).collect();
+        let mut refusal = Refusal::new("this execution has no failed actions");
+        for (number, is_unrendered) in failed {
+            match settle(self, number) {
+                Err(why) if is_unrendered => refusal = why,
+                settled => settled?,
+            }
         }
-        numbers.into_iter().try_for_each(|n| settle(self, n))
+        if self.events.is_empty() {
+            return Err(refusal);
+        }
+        Ok(())
     }
 
     /// Keeps no more failed actions than there is room for; the latest stays in any case.

@@ -4,6 +4,7 @@ mod progress;
 
 use super::facts::{fit, since_path, value_since};
 use super::{Deciding, Moment};
+use crate::address::is_blank;
 use crate::adoption::Milestone;
 use crate::compiled::{Compiled, Variable};
 use crate::customer::Customer;
@@ -64,6 +65,7 @@ impl Merging<'_> {
         }
         deciding.credit_milestones(self.milestones);
         if deciding.is_before_start() {
+            deciding.changed |= others.iter().any(|other| other.is_rival);
             deciding.leave_wake();
         } else if others.is_empty() {
             deciding.customer_changed();
@@ -95,11 +97,14 @@ impl Deciding<'_> {
         let mut patterns = BTreeMap::new();
         if other.is_rival {
             self.inherit_values(state);
-            // The past does not act on a run that started after it.
-            if let Some(version) = version.filter(|_| !self.is_before_start()) {
+            if let Some(version) = version.filter(|_| !self.is_of_the_past(state)) {
                 patterns = self.inherit_progress(state, version);
             }
-            state.waiting.iter().for_each(|signal| self.queue(signal));
+        }
+        // What an earlier purchase was waiting to hear concerns this run only if it happened after this run began.
+        let earliest = (!other.is_rival).then_some(self.state.started.occurred);
+        for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
+            self.queue(signal);
         }
         if !self.has(Feature::MergeInheritance) {
             return;
@@ -118,6 +123,11 @@ impl Deciding<'_> {
         self.emit(EventKind::Inherited(Box::new(inherited)));
     }
 
+    /// Whether an imported row links this run to one that predates both it and the row. The past does not act on it.
+    fn is_of_the_past(&self, other: &Execution) -> bool {
+        self.is_before_start() && other.started.occurred <= self.occurred
+    }
+
     /// Gives an assignment from below feature level 9 the goal that it had in its own run.
     fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
         let mut assigned = assigned.clone();
@@ -134,7 +144,7 @@ impl Deciding<'_> {
     fn inherit_values(&mut self, other: &Execution) {
         let compiled = self.compiled;
         let earliest = self
-            .is_before_start()
+            .is_of_the_past(other)
             .then_some(self.state.started.occurred);
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
             // The results of actions belong to the run that asked for them.
@@ -146,7 +156,7 @@ impl Deciding<'_> {
                 continue;
             };
             let known = self.state.facts.get(&path);
-            if known.is_some_and(|known| known.occurred >= fact.occurred)
+            if known.is_some_and(|known| known.occurred >= fact.occurred || is_blank(&fact.value))
                 || Some(fact.occurred) < earliest
             {
                 continue;
@@ -181,7 +191,7 @@ impl Deciding<'_> {
         let Some(value) = value.filter(|value| self.room(name, value, known).is_ok()) else {
             return;
         };
-        if value_since(&self.state, name) >= Some(since) {
+        if value_since(&self.state, name) >= Some(since) || (known.is_some() && is_blank(&value)) {
             return;
         }
         if known.is_none_or(|known| !known.same(&value)) {

@@ -1,6 +1,7 @@
 //! Moving: leaving, the transition's own actions, the new visit with its timers, entering; then what follows by itself.
 
 use super::{Broken, Deciding};
+use crate::address::is_blank;
 use crate::compiled::{Transition, Trigger};
 use crate::event::{By, Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
@@ -373,10 +374,14 @@ impl Deciding<'_> {
                 match &transition.trigger {
                     Trigger::At(expression) => {
                         let base = &compiled.base;
-                        let due = point(expression.eval(base, &self.scope(None)), base);
-                        match due {
-                            Ok(due) if transition.skips(due, self.at) => self.skip_wait(place, due),
-                            _ => self.rearm_one(
+                        let value = expression.eval(base, &self.scope(None));
+                        let is_cleared = value.as_ref().is_ok_and(is_blank);
+                        match point(value, base) {
+                            Ok(due) if transition.skips(due, self.at) => {
+                                self.cancel_wait(place, Some(due));
+                            }
+                            _ if is_cleared => self.cancel_wait(place, None),
+                            due => self.rearm_one(
                                 visit,
                                 TimerKind::Delay,
                                 place,
@@ -419,11 +424,12 @@ impl Deciding<'_> {
         }
     }
 
-    /// Cancels a wait whose date has moved into the past. A timer that is merely late still fires.
-    fn skip_wait(&mut self, place: &str, due: Time) {
+    /// Cancels a wait whose date has moved into the past, or has been cleared. A timer that is merely late still fires.
+    fn cancel_wait(&mut self, place: &str, due: Option<Time>) {
         let mut timers = self.state.timers.iter();
-        let moved = timers.find(|t| t.place == place && t.due != due && !t.waits);
-        if let Some(timer) = moved.filter(|_| !pins::holds(&self.state, place, due)) {
+        let moved = timers.find(|t| t.place == place && Some(t.due) != due && !t.waits);
+        let is_pinned = due.is_some_and(|due| pins::holds(&self.state, place, due));
+        if let Some(timer) = moved.filter(|_| !is_pinned && self.has(Feature::IfPast)) {
             self.emit(EventKind::TimerCancelled {
                 visit: timer.visit,
                 place: place.to_owned(),
@@ -529,7 +535,11 @@ impl<'a> Deciding<'a> {
                 return true;
             }
         }
-        let mut paths = way.when.iter().flat_map(|when| when.builtins());
+        let date = match &way.trigger {
+            Trigger::At(time) => Some(time),
+            _ => None,
+        };
+        let mut paths = way.when.iter().chain(date).flat_map(Expression::builtins);
         paths.any(|path| match path.0.as_slice() {
             [root, name, ..] if root == "action" => self.state.owed.iter().any(|owed| {
                 owed.action.awaited.as_ref() == Some(name) && !self.state.is_outdated(owed.number)

@@ -30,6 +30,16 @@ impl Deciding<'_> {
         due.copied().filter(|_| is_withdrawn)
     }
 
+    /// Arms the latest round that is past, unless it has been sent.
+    pub(super) fn catch_up(&mut self, reminder: &Reminder, schedule: &Schedule) {
+        let sent = reminder.sent(&self.state, schedule.date);
+        let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
+        let unsent = due.filter(|(_, round)| !sent.contains(round) && self.at < schedule.expires);
+        if unsent.is_some() && self.replay.is_none() {
+            self.arm_reminder(reminder, Some(schedule), unsent.copied());
+        }
+    }
+
     /// Sends the round that is due. After an outage or a hold, only the latest of the missed rounds is sent, and none once
     /// the date has passed.
     pub(super) fn remind(&mut self, timer: &Timer) {

@@ -58,8 +58,11 @@ impl Deciding<'_> {
     pub(super) fn apply_signal(&mut self, signal: &Signal, reported: bool) {
         self.changed = false;
         self.by_timer = false;
+        // While older rows await a wake, the customer's values are not final, so later rows do not act on them either.
         self.customer_new = self.take_wake()
-            || (self.compiled.wakes_on_customer && tells_of_customer(self.compiled, signal));
+            || (self.compiled.wakes_on_customer
+                && tells_of_customer(self.compiled, signal)
+                && !self.state.awaits_wake());
         let before = self.events.len();
         self.take_facts(signal);
         // What cannot be computed causes no move; the incident is recorded.
@@ -114,7 +117,7 @@ impl Deciding<'_> {
         if self.state.is_ended() || !self.compiled.wakes_on_customer {
             return;
         }
-        if self.is_before_start() {
+        if self.is_before_start() || (self.replay.is_some() && self.state.awaits_wake()) {
             self.leave_wake();
         } else if self.must_wait() {
             self.due_stays = true;

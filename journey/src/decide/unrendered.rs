@@ -3,6 +3,7 @@
 use super::failed::SYSTEM;
 use super::incident::NOT_OWED;
 use super::{Deciding, Refusal};
+use crate::action_kind::Destination;
 use crate::compiled::Action;
 use crate::contact::message::action_at;
 use crate::event::{self, By, EventKind};
@@ -92,6 +93,11 @@ impl Deciding<'_> {
                 "action {number} still cannot be rendered: {why}"
             ))
         })?;
+        if action.kind.goes_to(Destination::Relay) && !action.to.contains('@') {
+            return Err(Refusal::new(format_args!(
+                "action {number} still cannot be rendered: its recipient is not an email address"
+            )));
+        }
         if let Some(full) = self.owes_too_much(action.body.len()) {
             return Err(Refusal::new(full));
         }
@@ -128,18 +134,25 @@ impl Deciding<'_> {
             .filter(is_recent)
             .cloned()
             .collect();
+        let by = |reason: &str| By {
+            actor: SYSTEM.to_owned(),
+            reason: reason.to_owned(),
+        };
         for (index, failed) in recent.iter().enumerate() {
             // Of several rounds, only the latest is sent.
-            let mut later = recent[index + 1..].iter();
-            if later.any(|later| later.action.place == failed.action.place) {
+            let is_same = |other: &&Failed| other.action.place == failed.action.place;
+            if recent[index + 1..].iter().any(|later| is_same(&later)) {
                 continue;
             }
-            let by = By {
-                actor: SYSTEM.to_owned(),
-                reason: "the missing value has arrived".to_owned(),
-            };
             // A refusal only means that the value is still missing.
-            let _ = self.render_again(failed, by);
+            if (self.render_again(failed, by("the missing value has arrived"))).is_ok() {
+                for earlier in recent[..index].iter().filter(is_same) {
+                    self.emit(EventKind::Skipped {
+                        action: earlier.number,
+                        by: by("a later round has replaced it"),
+                    });
+                }
+            }
         }
     }
 

@@ -2,7 +2,8 @@
 
 use super::Versions;
 use super::backfill::rebuilt;
-use crate::compiled::Trigger;
+use crate::compiled::{Compiled, Trigger};
+use std::collections::BTreeSet;
 
 /// Describes what the executions in a stage of the old version may lose.
 pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
@@ -23,7 +24,7 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
             )
         }));
     }
-    found.extend(old.results.difference(&new.results).map(|name| {
+    found.extend(tested(old).difference(&tested(new)).map(|name| {
         format!(
             "version {} does not test the result of `{name}`, so completing such an action moves nobody",
             versions.migration.to
@@ -32,4 +33,17 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
     found.sort();
     found.dedup();
     found
+}
+
+/// The `await` names whose status or result a version's conditions test.
+fn tested(version: &Compiled) -> BTreeSet<&str> {
+    let ways = version.stages.iter().flat_map(|stage| &stage.transitions);
+    let exits = version.exit.iter().flat_map(|exit| &exit.when);
+    let conditions = ways.flat_map(|way| &way.when).chain(exits);
+    let paths = conditions.flat_map(|when| when.builtins());
+    let names = paths.filter_map(|path| match path.0.as_slice() {
+        [root, name, ..] if root == "action" => Some(name.as_str()),
+        _ => None,
+    });
+    names.collect()
 }

@@ -180,10 +180,15 @@ impl Simulation<'_> {
                     standing,
                     readdressed,
                 } = screen.of(owed);
+                let to = readdressed.unwrap_or_else(|| owed.action.to.clone());
+                let is_email = owed.action.kind.goes_to(Destination::Relay);
                 let verdict = match standing {
                     Standing::Withdrawn(why) => Verdict::Skip { why },
                     Standing::Paused(_) | Standing::Queued => continue,
                     Standing::Wanted if owed.next > Some(now) => continue,
+                    Standing::Wanted if is_email && !to.contains('@') => Verdict::Skip {
+                        why: "the recipient is not an email address".to_owned(),
+                    },
                     Standing::Wanted if audience != Audience::Customer => Verdict::Send,
                     Standing::Wanted => outbox.judge(&record.customer, &owed.action, now),
                 };
@@ -204,7 +209,7 @@ impl Simulation<'_> {
                     number: owed.number,
                     at: now,
                     action: Action {
-                        to: readdressed.unwrap_or_else(|| owed.action.to.clone()),
+                        to,
                         ..owed.action.clone()
                     },
                     audience,

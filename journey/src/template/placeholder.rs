@@ -4,7 +4,7 @@ use crate::expr::{Base, Expression, Miss, Scope};
 use crate::value::Value;
 
 #[derive(Debug)]
-pub(super) struct Placeholder {
+pub(crate) struct Placeholder {
     /// The text between the braces.
     pub source: String,
     /// Whether it ends with `| json`.
@@ -54,17 +54,22 @@ impl Placeholder {
 
     /// The first value that is set and not blank, or else that of the last fallback.
     pub fn value(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+        self.choose(base, scope).1
+    }
+
+    /// The number of expressions that are evaluated to find the value, and that value.
+    pub fn choose(&self, base: &Base, scope: &Scope<'_>) -> (usize, Result<Value, Miss>) {
         let mut current = &self.first;
-        for fallback in &self.fallbacks {
+        for (tried, fallback) in (1..).zip(&self.fallbacks) {
             match current.eval(base, scope) {
-                Ok(value) if !is_blank(&value) => return Ok(value),
+                Ok(value) if !is_blank(&value) => return (tried, Ok(value)),
                 Err(error @ Miss::Error(_)) if !fails_on_null(current, base, scope) => {
-                    return Err(error);
+                    return (tried, Err(error));
                 }
                 Ok(_) | Err(_) => current = fallback,
             }
         }
-        current.eval(base, scope)
+        (self.fallbacks.len() + 1, current.eval(base, scope))
     }
 
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {

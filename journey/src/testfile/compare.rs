@@ -62,6 +62,12 @@ impl TestRun<'_> {
                 .map_or_else(|| "no timer".to_owned(), |t| t.to_string());
             differs("due", &expected.to_string(), &found);
         }
+        if let Some(credited) = &expect.credited {
+            let mut expected = credited.clone();
+            expected.sort();
+            let found = self.credited(did);
+            differs("credited", &expected.join(", "), &found.join(", "));
+        }
         wrong.extend(self.values(expect, state)?);
         wrong.extend(self.goal(expect, state)?);
         wrong.extend(incidents(expect, did, state));
@@ -84,6 +90,13 @@ impl TestRun<'_> {
             wrong.extend(self.waits(waits, state));
         }
         Ok(wrong)
+    }
+
+    /// The groups that a step credited, sorted.
+    pub(super) fn credited(&self, did: &Did) -> Vec<String> {
+        let mut groups = self.noted.borrow().credited[did.first_credit..].to_vec();
+        groups.sort();
+        groups
     }
 
     fn actions(&self, expected: &[String], from: usize) -> Option<String> {

@@ -88,6 +88,7 @@ pub(super) struct Step {
     pub(super) stop: Option<String>,
     #[serde(default)]
     pub(super) retry: bool,
+    #[serde(default, deserialize_with = "migration")]
     pub(super) migrate: Option<Migrate>,
     pub(super) link: Option<BTreeMap<String, String>>,
     pub(super) merge: Option<BTreeMap<String, String>>,
@@ -98,7 +99,33 @@ pub(super) struct Step {
     pub(super) expect: Option<Expect>,
 }
 
-#[derive(Deserialize, Serialize)]
+impl Step {
+    /// How many things the step does. It may do at most one.
+    pub(super) fn operations(&self) -> usize {
+        let kinds = [
+            self.signal.is_some(),
+            self.result.is_some(),
+            self.moves.is_some(),
+            self.hold.is_some(),
+            self.resume.is_some(),
+            self.stop.is_some(),
+            self.retry,
+            self.migrate.is_some(),
+            self.link.is_some(),
+            self.merge.is_some(),
+            self.unlink.is_some(),
+            self.history.is_some(),
+        ];
+        kinds.into_iter().filter(|does| *does).count()
+    }
+}
+
+/// Reads a bare `migrate:` as a migration with the defaults, not as no migration.
+fn migration<'de, D: serde::Deserializer<'de>>(input: D) -> Result<Option<Migrate>, D::Error> {
+    Ok(Some(Option::deserialize(input)?.unwrap_or_default()))
+}
+
+#[derive(Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Migrate {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -114,16 +141,18 @@ pub(super) struct Migrate {
 #[serde(
     untagged,
     deny_unknown_fields,
-    expecting = "expected a kind, place, subject or address, or a map with `action`, `subject` and `to`"
+    expecting = "expected a kind, place, subject, template or address, or a map with `action`, `subject`, `template` and `to`"
 )]
 pub(super) enum ExpectedMessage {
-    /// Its kind, place, subject or recipient.
+    /// Its kind, place, subject, template or recipient.
     Any(String),
     Each {
         #[serde(skip_serializing_if = "Option::is_none")]
         action: Option<String>,
         #[serde(skip_serializing_if = "Option::is_none")]
         subject: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        template: Option<String>,
         #[serde(skip_serializing_if = "Option::is_none")]
         to: Option<String>,
     },
@@ -156,6 +185,7 @@ pub(super) struct Expect {
     pub(super) facts: Option<BTreeMap<String, Written>>,
     pub(super) kept: Option<BTreeMap<String, Written>>,
     pub(super) goal: Option<String>,
+    pub(super) credited: Option<Vec<String>>,
     pub(super) incident: Option<String>,
     pub(super) refused: Option<String>,
     pub(super) instance: Option<String>,

@@ -85,6 +85,9 @@ impl TestRun<'_> {
             };
             found.push(("goal", goal.into()));
         }
+        if expected.is_some_and(|e| e.credited.is_some()) {
+            found.push(("credited", self.credited(did).into()));
+        }
         if let Some(part) = common(&did.incidents) {
             found.push(("incident", part.into()));
         }

@@ -61,24 +61,29 @@ fn agrees((_, expected, found): &List<'_>) -> bool {
 
 fn is_match(expected: &ExpectedMessage, found: &Action) -> bool {
     let is_action = |name: &String| *name == found.kind.word() || *name == found.place;
-    let is_subject = |text: &String| subject(found).as_ref() == Some(text);
+    let is_subject = |text: &String| field(found, "subject").as_ref() == Some(text);
+    let is_template = |name: &String| field(found, "template").as_ref() == Some(name);
     match expected {
-        ExpectedMessage::Any(text) => is_action(text) || is_subject(text) || *text == found.to,
+        ExpectedMessage::Any(text) => {
+            is_action(text) || is_subject(text) || is_template(text) || *text == found.to
+        }
         ExpectedMessage::Each {
             action,
             subject,
+            template,
             to,
         } => {
             action.iter().all(is_action)
                 && subject.iter().all(is_subject)
+                && template.iter().all(is_template)
                 && to.iter().all(|to| *to == found.to)
         }
     }
 }
 
-fn subject(action: &Action) -> Option<String> {
+fn field(action: &Action, name: &str) -> Option<String> {
     match Value::from_json(&action.body) {
-        Ok(Value::Map(body)) => body.get("subject").map(Value::to_text),
+        Ok(Value::Map(body)) => body.get(name).map(Value::to_text),
         _ => None,
     }
 }
@@ -87,7 +92,8 @@ fn describe(message: &Message) -> String {
     let Message {
         action, withdrawn, ..
     } = message;
-    let subject = subject(action).map_or_else(String::new, |text| format!(" {text:?}"));
+    let subject = field(action, "subject").or_else(|| field(action, "template"));
+    let subject = subject.map_or_else(String::new, |text| format!(" {text:?}"));
     let why = withdrawn
         .as_ref()
         .map_or_else(String::new, |why| format!("; {why}"));

@@ -59,8 +59,9 @@ impl TestRun<'_> {
         let mut timed = Vec::new();
         for row in rows {
             let is_plain = row.expect.is_none() && row.after.is_none() && row.at.is_none();
+            let is_plain = is_plain && row.operations() == 1 && !row.wake;
             let (Some(kind), Some(when), true) = (&row.signal, &row.time, is_plain) else {
-                return Err("a row of `history` needs `signal` and `time`, and cannot have `after`, `at` or `expect`".to_owned());
+                return Err("a row of `history` needs `signal` and `time`, and can have only the keys of a signal".to_owned());
             };
             let when = time(when)?;
             if when > now {

@@ -59,8 +59,10 @@ impl TestRun<'_> {
             .map(|o| o.action.place.as_str())
             .collect();
         Err(format!(
-            "no action {:?} is waiting for a result: {}",
+            "no action {:?}{} is waiting for a result: {}",
             short(&end.action),
+            end.nth
+                .map_or_else(String::new, |nth| format!(" with `nth: {nth}`")),
             if owed.is_empty() {
                 "none is".to_owned()
             } else {

@@ -292,3 +292,38 @@ tests:
       - { signal: crm.updated, attributes: { name: Ann } }
       - { after: 1h, merge: { email: b@x.test } }
       - { after: 12h, expect: { sent: [a@x.test] } }
+
+  - test: a waiting call is withdrawn if its number is corrected by dropping a digit
+    start: 2026-01-05T22:00:00Z
+    customer: { email: a@x.test }
+    steps:
+      - { signal: news.joined, attributes: { phone: "+31205550011" } }
+      - signal: code.due
+      - { after: 1h, signal: crm.updated, attributes: { phone: "+3120555001" } }
+      - { after: 12h, expect: { sent: [] } }
+
+  - test: clearing an edit does not bring back the address that it corrected
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, customer: { crm_id: c, email: typo@x.test } }
+      - { after: 1h, signal: crm.updated, attributes: { email: ann@x.test } }
+      - { after: 1h, signal: crm.updated, attributes: { email: "" } }
+      - { after: 1h, signal: news.due, expect: { sent: [ann@x.test] } }
+
+  - test: a waiting email to a cleared address with a display name is withdrawn
+    start: 2026-01-05T22:00:00Z
+    customer: { crm_id: c }
+    steps:
+      - { signal: news.joined, attributes: { email: ann@x.test, name: Ann } }
+      - signal: card.sent
+      - { after: 1h, signal: crm.updated, attributes: { email: "" } }
+      - { after: 12h, expect: { sent: [] } }
+
+  - test: a waiting call to a cleared number is withdrawn
+    start: 2026-01-05T22:00:00Z
+    customer: { email: a@x.test }
+    steps:
+      - { signal: news.joined, attributes: { phone: "+3120555001" } }
+      - signal: code.due
+      - { after: 1h, signal: crm.updated, attributes: { phone: "" } }
+      - { after: 12h, expect: { sent: [] } }

@@ -129,3 +129,24 @@ tests:
       - { after: 1h, migrate: { stages: { waiting: open } } }
       - { after: 1h, merge: { email: b@x.test } }
       - { after: 3d, expect: { sent: [] } }
+
+  - test: a reminder that waits on the other record is sent once by the survivor
+    start: 2026-01-05T22:00:00Z
+    customer: { email: a@x.test }
+    steps:
+      - signal: cart.filled
+      - { after: 1m, signal: cart.filled, data: { starts: "2026-01-06T12:00:00Z" }, customer: { email: b@x.test } }
+      - { after: 3h, merge: { email: b@x.test } }
+      - { at: 2026-01-06T09:00:00Z, expect: { sent: [Soon] } }
+
+  - test: a purchase that waited for the hold of an ended run counts for the new cart
+    customer: { email: a@x.test }
+    steps:
+      - signal: cart.filled
+      - hold: checking
+      - { after: 1h, signal: cart.filled, customer: { email: b@x.test } }
+      - { signal: cart.emptied, customer: { email: b@x.test } }
+      - { after: 1h, signal: cart.filled, customer: { email: b@x.test } }
+      - { after: 1h, signal: order.paid }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { resume: checked, expect: { stage: paid } }

@@ -1,4 +1,3 @@
-# A test file shows a run's goal, but not the credit that a group gets for it.
 identity: { names: [crm_id, email, phone, visitor] }
 versions:
   no_goal: |
@@ -52,3 +51,52 @@ tests:
       - signal: web.joined
       - { after: 1d, migrate: {}, expect: { stage: waiting, sent: [] } }
       - { after: 1d, signal: order.paid, expect: { goal: in_time } }
+
+  - test: the window counts from the split, not from the entry
+    groups: { offer: control }
+    customer: { email: a@x.test }
+    steps:
+      - signal: web.visited
+      - { after: 8d, signal: web.joined }
+      - { after: 6d, signal: order.paid, expect: { credited: [offer/control] } }
+
+  - test: a purchase after the window is not credited
+    groups: { offer: control }
+    customer: { email: a@x.test }
+    steps:
+      - signal: web.visited
+      - signal: web.joined
+      - { after: 8d, signal: order.paid, expect: { credited: [] } }
+
+  - test: one purchase is credited to the assignments of both merged runs
+    groups: { offer: discount }
+    customer: { email: a@x.test }
+    steps:
+      - signal: web.visited
+      - signal: web.joined
+      - { after: 1h, signal: web.visited, customer: { email: b@x.test } }
+      - { signal: web.joined, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { credited: [] } }
+      - { after: 1d, signal: order.paid, expect: { credited: [offer/discount, offer/discount] } }
+
+  - test: a merge credits a purchase that the other record made after the split
+    groups: { offer: discount }
+    customer: { email: a@x.test }
+    steps:
+      - signal: web.visited
+      - signal: web.joined
+      - { after: 1h, signal: web.visited, customer: { visitor: v } }
+      - { after: 1h, signal: order.paid, customer: { visitor: v }, expect: { credited: [] } }
+      - { after: 9d, link: { visitor: v }, expect: { credited: [offer/discount] } }
+
+  - test: without a goal, a conversion counts
+    version: no_goal
+    groups: { offer: control }
+    customer: { email: a@x.test }
+    steps:
+      - signal: web.visited
+      - signal: web.joined
+      - after: 1d
+        migrate:
+        expect: { stage: waiting }
+      - { after: 30d, signal: order.paid, expect: { credited: [offer/control] } }

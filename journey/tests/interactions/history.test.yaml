@@ -168,3 +168,26 @@ tests:
           - { signal: plan.upgraded, time: 2024-02-01T00:00:00Z }
         wake: true
         expect: { stage: basic, due: 7d }
+
+  - test: an old value does not act through a later row that is followed by its correction
+    customer: { email: a@x.test }
+    steps:
+      - signal: member.joined
+      - after: 3d
+        history:
+          - { signal: crm.updated, time: 2023-01-01T00:00:00Z, attributes: { status: lapsed } }
+          - { signal: crm.updated, time: 2026-01-06T09:00:00Z, attributes: { name: Ann } }
+          - { signal: crm.updated, time: 2026-01-07T09:00:00Z, attributes: { status: current } }
+        wake: true
+        expect: { status: active }
+
+  - test: an old value is not acted on silently by a later row about something else
+    customer: { email: a@x.test }
+    steps:
+      - signal: member.joined
+      - after: 3d
+        history:
+          - { signal: crm.updated, time: 2023-01-01T00:00:00Z, attributes: { tier: gold } }
+          - { signal: crm.updated, time: 2026-01-06T09:00:00Z, attributes: { name: Ann } }
+        wake: true
+        expect: { stage: gold, sent: [Gold] }

@@ -71,3 +71,16 @@ tests:
           - { signal: web.login, time: 2024-03-03T09:00:00Z, customer: { email: a@x.test, visitor: v } }
         expect: { stage: using, status: active }
       - { after: 2d, expect: { sent: [] } }
+
+  - test: two live runs that an old row links keep what both have received
+    customer: { email: a@x.test }
+    steps:
+      - signal: trial.started
+      - signal: plan.chosen
+      - { after: 1h, signal: trial.started, customer: { visitor: v } }
+      - { signal: card.added, customer: { visitor: v } }
+      - after: 1h
+        history:
+          - { signal: web.login, time: 2024-03-03T09:00:00Z, customer: { email: a@x.test, visitor: v } }
+        wake: true
+        expect: { stage: bought }

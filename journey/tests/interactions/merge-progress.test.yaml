@@ -159,3 +159,27 @@ tests:
         signal: web.login
         customer: { email: a@x.test, phone: "+3120555001", visitor: v }
         expect: { stage: complete, sent: [Complete] }
+
+  - test: both queues of signals are kept, in order of arrival
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - hold: one
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { hold: two, customer: { email: b@x.test } }
+      - { after: 1h, signal: offer.sent }
+      - { after: 1h, signal: offer.read, customer: { email: b@x.test } }
+      - { after: 1h, signal: offer.signed }
+      - { after: 1h, merge: { email: b@x.test }, expect: { stage: collecting } }
+      - { after: 1h, resume: cleared, expect: { stage: signed } }
+
+  - test: a signal in the other run's queue goes before a timer that came due after it
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - hold: one
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { hold: two, customer: { email: b@x.test } }
+      - { after: 1h, signal: app.opened, customer: { email: b@x.test } }
+      - { after: 4d, merge: { email: b@x.test } }
+      - { resume: checked, expect: { sent: [] } }

@@ -94,3 +94,10 @@ tests:
         expect: { sent: [Round 1] }
       - { after: 1h, merge: { email: b@x.test } }
       - { at: 2026-01-21T09:00:00Z, expect: { sent: [Round 1, Round 2] } }
+
+  - test: a newer blank variable does not replace a value
+    customer: { email: a@x.test }
+    steps:
+      - { signal: visit.booked, data: { room: Oak } }
+      - { after: 1h, signal: visit.booked, data: { room: "" }, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test }, expect: { vars: { room: Oak } } }

@@ -242,3 +242,14 @@ tests:
       - override: collecting
       - signal: doc.payslip
       - { migrate: {}, expect: { stage: collecting } }
+
+  - test: a sequence that the merged run began survives a migration
+    version: longer
+    customer: { email: a@x.test }
+    steps:
+      - signal: loan.asked
+      - { after: 1h, signal: loan.asked, customer: { email: b@x.test } }
+      - { signal: offer.sent, customer: { email: b@x.test } }
+      - { after: 1h, merge: { email: b@x.test } }
+      - { after: 1h, migrate: {} }
+      - { signal: offer.signed, expect: { stage: signed } }

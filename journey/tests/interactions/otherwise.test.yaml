@@ -84,3 +84,10 @@ tests:
       - hold: checking
       - { result: { action: score, is: done, gives: 700 }, expect: { stage: scoring } }
       - { resume: checked, expect: { stage: matched } }
+
+  - test: it is taken when the date is cleared
+    customer: { email: a@x.test }
+    steps:
+      - { signal: visit.booked, attributes: { visit: "2026-01-08T09:00:00Z" } }
+      - { after: 1h, signal: crm.updated, attributes: { visit: null } }
+      - { after: 4d, expect: { stage: fallback } }

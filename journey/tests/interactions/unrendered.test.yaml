@@ -156,3 +156,17 @@ tests:
         signal: web.login
         customer: { crm_id: c, email: a@x.test, visitor: v }
         expect: { sent: [Welcome Ann] }
+
+  - test: a placeholder does not count as the address
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1s, signal: crm.updated, attributes: { email: n/a }, expect: { sent: [] } }
+      - { after: 1s, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [a@x.test] } }
+
+  - test: nor does a blank
+    customer: { crm_id: c }
+    steps:
+      - { signal: contact.created, data: { name: Ann }, expect: { incident: customer.email } }
+      - { after: 1s, signal: crm.updated, attributes: { email: "" }, expect: { sent: [] } }
+      - { after: 1s, signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [a@x.test] } }

@@ -4,6 +4,7 @@
 
 mod history;
 mod journeys;
+mod levels;
 mod merges;
 mod messages;
 mod migrations;

@@ -74,6 +74,7 @@ fn the_journeys_of_the_language_page_compile_and_pass() {
     for page in ["docs/reminders.md", "docs/tasks.md"] {
         assert_eq!(check_page(page), (1, 1), "{page}");
     }
+    assert_eq!(check_page("docs/journey-tests.md"), (1, 5));
 }
 
 /// Compiles a page's journeys and runs its tests. Returns how many of each it has.
@@ -91,7 +92,7 @@ fn check_page(path: &str) -> (usize, usize) {
             journeys += 1;
         } else {
             assert!(
-                block.text.starts_with("tests:"),
+                block.text.lines().any(|line| line == "tests:"),
                 "{what}: neither a journey nor tests; nothing checks it"
             );
             let journey = last.as_deref().expect("tests are below their journey");

@@ -227,6 +227,11 @@ impl AwakeCustomer {
             note_assignments(&mut assigned, &part);
             // it takes part only where something comes of it
             if !part.events.is_empty() {
+                // This replaces the part that only says that the run has ended.
+                parts.retain(|bare| {
+                    (&bare.journey, &bare.instance, bare.run)
+                        != (&part.journey, &part.instance, part.run)
+                });
                 parts.push(part);
                 afters.extend(after);
             }

@@ -4,6 +4,7 @@
 
 use super::draft::Draft;
 use super::{AwakeCustomer, Fault};
+use crate::batch;
 use crate::catalog::WorkspaceView;
 use crate::convert::linking::{
     cause_from, conflicts_from, link_to, merge_from, merge_to, packed_from, packed_to, result_from,
@@ -22,6 +23,7 @@ use prost::Message;
 use sojourn_journey::adoption::{self, Merge, Position};
 use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
+use sojourn_journey::execution::Status;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, exceeds_limits};
 use sojourn_journey::signal::Identifier;
@@ -239,7 +241,8 @@ impl AwakeCustomer {
         let stored_link = link_to(&link);
         let mut customer = (*record.customer).clone();
         let both = record.executions.iter().chain(&theirs.executions);
-        let positions: Vec<Position> = both.map(|e| Position::of(&self.me.workspace, e)).collect();
+        let positions = both.clone().map(|e| Position::of(&self.me.workspace, e));
+        let positions: Vec<Position> = positions.collect();
         let target = freeze.target.clone().map(identifier_from);
         let merge = Merge {
             workspace: &self.me.workspace,
@@ -256,6 +259,13 @@ impl AwakeCustomer {
             &theirs.executions,
             &merge,
         );
+        for held in both.filter(|e| e.status == Status::Held) {
+            let id = held.id(&self.me.workspace);
+            let ending = adopted.superseded.iter().find(|s| s.ends == id);
+            if let Some(survivor) = ending.and_then(|ending| ending.continues) {
+                batch::mark::pass_on(&mut customer, id, survivor);
+            }
+        }
         for execution in &mut adopted.executions {
             let id = execution.id(&self.me.workspace).to_string();
             let in_flight = offer.in_flight.iter().filter(|a| a.execution == id);

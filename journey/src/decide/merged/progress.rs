@@ -108,10 +108,14 @@ impl Deciding<'_> {
     /// Marks a round as sent if `other` has sent it for the same date, and this run has sent nothing as recent.
     fn inherit_reminders(&mut self, other: &Execution, theirs: &Stage, ours: &Stage) {
         for (theirs, ours) in counterparts::reminders(&theirs.reminders, &ours.reminders) {
-            let theirs = theirs.filter(|theirs| !theirs.has_unsent(other));
             let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
                 continue;
             };
+            // The merge withdraws that message, so this run must send its own.
+            if theirs.has_unsent(other) {
+                self.catch_up(ours, &schedule);
+                continue;
+            }
             let mut sent = ours.sent(&self.state, schedule.date);
             let by_other = theirs.sent(other, schedule.date).into_iter();
             let by_other: Vec<u32> = by_other

@@ -7,6 +7,7 @@ use crate::event::EventKind;
 use crate::execution::{Execution, RecentSignal};
 use crate::signal::Signal;
 use crate::time::Time;
+use std::mem::discriminant;
 
 /// Gives `state` the facts and variables of a signal that arrived at `at`, and counts the signal towards the triggers at
 /// `places`. Nothing moves or acts, and no period of absence runs out.
@@ -41,43 +42,55 @@ pub(crate) fn replay_signal(
     deciding.state
 }
 
-/// Adds the entries of a changed `all` that the old one had satisfied but the timeline cannot show, because the signals
-/// went to an execution that was merged into this one.
+/// Adds the steps of a changed `all` or `sequence` that the old one had seen but the timeline cannot show, because the
+/// signals went to an execution that was merged into this one.
 pub(super) fn with_inherited(
     replayed: &[RecentSignal],
     new: &Transition,
     (old, seen): (&Transition, &[RecentSignal]),
 ) -> Vec<RecentSignal> {
     let mut progress = replayed.to_vec();
-    let (
-        Trigger::All { kinds, within, .. },
-        Trigger::All {
-            kinds: before,
-            within: was,
-            ..
-        },
-    ) = (&new.trigger, &old.trigger)
-    else {
+    let (Some((kinds, within)), Some((before, was))) = (steps(new), steps(old)) else {
         return progress;
     };
+    if discriminant(&new.trigger) != discriminant(&old.trigger) || within != was {
+        return progress;
+    }
     let tests = |way: &Transition, step: usize| {
         [way.where_.as_ref(), way.trigger.filter(step)].map(|test| test.map(|t| t.source.clone()))
     };
-    if within.as_ref().map(|w| &w.source) != was.as_ref().map(|w| &w.source) {
+    let fits = |step: usize, earlier: usize| {
+        let is_same_kind = kinds
+            .get(step)
+            .is_some_and(|k| before.get(earlier) == Some(k));
+        is_same_kind && tests(new, step) == tests(old, earlier)
+    };
+    if matches!(new.trigger, Trigger::Sequence { .. }) {
+        let shared = (0..seen.len()).take_while(|&step| fits(step, step)).count();
+        if shared > progress.len() {
+            progress = seen[..shared].to_vec();
+        }
         return progress;
     }
     for signal in seen {
         let earlier = signal.step as usize;
-        let Some(kind) = before.get(earlier) else {
-            continue;
-        };
-        let is_counted = |p: &RecentSignal| kinds.get(p.step as usize) == Some(kind);
-        let fits = |step: &usize| kinds[*step] == *kind && tests(new, *step) == tests(old, earlier);
+        let is_counted = |p: &RecentSignal| kinds.get(p.step as usize) == before.get(earlier);
+        let step = (0..kinds.len()).find(|&step| fits(step, earlier));
         if !progress.iter().any(is_counted)
-            && let Some(Ok(step)) = (0..kinds.len()).find(fits).map(u32::try_from)
+            && let Some(Ok(step)) = step.map(u32::try_from)
         {
             progress.push(RecentSignal { step, ..*signal });
         }
     }
     progress
+}
+
+/// The signal types of an `all` or `sequence`, and its window as written.
+fn steps(way: &Transition) -> Option<(&[String], Option<&str>)> {
+    match &way.trigger {
+        Trigger::All { kinds, within, .. } | Trigger::Sequence { kinds, within, .. } => {
+            Some((kinds, within.as_ref().map(|wait| wait.source.as_str())))
+        }
+        _ => None,
+    }
 }

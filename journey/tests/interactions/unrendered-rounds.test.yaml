@@ -1,0 +1,21 @@
+tests:
+  - test: of several rounds, only the latest is ever sent
+    customer: { user: a }
+    steps:
+      - signal: web.joined
+      - { after: 25m, expect: { incident: email } }
+      - { signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Round 2] } }
+      - { signal: crm.updated, attributes: { name: Ann }, expect: { sent: [] } }
+
+  - test: an action that still cannot be rendered does not stop the others from being retried
+    customer: { user: a }
+    steps:
+      - { signal: crm.created, expect: { incident: email } }
+      - result: { action: sync, is: failed }
+      - { retry: true, expect: { facts: { action.sync.status: pending } } }
+
+  - test: the missing value can be an action's result
+    customer: { email: a@x.test }
+    steps:
+      - { signal: crm.created, expect: { incident: action.sync.result } }
+      - { result: { action: sync, is: done, gives: X7 }, expect: { sent: [Code X7] } }

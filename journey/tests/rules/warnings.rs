@@ -1,0 +1,104 @@
+//! Warnings about branches, past dates, shared `await` names and what a migration loses.
+
+use crate::helper::{at, compile};
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::migration::{Migration, Versions, losses};
+
+/// A journey whose first stage has these keys.
+fn journey(stage: &str) -> String {
+    format!(
+        "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - {{ stage: one, {stage} }}\n  - {{ stage: end, end: done }}\n"
+    )
+}
+
+/// Checks that each stage gets the warning with these words on 5 January 2026, or none if there are no words.
+fn check(table: &[(&str, &str)]) {
+    let known = Known {
+        now: Some(at("0s")),
+        ..Known::default()
+    };
+    for (stage, words) in table {
+        let checked = Journey::compile(&journey(stage), &known).expect(stage);
+        let found: Vec<String> = checked.warnings.into_iter().map(|w| w.message).collect();
+        match *words {
+            "" => assert!(found.is_empty(), "{stage}: {found:?}"),
+            _ => assert!(
+                found.iter().any(|w| w.contains(words)),
+                "{stage}: {found:?}"
+            ),
+        }
+    }
+}
+
+#[test]
+fn branches_need_a_way_out_for_a_missing_value() {
+    let branches = "{ to: end, when: customer.age > 17 }, { to: end, when: customer.age < 18 }";
+    let with = |more: &str| format!("transitions: [{branches}{more}]");
+    check(&[
+        (&with(""), "customers without `customer.age` cannot leave"),
+        (&with(", { to: end, otherwise: true }"), ""),
+        (&with(", { to: end, after: 1d }"), ""),
+        (
+            &with(", { to: end, after: 1d }, { to: end, otherwise: true }"),
+            "`otherwise` leaves the stage at once",
+        ),
+    ]);
+}
+
+#[test]
+fn fixed_dates_must_be_in_the_future() {
+    let wait = |year: u32, keys: &str| {
+        format!("transitions: [{{ to: end, at: 'timestamp(\"{year}-01-01T00:00:00Z\")'{keys} }}]")
+    };
+    check(&[
+        (&wait(2026, ""), "take this transition without waiting"),
+        (&wait(2026, ", if_past: skip"), "nobody takes this"),
+        (&wait(2027, ""), ""),
+    ]);
+}
+
+#[test]
+fn two_actions_of_a_stage_need_two_await_names() {
+    let tasks = |second: &str| {
+        format!(
+            "enter: [{{ task: {{ to: q, title: A, await: a }} }}, {{ task: {{ to: q, title: B, await: {second} }} }}], \
+             transitions: [{{ to: end, when: 'action.a.status == \"done\" && action.{second}.status == \"done\"' }}]"
+        )
+    };
+    check(&[(&tasks("a"), "also has `await: a`"), (&tasks("b"), "")]);
+}
+
+#[test]
+fn a_migration_names_the_signals_and_results_that_it_loses() {
+    let task = "enter: [{ task: { to: q, title: A, await: check } }]";
+    let old = compile(&journey(&format!(
+        "{task}, transitions: [{{ to: end, all: [a.x, a.y] }}, {{ to: end, when: has(action.check.status) }}]"
+    )));
+    let new = compile(&journey(&format!(
+        "{task}, transitions: [{{ to: end, all: [a.x, a.z] }}]"
+    )));
+    let migration = &Migration {
+        from: 1,
+        to: 2,
+        ..Migration::default()
+    };
+    let old = &*old;
+    let lost = |new| {
+        losses(
+            Versions {
+                migration,
+                old,
+                new,
+            },
+            "one",
+        )
+    };
+    assert_eq!(lost(old), [] as [String; 0]);
+    let found = lost(&new);
+    assert_eq!(found.len(), 2, "{found:?}");
+    assert!(
+        found[0].contains("version 1 did not use `a.z`"),
+        "{found:?}"
+    );
+    assert!(found[1].contains("the result of `check`"), "{found:?}");
+}
