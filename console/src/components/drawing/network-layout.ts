@@ -36,10 +36,8 @@ const options = {
   "elk.spacing.nodeNode": "28",
   "elk.spacing.edgeNode": "14",
   "elk.spacing.edgeEdge": "10",
-  // Unconnected parts are packed into rows, so that the map stays about as wide as its pane.
+  // Unconnected parts are laid out separately, so that `packed` can fit them to the pane.
   "elk.separateConnectedComponents": "true",
-  "elk.spacing.componentComponent": "28",
-  "elk.aspectRatio": "2.2",
   "elk.padding": "[top=0,left=0,bottom=0,right=0]",
 };
 

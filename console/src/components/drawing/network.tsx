@@ -9,6 +9,7 @@ import type { Pane, Point } from "./layout";
 import { Minimap } from "./map";
 import style from "./network.module.css";
 import { CARD, type LaidNetwork, type NetworkLayout, type Shape, useNetworkLayout } from "./network-layout";
+import { packed } from "./network-packing";
 import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
 import { step } from "./walk";
 
@@ -194,14 +195,18 @@ function Inner({ label, ...props }: NetworkProps) {
   const key = keyOf(nodes, arrows);
   const [shape, setShape] = useState(() => shapeOf(nodes, arrows));
   if (shape.key !== key) setShape(shapeOf(nodes, arrows));
-  const laid = useNetworkLayout(shape);
+  const loose = useNetworkLayout(shape);
+  const paneWidth = pane?.width;
+  const laid = useMemo(
+    () => (loose && paneWidth ? { ...loose, layout: packed(loose, paneWidth - 2 * MARGIN) } : loose),
+    [loose, paneWidth],
+  );
   const layout = laid?.layout;
 
   const boxes = useMemo(() => [...(layout?.cards.values() ?? [])].map((at) => ({ ...at, ...CARD })), [layout]);
   useScrollThrough(frame, layout?.height);
 
   // A new picture, or a new width, is shown from its start. The height changes with the filters above, and moves nothing.
-  const paneWidth = pane?.width;
   useEffect(() => {
     if (laid && paneWidth) void flow.setViewport(first(laid, paneWidth));
   }, [flow, laid, paneWidth]);

@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { CARD, type LaidNetwork } from "./network-layout";
+import { packed } from "./network-packing";
+
+/** Three parts side by side: a chain of two cards, and two single cards. */
+const laid: LaidNetwork = {
+  shape: { key: "", nodes: ["a", "b", "c", "d"], arrows: [["a", "b"]] },
+  layout: {
+    cards: new Map(
+      Object.entries({ a: { x: 600, y: 0 }, b: { x: 600, y: 100 }, c: { x: 0, y: 0 }, d: { x: 300, y: 0 } }),
+    ),
+    arrows: [
+      {
+        corners: [
+          { x: 696, y: 48 },
+          { x: 696, y: 100 },
+        ],
+        figure: { x: 696, y: 74 },
+      },
+    ],
+    width: 792,
+    height: 148,
+  },
+};
+
+test("a part that does not fit the row goes below the shortest column, and arrows move with their cards", () => {
+  const { cards, arrows, width, height } = packed(laid, 500);
+  expect(Object.fromEntries(cards)).toEqual({
+    a: { x: 0, y: 0 },
+    b: { x: 0, y: 100 },
+    c: { x: 220, y: 0 },
+    d: { x: 220, y: 76 },
+  });
+  expect(arrows).toEqual([
+    {
+      corners: [
+        { x: 96, y: 48 },
+        { x: 96, y: 100 },
+      ],
+      figure: { x: 96, y: 74 },
+    },
+  ]);
+  expect([width, height]).toEqual([412, 148]);
+});
+
+test("parts that are wider than the pane are stacked", () => {
+  const { cards, width } = packed(laid, 100);
+  expect([...cards.values()].map(({ y }) => y)).toEqual([0, 100, 176, 252]);
+  expect(width).toBe(CARD.width);
+});

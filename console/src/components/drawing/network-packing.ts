@@ -1,0 +1,78 @@
+// Rearranges the unconnected parts of a network to fit the width of its pane, which ELK cannot be told.
+import type { Point } from "./layout";
+import { CARD, FIGURE, type LaidNetwork, type NetworkLayout, type Shape } from "./network-layout";
+
+const GAP = 28;
+
+interface Box extends Point {
+  width: number;
+  height: number;
+}
+
+/** The names in each connected part. Parts are in the order of their first node. */
+function partsOf({ nodes, arrows }: Shape): string[][] {
+  const partOf = new Map(nodes.map((name) => [name, [name]]));
+  for (const [from, to] of arrows) {
+    const [one = [], other = []] = [partOf.get(from), partOf.get(to)];
+    if (one === other) continue;
+    one.push(...other);
+    for (const name of other) partOf.set(name, one);
+  }
+  return [...new Set(partOf.values())];
+}
+
+function boundsOf(names: readonly string[], { shape, layout }: LaidNetwork): Box {
+  const cards = names.flatMap((name) => layout.cards.get(name) ?? []);
+  const arrows = layout.arrows.filter((_, at) => names.includes(shape.arrows[at]?.[0] ?? ""));
+  const points = [
+    ...cards.flatMap(({ x, y }) => [
+      { x, y },
+      { x: x + CARD.width, y: y + CARD.height },
+    ]),
+    ...arrows.flatMap(({ corners, figure }) => [
+      ...corners,
+      ...[-0.5, 0.5].map((side) => ({ x: figure.x + side * FIGURE.width, y: figure.y + side * FIGURE.height })),
+    ]),
+  ];
+  const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
+  const [x, y] = [Math.min(...xs), Math.min(...ys)];
+  return { x, y, width: Math.max(...xs) - x, height: Math.max(...ys) - y };
+}
+
+/** The highest place for a box below or beside those that are placed. A box that fits nowhere starts at the left. */
+function placeFor({ width }: Box, placed: readonly Box[], room: number): Point {
+  const starts = placed.map((box) => box.x + box.width + GAP).filter((x) => x + width <= room);
+  return [0, ...starts]
+    .map((x) => {
+      const above = placed.filter((box) => box.x < x + width + GAP && x < box.x + box.width + GAP);
+      return { x, y: Math.max(0, ...above.map((box) => box.y + box.height + GAP)) };
+    })
+    .reduce((best, other) => (other.y < best.y ? other : best));
+}
+
+export function packed(laid: LaidNetwork, room: number): NetworkLayout {
+  const { shape, layout } = laid;
+  const parts = partsOf(shape);
+  if (parts.length < 2) return layout;
+  const placed: Box[] = [];
+  const shifts = new Map<string, Point>();
+  for (const names of parts) {
+    const box = boundsOf(names, laid);
+    const to = placeFor(box, placed, room);
+    placed.push({ ...box, ...to });
+    for (const name of names) shifts.set(name, { x: to.x - box.x, y: to.y - box.y });
+  }
+  const moved = (name: string, { x, y }: Point) => {
+    const shift = shifts.get(name) ?? { x: 0, y: 0 };
+    return { x: x + shift.x, y: y + shift.y };
+  };
+  return {
+    cards: new Map([...layout.cards].map(([name, at]) => [name, moved(name, at)])),
+    arrows: layout.arrows.map(({ corners, figure }, at) => {
+      const from = shape.arrows[at]?.[0] ?? "";
+      return { corners: corners.map((corner) => moved(from, corner)), figure: moved(from, figure) };
+    }),
+    width: Math.max(...placed.map(({ x, width }) => x + width)),
+    height: Math.max(...placed.map(({ y, height }) => y + height)),
+  };
+}
