@@ -140,7 +140,7 @@ test("a webinar: a confirmation, reminders that follow the date, and a sales tas
   await enter(panel, "Subject", "Reminder");
   await field(panel, "Insert field").first().selectOption("round");
   await enter(panel, "Message", "We start soon.");
-  await card("registered").getByText("1 day and 1 hour before starts").waitFor();
+  await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
   expect(await user.barriers()).toEqual([]);
 
   await block("Act and stay").click();
@@ -246,7 +246,7 @@ test("a webinar: a confirmation, reminders that follow the date, and a sales tas
 
   // The journey's page draws the same rows, with counts.
   await user.open(`/w/${workspace}/journeys/webinar_2027`);
-  await card("registered").getByText("1 day and 1 hour before starts").waitFor();
+  await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
   await card("registered").getByText("stay", { exact: true }).waitFor();
   await expect
     .poll(() => card("registered").locator("[data-count=sent]").allTextContents())

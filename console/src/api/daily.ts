@@ -1,5 +1,6 @@
 // Entries, exits and emails by day in the user's time zone. The server keeps these counts, so reading them scans nothing.
-import { zoneName } from "../words/times";
+import { many } from "../words/numbers";
+import { moment, zoneName } from "../words/times";
 import type { DailyCounts, DailyPeriod, GetDailyCountsResponse } from "./generated/sojourn/v1/days_pb";
 import { Journeys } from "./generated/sojourn/v1/journeys_pb";
 import { useRead } from "./read";
@@ -30,4 +31,14 @@ export function importedIn(all: Daily): { skipped: bigint; since: bigint | undef
     skipped: entries.reduce((sum, { skipped }) => sum + skipped, 0n),
     since: starts.toSorted((a, b) => Number(a - b))[0],
   };
+}
+
+/** Says which period a journey's message counts cover, if its stages also count imported history. */
+export function useMessagePeriod(workspace: string, journey: string | undefined): string | undefined {
+  const request = { workspace, journey, days: 1 };
+  const all = useRead(Journeys.method.getDailyCounts, request, { every: 60_000, when: journey !== undefined }).data;
+  const imported = all && journey !== undefined ? importedIn(all) : undefined;
+  if (!imported?.skipped) return undefined;
+  const start = imported.since === undefined ? "" : `Message counts start on ${moment(imported.since)}. `;
+  return `${start}Stage counts also include imported history, which skipped ${many(imported.skipped, "message")}.`;
 }

@@ -235,7 +235,7 @@ function timerTitle(place: string, journey: Journey | undefined, title: (stage: 
   const { stage, part, number } = placeOf(place);
   const ways = journey?.stages.find((one) => one.name === stage)?.ways ?? [];
   const way = ways.find((one) => one.deadline === (part === "deadline") && one.path.at(-1) === (number ?? 0) - 1);
-  if ((part === "transition" || part === "deadline") && way) return titleOf(way.text.split(", if ")[0] ?? way.text);
+  if ((part === "transition" || part === "deadline") && way) return way.label.split(", if ")[0] ?? way.label;
   if (part === "stalled_after") return `Stalled in ${title(stage ?? "")}`;
   if (part === "remind") return `Reminder in ${title(stage ?? "")}`;
   if (part === "repeat") return `Repeat in ${title(stage ?? "")}`;

@@ -1,5 +1,5 @@
 // Values of facts, variables and attributes, as people read them.
-import { exact, span } from "../words/times";
+import { moment, span } from "../words/times";
 import type { Value } from "./generated/sojourn/v1/types_pb";
 
 function plain(value: Value | undefined): unknown {
@@ -14,7 +14,8 @@ function plain(value: Value | undefined): unknown {
     case "bytes":
       return `${kind.value.length} bytes`;
     case "timestamp":
-      return exact(kind.value);
+      // Seen from 1970, every date shows its year.
+      return moment(kind.value, 0n);
     case "duration":
       return span(Number(kind.value) / 1e6);
     case "list":

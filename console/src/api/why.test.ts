@@ -37,7 +37,7 @@ test("what is waited for, and what happens if it does not come", () => {
   );
   expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
     { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not received" },
-    { number: 2, sign: "time", text: "after 11d", to: "Abandoned", state: "" },
+    { number: 2, sign: "time", text: "after 11 days", to: "Abandoned", state: "" },
   ]);
   expect(nudged.deadlines.map((way) => deadlineRow(way, loan))).toMatchObject([
     { text: "after 90d overall", does: "Expired" },

@@ -69,7 +69,10 @@ function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: str
     .flatMap((stage) => stage.ways)
     .find((one) => path.length > 0 && within(one.path, path) && within(path, one.path));
   if (written && written.trigger !== "split") {
-    const short = written.trigger === "condition" ? "" : (written.text.split(", if ")[0] ?? "");
+    if (written.otherwise) return { sign: "condition", text: "otherwise" };
+    const words =
+      written.trigger === "time" ? written.label.replace(/^./, (first) => first.toLowerCase()) : written.text;
+    const short = written.trigger === "condition" ? "" : (words.split(", if ")[0] ?? "");
     return { sign: written.trigger, text: short };
   }
   if (way.waitsFor.length > 0) return { sign: "signal", text: way.waitsFor.join(", ") };

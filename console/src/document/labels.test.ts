@@ -24,6 +24,7 @@ test("triggers name tasks and dates", () => {
   expect(triggerLabel({ on: "a", when }, ["review"])).toBe("a, if Review completed as approve");
   expect(triggerLabel({ at: "2026-12-24T09:00" })).toBe("On 24 Dec 2026 at 09:00");
   expect(triggerLabel({ at: "2026-02-31T09:00" })).toBe("At 2026-02-31T09:00");
+  expect(triggerLabel({ at: "vars.starts" })).toBe("On the date in “starts”");
   expect(triggerLabel({ otherwise: true })).toBe("Otherwise");
 });
 

@@ -23,6 +23,9 @@ export function fieldLabel(field: string): string {
   return field.replace(/^(?:customer|vars|signal\.data)\.(?=[\w.]+$)/, "") || BLANK;
 }
 
+/** A field that holds a date. Its name is often a verb, such as "starts", so it is quoted. */
+const dateFieldLabel = (field: string) => (isField(field) ? `“${fieldLabel(field)}”` : fieldLabel(field));
+
 const dates = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 
 /** `2026-12-24T09:00` as "24 Dec 2026 at 09:00". Undefined for anything but a local date or time. */
@@ -83,7 +86,7 @@ export function waitLabel(wait: Value | undefined): string {
   if (text("business") !== "") parts.push(`${durationWords(text("business"))} of business time`);
   if (text("offset") !== "")
     parts.push(durationWords(text("offset").replace(/^[+-]/, "")), text("offset").startsWith("-") ? "before" : "after");
-  if ("field" in wait) parts.push(fieldLabel(text("field")));
+  if ("field" in wait) parts.push(dateFieldLabel(text("field")));
   if (text("date") !== "") parts.push(dateLabel(text("date")) ?? text("date"));
   if (text("at") !== "") parts.push(`at ${text("at")}`);
   return parts.join(" ") || BLANK;
@@ -92,7 +95,7 @@ export function waitLabel(wait: Value | undefined): string {
 /** When a wait ends: "after 3 days", "1 day before starts", "on 24 Dec 2026". */
 export function dueLabel(wait: Value | undefined): string {
   const label = waitLabel(wait);
-  if (isMap(wait) && "field" in wait) return textOf(wait["offset"]) === "" ? `at ${label}` : label;
+  if (isMap(wait) && "field" in wait) return textOf(wait["offset"]) === "" ? `on the date in ${label}` : label;
   return `${isMap(wait) && "date" in wait ? "on" : "after"} ${label}`;
 }
 
@@ -105,7 +108,7 @@ function ifLabel(owner: Value | undefined): string {
 export function reminderLabel(reminder: Value | undefined): string {
   const leads = listOf(valueAt(reminder, ["by"])).map(waitLabel);
   const all = [leads.slice(0, -1).join(", "), leads.at(-1) ?? BLANK].filter(Boolean).join(" and ");
-  return `${all} before ${fieldLabel(textOf(valueAt(reminder, ["before"])))}${ifLabel(reminder)}`;
+  return `${all} before ${dateFieldLabel(textOf(valueAt(reminder, ["before"])))}${ifLabel(reminder)}`;
 }
 
 /** When an entry trigger applies: "from 1 Mar 2027 until 31 Mar 2027". */
@@ -129,6 +132,13 @@ export function repeatLabel(repeat: Value | undefined): string {
   return every + limit + ifLabel(repeat);
 }
 
+/** The date of an `at` trigger, which is given or read from a field. */
+function pointLabel(point: string): string {
+  const date = dateLabel(point);
+  if (date !== undefined) return `On ${date}`;
+  return isField(point) ? `On the date in ${dateFieldLabel(point)}` : `At ${point || BLANK}`;
+}
+
 /** What fires a transition, an entry trigger or an exit rule. `tasks` are the result names of its stage's tasks. */
 export function triggerLabel(rule: Value | undefined, tasks: readonly string[] = []): string {
   const at = (key: string) => valueAt(rule, [key]);
@@ -139,7 +149,6 @@ export function triggerLabel(rule: Value | undefined, tasks: readonly string[] =
   const within = has("within") ? ` within ${waitLabel(at("within"))}` : "";
   if (at("otherwise") === true) return "Otherwise";
   const completion = completionOf(at("when"));
-  const date = dateLabel(textOf(at("at")));
   let trigger: string;
   if (has("on")) trigger = signals("on", " or ");
   else if (has("all")) trigger = signals("all", " and ") + within;
@@ -147,7 +156,7 @@ export function triggerLabel(rule: Value | undefined, tasks: readonly string[] =
   else if (has("absent"))
     trigger = `No ${textOf(at("absent")) || BLANK}${within}${has("after") ? ` of ${textOf(at("after"))}` : ""}`;
   else if (has("after")) trigger = dueLabel(at("after")).replace(/^./, (first) => first.toUpperCase());
-  else if (has("at")) trigger = date ? `On ${date}` : `At ${fieldLabel(textOf(at("at")))}`;
+  else if (has("at")) trigger = pointLabel(textOf(at("at")));
   else if (completion && tasks.includes(completion.name))
     return completionLabel(tasks.length === 1 ? "Task" : titleOf(completion.name), completion);
   else return tests.length > 0 ? `If ${tests.join(" and ")}` : "Manual";

@@ -95,7 +95,7 @@ stages:
   expect(stage?.actions.map(({ label, timing }) => [label, timing])).toEqual([
     ["Task: Call back", undefined],
     ["Email: Cart reminder", "every 3 days, up to 5 times"],
-    ["Email: See you tomorrow", "1 day before starts"],
+    ["Email: See you tomorrow", "1 day before “starts”"],
     ["Update: lead in crm", "on transition 1"],
     ["Log: gone", "on exit"],
   ]);

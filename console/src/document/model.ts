@@ -23,7 +23,7 @@ export interface Way {
   to: string;
   /** The transition has no `to`: it runs its actions, and the customer stays in the stage. */
   stays?: true;
-  /** It is taken on arrival if none of the stage's conditions is met. */
+  /** It is taken if none of the stage's conditions is met, and no result or date is pending. */
   otherwise?: true;
   /** What opens it, in words: *docs.file.uploaded or desk.ticket.closed*. */
   text: string;

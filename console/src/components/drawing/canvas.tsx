@@ -17,7 +17,7 @@ import { number } from "../../words/numbers";
 import { Icon } from "../icon";
 import { Waiting } from "../text";
 import { Arrows } from "./arrows";
-import { Acts, type CardNode, CardView, triggers } from "./card";
+import { Acts, type CardNode, CardView } from "./card";
 import style from "./drawing.module.css";
 import { type Card, END_HEIGHT, type Graph, ROW, WIDTH, bareCard, graphOf } from "./graph";
 import { type Layout, MARGIN, type Pane } from "./layout";
@@ -26,7 +26,7 @@ import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from
 import type { Chosen, DrawingProps, Figures } from "./types";
 import { useLayout } from "./use-layout";
 import { step } from "./walk";
-import { actionWords } from "./words";
+import { actionWords, triggers } from "./words";
 
 /** For the buttons in the corner. */
 const BELOW = 44;

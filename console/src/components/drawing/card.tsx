@@ -1,7 +1,7 @@
 // A stage as a card, with a row for each action and each transition.
 import { Handle, type Node, type NodeProps, Position, useUpdateNodeInternals } from "@xyflow/react";
 import { type CSSProperties, createContext, memo, useContext, useEffect } from "react";
-import type { Action, Path, Trigger } from "../../document";
+import type { Action, Path } from "../../document";
 import type { ActionKind } from "../../document/actions";
 import { compact, number, percent } from "../../words/numbers";
 import { Icon, type IconName } from "../icon";
@@ -9,7 +9,7 @@ import counting from "./counts.module.css";
 import style from "./drawing.module.css";
 import { type Card, type Row, ROW, WIDTH, actionHeight, isMessage, wraps } from "./graph";
 import type { Chosen, Mark, MessageCounts, Show, StageFigures } from "./types";
-import { actionWords, countNames, days } from "./words";
+import { actionWords, countNames, days, triggers } from "./words";
 
 export interface CardData extends Record<string, unknown> {
   card: Card;
@@ -46,14 +46,6 @@ interface CardActs {
 
 /** Callbacks are passed by context, so that new metrics don't re-render every card. */
 export const Acts = createContext<CardActs>({ choose: () => undefined, open: () => undefined, edits: false });
-
-export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
-  signal: { icon: "signal", word: "Signal" },
-  time: { icon: "clock", word: "Time" },
-  condition: { icon: "condition", word: "Condition" },
-  hand: { icon: "hand", word: "Manual" },
-  split: { icon: "paths", word: "Group" },
-};
 
 export const actionIcons: Record<ActionKind, IconName> = {
   email: "email",

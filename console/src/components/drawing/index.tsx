@@ -1,18 +1,21 @@
 // A journey as a drawing with its figures in it, or as a table of the same.
-import { useCallback, useState } from "react";
+import { lazy, Suspense, useCallback, useState } from "react";
 import { titleOf } from "../../document/labels";
 import type { Entry, Rule } from "../../document/model";
 import { number } from "../../words/numbers";
 import { Icon } from "../icon";
+import { Waiting } from "../text";
 import { Canvas } from "./canvas";
 import style from "./drawing.module.css";
-import { JourneyTable } from "./table";
 import type { Chosen, DrawingProps } from "./types";
 
-export { actionIcons, triggers } from "./card";
+export { actionIcons } from "./card";
 export { figuresOf } from "./figures";
 export { FullHeight } from "./full-height";
+export { triggers } from "./words";
 export type { Chosen, DrawingProps, Edits, Figures, Mark, Route, Show, StageFigures } from "./types";
+
+const JourneyTable = lazy(async () => ({ default: (await import("./table")).JourneyTable }));
 
 /** The rules that apply to the whole journey and so have no arrow: entry triggers, exit rules and deadlines. */
 function JourneyRules({ journey, edits, figures }: DrawingProps) {
@@ -81,8 +84,11 @@ export function Drawing(props: DrawingProps) {
   return (
     <div className={style.drawing}>
       <JourneyRules {...props} />
+      {props.note !== undefined && <p className={style.countsNote}>{props.note}</p>}
       {as === "table" ? (
-        <JourneyTable {...props} selected={selected} />
+        <Suspense fallback={<Waiting />}>
+          <JourneyTable {...props} selected={selected} />
+        </Suspense>
       ) : (
         <Canvas {...props} selected={selected} choose={choose} />
       )}

@@ -28,7 +28,7 @@ test("a card tells staying from a missing stage, and every stage that customers 
     ["moved", ["moved"], "stay"],
     ["signed and file (kind is id), if paid did not happen in the last day", ["signed", "file"], "missing"],
   ]);
-  expect(cards[0]?.actions[2]?.timing).toBe("1 day at 09:00 and 1 hour before starts, if round is 1");
+  expect(cards[0]?.actions[2]?.timing).toBe("1 day at 09:00 and 1 hour before “starts”, if round is 1");
   expect([arrows, starts, cards.length]).toEqual([[], ["open", "done"], 2]);
 });
 

@@ -5,11 +5,9 @@ import { number } from "../../words/numbers";
 import { Icon } from "../icon";
 import { type Column, Table } from "../table";
 import { Tag } from "../text";
-import { triggers } from "./card";
-import style from "./drawing.module.css";
 import table from "./table.module.css";
 import type { DrawingProps } from "./types";
-import { actionWords, days } from "./words";
+import { actionWords, days, triggers } from "./words";
 
 interface Line {
   stage: Stage;
@@ -48,7 +46,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
                 </span>
               ))}
             {found.map((m, index) => (
-              <span key={`${index} ${m.text}`} className={`${table.mark} ${m.warning ? style.warn : style.bad}`}>
+              <span key={`${index} ${m.text}`} className={table.mark} data-warning={m.warning}>
                 <Icon name="warning" size={14} />
                 {m.text}
               </span>

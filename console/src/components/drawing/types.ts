@@ -69,6 +69,8 @@ export interface DrawingProps {
   figures?: Figures;
   /** Cards leave room for message counts, so that nothing moves when `figures` arrive. */
   counted?: boolean;
+  /** Explains the counts, above the cards. */
+  note?: string;
   /** `table`: the same, a row for each stage and way. */
   as?: "drawing" | "table";
   selected?: Chosen;

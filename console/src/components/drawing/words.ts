@@ -1,6 +1,15 @@
-import type { Action } from "../../document";
+import type { Action, Trigger } from "../../document";
 import { decimal, number } from "../../words/numbers";
+import type { IconName } from "../icon";
 import type { MessageCounts } from "./types";
+
+export const triggers: Record<Trigger, { icon: IconName; word: string }> = {
+  signal: { icon: "signal", word: "Signal" },
+  time: { icon: "clock", word: "Time" },
+  condition: { icon: "condition", word: "Condition" },
+  hand: { icon: "hand", word: "Manual" },
+  split: { icon: "paths", word: "Group" },
+};
 
 /** A time in one unit, so that cards can be compared: "5.6 d". */
 export function days(seconds: number): string {

@@ -154,7 +154,7 @@ export default function AlertsPage({ place }: { place: Extract<WorkspaceRoute, {
             <>
               <Recipients workspace={workspace} current={current} />
               <Rules workspace={workspace} current={current} edit={setRule} />
-              <WatchedSignals signals={current.signals} edit={setRule} />
+              <WatchedSignals workspace={workspace} current={current} edit={setRule} />
               <AsCommand>sojourn alert settings</AsCommand>
             </>
           )}

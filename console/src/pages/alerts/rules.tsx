@@ -5,6 +5,7 @@ import { many } from "../../words/numbers";
 import { span } from "../../words/times";
 import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/alerts";
 import style from "./alerts.module.css";
+import { useSignalTitles } from "../../api/signal-titles";
 import { isSameRule, kinds, type RuleKey } from "./rule-dialog";
 import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
 
@@ -135,10 +136,15 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
   );
 }
 
-export function WatchedSignals({ signals, edit }: { signals: WatchedSignal[]; edit: (key: RuleKey) => void }) {
+export function WatchedSignals({
+  workspace,
+  current: { signals },
+  edit,
+}: SettingsProps & { edit: (key: RuleKey) => void }) {
+  const titles = useSignalTitles(workspace);
   if (signals.length === 0) return null;
   const columns: Column<WatchedSignal>[] = [
-    { key: "type", title: "Signal type", main: true, render: ({ type }) => type },
+    { key: "type", title: "Signal", main: true, render: ({ type }) => <span title={type}>{titles.of(type)}</span> },
     {
       key: "seen",
       title: "Last arrived",

@@ -4,6 +4,7 @@ import type { Journey, Unreadable } from "../../document";
 import { Button, Empty, Icon, announce } from "../../components";
 import { type Chosen, Drawing, type Edits, type Route, figuresOf } from "../../components/drawing";
 import { Journeys, useRead } from "../../api";
+import { useMessagePeriod } from "../../api/daily";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { connect } from "./gestures";
@@ -46,6 +47,7 @@ export function Board({
     { workspace, journey: counted ?? "" },
     { when: counting, every: 10_000 },
   );
+  const period = useMessagePeriod(workspace, counted);
   const figures = useMemo(
     () => (counting && report.data ? figuresOf(report.data, true) : undefined),
     [counting, report.data],
@@ -110,6 +112,7 @@ export function Board({
           as={narrow ? "table" : "drawing"}
           figures={figures}
           counted={counting}
+          note={period}
           selected={chosen}
           onSelect={select}
           onOpen={openForm}

@@ -166,11 +166,7 @@ export function Palette({ target, act, counting, setCounting, showShortcuts }: P
       ))}
       <div className={style.paletteEnd}>
         {counting !== undefined && (
-          <Check
-            label="Customer and message counts"
-            checked={counting}
-            onChange={(event) => setCounting(event.target.checked)}
-          />
+          <Check label="Show counts" checked={counting} onChange={(event) => setCounting(event.target.checked)} />
         )}
         <Button small look="quiet" onClick={showShortcuts}>
           Shortcuts

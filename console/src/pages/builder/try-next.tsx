@@ -26,14 +26,15 @@ interface NextProps {
   clock: bigint;
   journey: Journey;
   known: readonly string[];
+  signalTitle: (type: string) => string;
   add: (step: Step) => void;
 }
 
-export function NextSteps({ next, clock, journey, known, add }: NextProps) {
+export function NextSteps({ next, clock, journey, known, signalTitle, add }: NextProps) {
   const id = useId();
   const [custom, setCustom] = useState(false);
   const option = (icon: IconName, words: string, step: Step) => (
-    <li key={words}>
+    <li key={`${words} ${JSON.stringify(step)}`}>
       <Button small onClick={() => add(step)}>
         <Icon name={icon} size={14} /> {words}
       </Button>
@@ -48,7 +49,7 @@ export function NextSteps({ next, clock, journey, known, add }: NextProps) {
   const wait = next?.due !== undefined && next.due > clock ? written(next.due - clock) : undefined;
   return (
     <ul className={style.next} aria-label="Next step">
-      {next?.signals.map((signal) => option("signal", `Send ${signal.type}`, signalStep(signal)))}
+      {next?.signals.map((signal) => option("signal", `Send ${signalTitle(signal.type)}`, signalStep(signal)))}
       {wait !== undefined && option("clock", `Skip ahead ${durationWords(wait)}`, { after: wait })}
       {next?.results.flatMap(({ action }) => {
         const name = action?.awaited ?? action?.place ?? "";

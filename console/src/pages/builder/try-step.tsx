@@ -15,12 +15,16 @@ import { InlineCode } from "./inline-code";
 import type { Step } from "./trial";
 import style from "./try.module.css";
 
-function causesOf(step: Step, journey: Journey): { icon: IconName; words: string }[] {
+function causesOf(
+  step: Step,
+  journey: Journey,
+  signalTitle: (type: string) => string,
+): { icon: IconName; words: string }[] {
   const text = (...path: string[]) => textOf(valueAt(step, path));
   const all: [string, IconName, string][] = [
     ["after", "clock", `Skip ahead ${durationWords(text("after"))}`],
     ["at", "clock", `Skip to ${text("at")}`],
-    ["signal", "signal", text("signal")],
+    ["signal", "signal", signalTitle(text("signal"))],
     ["result", "action", `${titleOf(text("result", "action"))} ${text("result", "is")}`.trim()],
     ["override", "hand", `Move to ${stageTitle(journey, text("override"))}`],
     ["hold", "pause", `Pause: ${text("hold")}`],
@@ -89,7 +93,7 @@ function resultsOf(tried: TriedStep, journey: Journey): Result[] {
         if (what.case === "settled")
           return what.value.outcome?.outcome.case !== "failed" || !isShown(what.value.outcome.outcome.value);
         if (what.case === "seen") return !what.value.place.includes("deadline/");
-        return what.case !== "action" && what.case !== "incident";
+        return what.case !== "action" && what.case !== "incident" && what.case !== "unrendered";
       }),
     }));
     const effects = itemsOf([{ ...entry, parts }], () => journey)
@@ -160,19 +164,20 @@ interface StepLineProps {
   journey: Journey;
   /** When the test started. Dates in other years show the year. */
   start: bigint;
+  signalTitle: (type: string) => string;
   change: (key: Path, value: Value | undefined) => void;
   /** Only the last step can be removed. */
   remove: (() => void) | undefined;
 }
 
-export function StepLine({ step, tried, journey, start, change, remove }: StepLineProps) {
+export function StepLine({ step, tried, journey, start, signalTitle, change, remove }: StepLineProps) {
   const [editing, setEditing] = useState(false);
   const failed = (tried?.failures.length ?? 0) > 0;
   const gives = valueAt(step, ["result", "gives"]);
   return (
     <li className={style.step} data-failed={failed}>
       <div className={style.cause}>
-        {causesOf(step, journey).map(({ icon, words }) => (
+        {causesOf(step, journey, signalTitle).map(({ icon, words }) => (
           <span key={words}>
             <Icon name={icon} size={14} /> {words}
           </span>

@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "react";
 import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
+import { useSignalTitles } from "../../api/signal-titles";
 import { summary } from "../../api/why";
 import { InlineCode } from "./inline-code";
 import {
@@ -22,6 +23,7 @@ import { StepLine } from "./try-step";
 import style from "./try.module.css";
 
 interface TryProps {
+  workspace: string;
   journey: Journey;
   value: Value;
   /** Signal types to suggest. */
@@ -47,8 +49,9 @@ function useFollow(count: number, finished: boolean) {
   return scroll;
 }
 
-export default function Try({ journey, value, known, tests, tried, change, at, show, close }: TryProps) {
+export default function Try({ workspace, journey, value, known, tests, tried, change, at, show, close }: TryProps) {
   const [asCode, setAsCode] = useState(false);
+  const titles = useSignalTitles(workspace);
   const trials = trialsOf(tests);
   const index = Math.min(Math.max(at, 1), Math.max(1, trials?.length ?? 1)) - 1;
   const trial = asCode ? undefined : trials?.[index];
@@ -145,13 +148,14 @@ export default function Try({ journey, value, known, tests, tried, change, at, s
                   step={step}
                   tried={found?.steps[number]}
                   start={found?.start ?? 0n}
+                  signalTitle={titles.of}
                   journey={journey}
                   change={(key, next) => change(withStepValue(tests, index, number, key, next))}
                   remove={number === steps.length - 1 ? () => change(withoutStep(tests, index, number)) : undefined}
                 />
               ))}
             </ol>
-            {last?.why && <p className={style.note}>{summary(last.why, journey, clock)}</p>}
+            {last?.why && <p className={style.note}>{titles.within(summary(last.why, journey, clock))}</p>}
           </>
         ) : (
           <div className={style.note}>
@@ -184,6 +188,7 @@ export default function Try({ journey, value, known, tests, tried, change, at, s
           clock={clock}
           journey={journey}
           known={known}
+          signalTitle={titles.of}
           add={(step) => change(withStep(tests, index, step))}
         />
       )}

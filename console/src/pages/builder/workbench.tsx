@@ -4,6 +4,7 @@ import { go } from "../../address";
 import { at as placeIn, read } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
+import { useTitledJourney } from "../../api/signal-titles";
 import { Board } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";
@@ -46,7 +47,8 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const [counting, setCounting] = useState(true);
   const publication = usePublication(name);
   const { source, work, setTests, autosave, isNew, isChanged, publishedStages } = useDraft(workspace, session, opened);
-  const { journey, value } = source;
+  const { value } = source;
+  const journey = useTitledJourney(workspace, source.journey);
   const { text, tests } = work;
   const { base } = autosave;
   const live = useRead(
@@ -198,6 +200,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           {place.try !== undefined && journey && (
             <Suspense>
               <Try
+                workspace={workspace}
                 journey={journey}
                 value={value}
                 known={known.signals}

@@ -9,9 +9,10 @@ import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
 import { convertedOf, entriesOf, Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/can";
+import { useMessagePeriod } from "../../api/daily";
 import { useSession } from "../../api/session";
+import { useTitledJourney } from "../../api/signal-titles";
 import { useWorkspaces } from "../../api/workspaces";
-import { MessagePeriod } from "./message-period";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
 
@@ -56,7 +57,9 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const info = read.data?.journey;
   const text = read.data?.text;
   const values = read.data?.values ?? "";
-  const journey = useMemo(() => journeyFrom(values), [values]);
+  const written = useMemo(() => journeyFrom(values), [values]);
+  const journey = useTitledJourney(workspace, written);
+  const period = useMessagePeriod(workspace, name);
   const figures = useMemo(() => report.data && figuresOf(report.data), [report.data]);
   const selected = useMemo(() => (at === undefined ? undefined : { stage: at }), [at]);
   const [way, setWay] = useState<Chosen>();
@@ -204,7 +207,6 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           </Link>
         )}
       </div>
-      <MessagePeriod workspace={workspace} journey={name} />
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{
@@ -226,6 +228,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
                     show={show}
                     figures={figures}
                     counted={seesReports}
+                    note={period}
                     as={as}
                     selected={way?.stage === at ? way : selected}
                     onSelect={select}

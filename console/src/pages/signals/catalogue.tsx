@@ -28,6 +28,7 @@ import {
   type SignalType,
   useCatalogue,
 } from "../../api/catalogue";
+import { useSignalTitles } from "../../api/signal-titles";
 import { useTitles } from "../../api/titles";
 import { Send } from "./send";
 import style from "./signals.module.css";
@@ -97,18 +98,24 @@ const Gaps = ({ catalogue: { incomplete, missingNodes } }: { catalogue: ListSign
 
 function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSignalTypesResponse }) {
   const [search, setSearch] = useState("");
+  const titles = useSignalTitles(workspace);
   const has = (text: string) => text.toLowerCase().includes(search.trim().toLowerCase());
-  const types = catalogue.types.filter(({ type, data }) => has(type) || data.some(({ path }) => has(path)));
+  const types = catalogue.types.filter(
+    ({ type, data }) => has(type) || has(titles.of(type)) || data.some(({ path }) => has(path)),
+  );
   const unused = catalogue.types.filter(({ journeys }) => journeys.length === 0).map(({ type }) => type);
   const columns: Column<SignalType>[] = [
     {
       key: "type",
-      title: "Type",
+      title: "Signal",
       main: true,
       render: ({ type }) => (
-        <Link to={{ page: "catalogue", type }} className={style.wrap}>
-          {type}
-        </Link>
+        <span className={style.named}>
+          <Link to={{ page: "catalogue", type }} className={style.wrap}>
+            {titles.of(type)}
+          </Link>
+          {titles.of(type) !== type && <code className={style.wrap}>{type}</code>}
+        </span>
       ),
     },
     { key: "source", title: "Source", render: ({ source }) => source },
@@ -170,11 +177,12 @@ function Types({ workspace, catalogue }: { workspace: string; catalogue: ListSig
 
 function OneType({ workspace, type }: { workspace: string; type: string }) {
   const read = useRead(SignalCatalogue.method.listTypes, { workspace, type });
+  const title = useSignalTitles(workspace).of(type);
   return (
     <Page
-      title={type}
-      named={type}
-      beside="Signal type"
+      title={title}
+      named={title}
+      beside={title === type ? "Signal type" : `Signal type ${type}`}
       actions={
         <>
           <Link to={{ page: "catalogue" }} className={buttonClass()}>

@@ -22,6 +22,7 @@ import { clockSeconds, dayKey, exact, now, when } from "../../words/times";
 import type { ApiError } from "../../words/api-error";
 import { call, jsonText, toApiError, useSettled } from "../../api";
 import { type RecentSignal, SignalCatalogue, useCatalogue } from "../../api/catalogue";
+import { useSignalTitles } from "../../api/signal-titles";
 import { useTitles } from "../../api/titles";
 import { fateWords, ReceiptView, Send } from "./send";
 import style from "./signals.module.css";
@@ -89,13 +90,18 @@ function useFeed(workspace: string, type: string, customer: string, paused: bool
 
 function Details({ workspace, row, close }: { workspace: string; row: Row; close: () => void }) {
   const { signal, receipt } = row;
+  const titles = useSignalTitles(workspace);
   if (!signal) return null;
   return (
-    <Dialog title={signal.type} close={close} wide>
+    <Dialog title={titles.of(signal.type)} close={close} wide>
       <div className={style.details}>
         <dl className={style.facts}>
           <dt>Received</dt>
           <dd>{exact(row.at)}</dd>
+          <dt>Type</dt>
+          <dd>
+            <code>{signal.type}</code>
+          </dd>
           <dt>Source</dt>
           <dd>{signal.source}</dd>
           <dt>ID</dt>
@@ -128,6 +134,7 @@ function Details({ workspace, row, close }: { workspace: string; row: Row; close
 function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row[]; open: (row: Row) => void }) {
   const journeys = rows.flatMap(({ receipt }) => receipt?.parts.map(({ journey }) => journey) ?? []);
   const titles = useTitles(workspace, journeys.toSorted());
+  const titleOf = useSignalTitles(workspace).of;
   const columns: Column<Row>[] = [
     {
       key: "at",
@@ -136,7 +143,12 @@ function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row
         <span className={style.time}>{dayKey(at) === dayKey(now()) ? clockSeconds(at) : when(at)}</span>
       ),
     },
-    { key: "type", title: "Type", main: true, render: ({ signal }) => signal?.type },
+    {
+      key: "type",
+      title: "Signal",
+      main: true,
+      render: ({ signal }) => signal && <span title={signal.type}>{titleOf(signal.type)}</span>,
+    },
     {
       key: "customer",
       title: "Customer",
@@ -169,7 +181,12 @@ function Rows({ workspace, rows, open }: { workspace: string; rows: readonly Row
       title: "Details",
       silent: true,
       render: (row) => (
-        <Button small look="quiet" aria-label={`Details of ${row.signal?.type}`} onClick={() => open(row)}>
+        <Button
+          small
+          look="quiet"
+          aria-label={`Details of ${titleOf(row.signal?.type ?? "")}`}
+          onClick={() => open(row)}
+        >
           Details
         </Button>
       ),
@@ -182,7 +199,8 @@ export default function FeedPage({ place }: { place: Extract<WorkspaceRoute, { p
   const { workspace } = place;
   const [paused, setPaused] = useState(false);
   const [open, setOpen] = useState<Row>();
-  const type = useSettled(place.type?.trim() ?? "");
+  const typed = useSettled(place.type?.trim() ?? "");
+  const type = useSignalTitles(workspace).typeOf(typed) ?? typed;
   const customer = useSettled(place.customer?.trim() ?? "");
   const { rows, skipped, missingNodes = [], error } = useFeed(workspace, type, customer, paused);
   const types = useCatalogue(workspace).data?.types.map((one) => one.type) ?? [];

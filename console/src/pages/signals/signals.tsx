@@ -31,6 +31,7 @@ import {
   useRead,
 } from "../../api";
 import { useJourneys } from "../../api/journey";
+import { useSignalTitles } from "../../api/signal-titles";
 import { useTitles } from "../../api/titles";
 import { Send } from "./send";
 import style from "./signals.module.css";
@@ -74,6 +75,7 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
     workspace,
     versions.map(({ name }) => name),
   );
+  const signalTitle = useSignalTitles(workspace).of;
   const named = [
     ...new Set(
       versions.flatMap((version) => {
@@ -87,12 +89,16 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
   const types: Column<TypeRow>[] = [
     {
       key: "type",
-      title: "Type",
+      title: "Signal",
       main: true,
-      render: (row) => <Link to={{ page: "signals", type: row.type }}>{row.type}</Link>,
+      render: (row) => (
+        <Link to={{ page: "signals", type: row.type }} title={row.type}>
+          {signalTitle(row.type)}
+        </Link>
+      ),
     },
     { key: "source", title: "Source", render: ({ source }) => source },
-    { key: "count", title: "Signals", number: true, render: ({ count }) => number(count) },
+    { key: "count", title: "Count", number: true, render: ({ count }) => number(count) },
     { key: "last", title: "Last received", render: ({ last }) => <Time at={last} /> },
     {
       key: "where",
@@ -138,7 +144,7 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       main: true,
       render: ({ customer, execution }) => <Link to={{ page: "execution", id: execution }}>{customer?.value}</Link>,
     },
-    { key: "type", title: "Type", render: (row) => row.type },
+    { key: "type", title: "Signal", render: (row) => signalTitle(row.type) },
     { key: "source", title: "Source", render: ({ source }) => source },
     {
       key: "stage",
@@ -154,7 +160,7 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
       named="Signals"
       beside={
         filtered &&
-        [type, journey && titles.journey(journey), stage && titles.stage(journey ?? "", stage)]
+        [type && signalTitle(type), journey && titles.journey(journey), stage && titles.stage(journey ?? "", stage)]
           .filter((one) => one !== undefined)
           .join(" · ")
       }

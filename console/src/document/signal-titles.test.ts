@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { journeyFrom } from "./model";
+import { titledJourney, withTitles } from "./signal-titles";
+
+const titles = new Map([
+  ["shop.order.placed", "Order placed"],
+  ["paid", "Invoice paid"],
+]);
+
+test("only whole types are replaced, and a type without a dot only where it is a trigger", () => {
+  expect(withTitles("Waiting for shop.order.placed.", titles)).toBe("Waiting for “Order placed”.");
+  expect(withTitles("shop.order.placed.total is paid", titles)).toBe("shop.order.placed.total is paid");
+  expect(withTitles("paid or shop.other", titles, ["paid", "shop.other"])).toBe("Invoice paid or shop.other");
+});
+
+test("a journey's labels get titles, and its signal types stay", () => {
+  const transitions = [
+    { to: "open", on: "shop.order.placed" },
+    { to: "open", when: "happened(shop.order.placed)" },
+  ];
+  const journey = journeyFrom(JSON.stringify({ entry: [{ on: "paid" }], stages: [{ stage: "open", transitions }] }));
+  expect(journey && titledJourney(journey, titles)).toMatchObject({
+    entry: [{ label: "Invoice paid", signals: ["paid"] }],
+    stages: [{ ways: [{ label: "Order placed" }, { label: "If “Order placed” happened" }] }],
+  });
+});
