@@ -265,7 +265,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await user.type("Weekly sales");
   await confirm("Create dashboard");
   await user.sees("No cards yet");
-  await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "All time" });
+  await user.pick("Period", "All time");
 
   await user.click(user.button("Add card"));
   await user.type("Revenue");
@@ -297,7 +297,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   const titles = () => user.page.getByRole("main").getByRole("heading", { level: 2 }).allTextContents();
   await expect.poll(titles).toEqual(["Checkout", "Revenue"]);
   await picture(user, "analytics-editing");
-  await user.page.getByLabel("Period", { exact: true }).selectOption({ label: "Last year" });
+  await user.pick("Period", "Last year");
   await card(user, "Checkout")
     .getByText(/started 1 Jan \d{4} to 31 Dec \d{4}/)
     .waitFor();

@@ -40,7 +40,8 @@ async function withCustomers(name: string) {
 
 test("publishing offers the migration, with its stage map and plan", async () => {
   const { workspace, active, user } = await withCustomers("publishing");
-  await api.journeys.putDraft({ workspace, journey: "trial", text: second, baseVersion: 1, actor: "Ada" });
+  const text = second.replace("after: 30d }", "after: 30d }, { to: called, all: [trial.used, trial.paid] }");
+  await api.journeys.putDraft({ workspace, journey: "trial", text, baseVersion: 1, actor: "Ada" });
   await user.open(`/w/${workspace}/journeys/trial/edit`);
   await user.click(user.button("Publish…"));
   await user.page.getByLabel("Migrate customers in progress to this version").check();
@@ -50,6 +51,7 @@ test("publishing offers the migration, with its stage map and plan", async () =>
   await user.page.getByLabel("Waiting continues as").selectOption("trying");
   await user.sees("3 kept");
   await user.sees(/At once, 1 would move/);
+  await user.sees(/^Version 1 did not use trial\.paid, so an earlier one counts only if/);
   expect(await user.barriers()).toEqual([]);
   await user.click(confirm);
   await user.page.waitForURL(/\/batches\/\d+/);

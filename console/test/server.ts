@@ -79,6 +79,9 @@ const ended = (child: ChildProcess) =>
 /** Starts `sojourn dev` on free ports of this machine, and waits until it answers. */
 export const startSojourn = (...flags: string[]) => start(["dev", ...flags]);
 
+/** Starts `sojourn demo`, and waits until its sample data is loaded. */
+export const startDemo = (customers: number) => start(["demo", "--customers", String(customers), "--shards", "2"]);
+
 /** Starts `sojourn serve`, which has no inbox, in `folder` and with settings from `env`. */
 export const startServing = (folder: string, env: Record<string, string>, ...flags: string[]) =>
   start(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], env);

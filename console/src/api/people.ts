@@ -1,4 +1,6 @@
 // People, their profiles and their logins.
+import { titleOf } from "../words/states";
+
 export * from "./generated/sojourn/v1/people_pb";
 
 const titles = new Map([
@@ -9,7 +11,11 @@ const titles = new Map([
   ["external", "Mapped by login provider"],
 ]);
 
-export const profileTitle = (profile: string) => titles.get(profile) ?? profile;
+const otherBuiltIn = ["sender", "application", "worker", "viewer", "operator"];
+
+/** A custom profile keeps the name that it was given. */
+export const profileTitle = (profile: string) =>
+  titles.get(profile) ?? (otherBuiltIn.includes(profile) ? titleOf(profile) : profile);
 
 /** Whether a built-in profile is meant for people rather than programs. */
 export const isForPeople = (profile: string) => titles.has(profile);

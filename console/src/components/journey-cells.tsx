@@ -6,7 +6,7 @@ import { titleOf } from "../words/states";
 import style from "./journey-cells.module.css";
 import { Quiet, Spoken } from "./text";
 
-/** The number of stages that are named under the bar. */
+/** The number of stages that are named under the bar. One more is named if it is the only other one. */
 const named = 2;
 
 interface StagesProps {
@@ -26,7 +26,7 @@ export function StageBar({ journey, stages }: StagesProps) {
       colour: `color-mix(in srgb, var(--in-progress) ${35 + (65 * (at + 1)) / all.length}%, var(--surface))`,
     }));
   const fullest = occupied.toSorted((a, b) => b.value - a.value);
-  const others = fullest.slice(named);
+  const others = fullest.length > named + 1 ? fullest.slice(named) : [];
   const records = (stage: string[]): Route => ({
     page: "executions",
     filter: { journey: [journey], stage, status: ["active", "held"] },

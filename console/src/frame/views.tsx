@@ -9,20 +9,23 @@ import { change, refreshAll } from "../api";
 import { addressOf, placeOf, useViews, type View, Views } from "../api/views";
 import style from "./frame.module.css";
 
-/** Those that are in the navigation; the search finds all. */
-const most = 12;
+/** The rows that fit below the pages in a window 900 px high. */
+const rows = 4;
 
 export function SavedViews({ close }: { close: () => void }) {
   const place = useRoute();
   const can = usePermissions();
   const views = useViews(place.workspace).filter((view) => can(needsOf(placeOf(place.workspace, view))));
   const here = addressOf(place);
+  const [expanded, setExpanded] = useState(false);
   if (views.length === 0) return null;
+  const overflows = views.length > rows;
+  const shown = overflows && !expanded ? views.slice(0, rows - 1) : views;
   return (
     <>
       <h2 className={style.group}>Saved views</h2>
       <ul>
-        {views.slice(0, most).map((view) => (
+        {shown.map((view) => (
           <li key={view.name}>
             <Link
               to={placeOf(place.workspace, view)}
@@ -35,7 +38,12 @@ export function SavedViews({ close }: { close: () => void }) {
           </li>
         ))}
       </ul>
-      {views.length > most && <p className={style.more}>Use search to find {views.length - most} more.</p>}
+      {overflows && (
+        <button type="button" className={style.more} aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>
+          <Icon name={expanded ? "up" : "down"} />
+          {expanded ? "Show fewer" : `Show ${views.length - shown.length} more`}
+        </button>
+      )}
     </>
   );
 }

@@ -79,7 +79,10 @@ export default function ExecutionPage({ place }: { place: Extract<WorkspaceRoute
       named={execution ? `${customerText(execution)}, ${titles.journey(execution.journey)}` : "Record"}
       title={
         customer ? (
-          <Link to={{ page: "customer", customer: { name: customer.name, value: customer.value } }}>
+          <Link
+            className="plain-link"
+            to={{ page: "customer", customer: { name: customer.name, value: customer.value } }}
+          >
             {customer.value}
           </Link>
         ) : (

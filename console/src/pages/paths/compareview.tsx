@@ -1,7 +1,7 @@
 // Two groups of customers beside each other: what they do differently, and whether that may be chance.
 import type { ReactNode } from "react";
 import { type Condition, groupOf, othersOf } from "../../address";
-import { Button, Chip, type Column, Panel, Shown, Table } from "../../components";
+import { Button, Chip, type Column, Empty, Panel, Shown, Table } from "../../components";
 import { number, rate } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../api";
@@ -165,7 +165,7 @@ function Differences({ compared, ...props }: ViewProps & { compared: Comparison 
       <>
         {key === "goal" && cases ? rate(cases[index], compared.cases[index]) : shown(figures[index], times)}{" "}
         {cases && of && (
-          <small>
+          <small className={style.cases}>
             <Behind place={place} of={[...sides[index], of]}>
               {number(cases[index])}
             </Behind>
@@ -281,19 +281,24 @@ export function CompareView(props: ViewProps) {
         />
       </div>
       {group.length === 0 ? (
-        <>
-          <p className={style.note}>
-            Define the first group, for example by an activity, to see how it differs from everyone else. Or look at
-            recent changes:
-          </p>
-          <div className={style.buttons}>
-            {["7d", "30d"].map((span) => (
-              <Button key={span} small onClick={() => set("group")([span])}>
-                Last {span.replace("d", "")} days vs. earlier
-              </Button>
-            ))}
-          </div>
-        </>
+        <Panel>
+          <Empty
+            title="Choose a group to compare"
+            icon="paths"
+            action={
+              <div className={style.buttons}>
+                {["7d", "30d"].map((span) => (
+                  <Button key={span} small onClick={() => set("group")([span])}>
+                    Last {span.replace("d", "")} days vs. earlier
+                  </Button>
+                ))}
+              </div>
+            }
+          >
+            Add a filter to the first group, such as an activity, to see how it differs from everyone else. Or look at
+            recent changes.
+          </Empty>
+        </Panel>
       ) : (
         <Comparison {...props} />
       )}

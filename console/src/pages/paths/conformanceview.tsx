@@ -1,6 +1,6 @@
 // Where customers leave the ways of a journey, or those that most customers go.
 import { Link } from "../../address";
-import { type Column, Panel, Shown, Table } from "../../components";
+import { type Column, Empty, Panel, Shown, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { completeReport, unlimited } from "../../api/path-records";
 import type { Conformance } from "../../api/path-reports";
@@ -99,7 +99,13 @@ export function ConformanceView({ place, ranked, names }: ViewProps) {
                 </>
               )}
             </p>
-            {rows.length > 0 && (
+            {rows.length === 0 ? (
+              <Panel>
+                <Empty title="No deviations" icon="check">
+                  Unexpected steps appear here, with the customers who took them.
+                </Empty>
+              </Panel>
+            ) : (
               <Panel flush>
                 <Table
                   caption="Deviations"

@@ -71,8 +71,8 @@ export function Sliders({ ranked: { activities, log }, shown, change }: SlidersP
           set={(value) => change({ points, arrows: value })}
         />
         <p>
-          <b>{percent(hidden + arrows > 0 ? covered : all, all)}</b> of paths are shown in full
-          {listed < all && hidden + arrows > 0 && ", at least"}.
+          {listed < all && hidden + arrows > 0 && "At least "}
+          <b>{percent(hidden + arrows > 0 ? covered : all, all)}</b> of paths are shown in full.
         </p>
         {hidden + arrows > 0 && (
           <p>

@@ -1,13 +1,15 @@
 // What the console is made of, and where its source is.
 import { OutsideLink } from "../../address";
-import { Panel, Quiet } from "../../components";
-import style from "./settings.module.css";
+import { type Column, Panel, Table } from "../../components";
 
-const works: readonly (readonly [what: string, licence: string, source: string])[] = [
+type Work = readonly [what: string, licence: string, source: string];
+
+const works: readonly Work[] = [
   ["Sojourn", "Apache-2.0", ""],
   ["elkjs, diagram layout", "EPL-2.0", "https://github.com/kieler/elkjs"],
   ["React", "MIT", "https://github.com/facebook/react"],
   ["React Flow", "MIT", "https://github.com/xyflow/xyflow"],
+  ["Base UI", "MIT", "https://github.com/mui/base-ui"],
   ["CodeMirror", "MIT", "https://github.com/codemirror/dev"],
   ["yaml", "ISC", "https://github.com/eemeli/yaml"],
   ["TanStack Query and Virtual", "MIT", "https://github.com/TanStack"],
@@ -16,16 +18,16 @@ const works: readonly (readonly [what: string, licence: string, source: string])
   ["Inter, the typeface", "OFL-1.1", "https://github.com/rsms/inter"],
 ];
 
+const columns: Column<Work>[] = [
+  { key: "what", title: "Software", main: true, render: ([what]) => what },
+  { key: "licence", title: "Licence", render: ([, licence]) => licence },
+  { key: "source", title: "Source code", render: ([, , source]) => source && <OutsideLink url={source} /> },
+];
+
 export function Licences() {
   return (
-    <Panel title="Licences">
-      <ul className={style.licences}>
-        {works.map(([what, licence, source]) => (
-          <li key={what}>
-            <b>{what}</b> <Quiet>{licence}</Quiet> {source !== "" && <OutsideLink url={source} />}
-          </li>
-        ))}
-      </ul>
+    <Panel title="Licences" flush>
+      <Table caption="Licences" columns={columns} rows={works} keyOf={([what]) => what} />
     </Panel>
   );
 }

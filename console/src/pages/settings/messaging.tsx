@@ -171,8 +171,8 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
       <Panel title="Frequency caps">
         <div className={style.section}>
           <Quiet>
-            Limit how many messages one customer gets across all journeys. Messages over a cap are skipped; required
-            messages are always sent.
+            Limit how many messages one customer gets across all journeys. A message over a cap is skipped, unless the
+            cap is about to clear. Required messages are always sent.
           </Quiet>
           <Rules<Cap>
             noun="Cap"

@@ -18,6 +18,7 @@ import {
 } from "../../components";
 import { myName } from "../../words/me";
 import { many } from "../../words/numbers";
+import { profileTitle } from "../../api/people";
 import style from "./access.module.css";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";
@@ -101,7 +102,7 @@ export default function Profiles({ place }: SectionProps) {
       main: true,
       render: ({ name, description }) => (
         <span className={style.cell}>
-          <span>{name}</span> <Quiet>{description}</Quiet>
+          <span>{profileTitle(name)}</span> <Quiet>{description}</Quiet>
         </span>
       ),
     },
@@ -169,7 +170,7 @@ export default function Profiles({ place }: SectionProps) {
       </Panel>
       <AsCommand>{`sojourn profile list ${workspace === "*" ? "--cluster" : `--workspace ${workspace}`}`}</AsCommand>
       {dialog?.kind === "view" && dialog.profile && (
-        <Dialog title={`Permissions of ${name}`} close={close} wide>
+        <Dialog title={`Permissions of ${profileTitle(name)}`} close={close} wide>
           <ul className={style.body}>
             {permissionsOf(dialog.profile).map((one) => (
               <li key={one.name}>

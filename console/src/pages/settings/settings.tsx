@@ -1,7 +1,7 @@
 import { Suspense } from "react";
-import { Link } from "../../address";
+import { go, Link } from "../../address";
 import { useSession } from "../../api/session";
-import { Empty, Page, Panel, Waiting } from "../../components";
+import { Empty, Page, Panel, Picker, Waiting } from "../../components";
 import { GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";
 import style from "./settings.module.css";
 
@@ -30,6 +30,15 @@ export default function SettingsPage({ place }: Pick<SectionProps, "place">) {
             </div>
           ))}
         </nav>
+        <div className={style.picker}>
+          <Picker
+            label="Settings page"
+            placeholder="Choose a page"
+            value={place.part}
+            options={sections.map(({ id, title, group }) => ({ value: id, label: title, group }))}
+            choose={(part) => go({ page: "settings", part })}
+          />
+        </div>
         <div className={style.content}>
           {current ? (
             <Suspense fallback={<Waiting />}>

@@ -93,7 +93,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
     { key: "reason", title: "Reason", render: (entry) => describeReason(entry.reason).label },
     { key: "at", title: "Since", render: ({ at }) => <Time at={at} /> },
     { key: "actor", title: "Added by", render: ({ actor }) => actor },
-    { key: "note", title: "Note", render: ({ note }) => <span className={style.wrap}>{note}</span> },
+    { key: "note", title: "Note", render: ({ note }) => note && <span className={style.wrap}>{note}</span> },
     {
       key: "actions",
       title: "Actions",

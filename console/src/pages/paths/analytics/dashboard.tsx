@@ -91,8 +91,9 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   return (
     <>
       <div className={style.toolbar}>
-        <PeriodFields label="Period" value={when.period} set={(period) => show({ period })} />
+        <PeriodFields inToolbar label="Period" value={when.period} set={(period) => show({ period })} />
         <ZoneField
+          inToolbar
           label="Time zone"
           unset={defaults.time_zone === undefined ? "Workspace time zone" : undefined}
           value={when.timeZone}

@@ -1,5 +1,5 @@
 // Chooses a period and a time zone.
-import { SelectField, TextField } from "../../../components";
+import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
 import { dayKey, now } from "../../../words/times";
 import { periods } from "./cards";
 
@@ -9,9 +9,25 @@ interface FieldProps {
   unset?: string;
   value: string | undefined;
   set: (value: string | undefined) => void;
+  /** Shows a picker without a visible label, in place of a form field. */
+  inToolbar?: boolean;
 }
 
-export function PeriodFields({ label, unset, value = "", set }: FieldProps) {
+function Chooser({ label, unset, value = "", set, inToolbar, options }: FieldProps & { options: PickerOption[] }) {
+  const all = unset ? [{ value: "", label: unset }, ...options] : options;
+  if (inToolbar) return <Picker label={label} value={value} options={all} choose={(next) => set(next || undefined)} />;
+  return (
+    <SelectField label={label} value={value} onChange={({ target }) => set(target.value || undefined)}>
+      {all.map((option) => (
+        <option key={option.value} value={option.value}>
+          {option.label}
+        </option>
+      ))}
+    </SelectField>
+  );
+}
+
+export function PeriodFields({ value = "", set, ...field }: FieldProps) {
   const days = value.includes("..") ? value.split("..") : undefined;
   const isListed = days !== undefined || value === "" || periods.some(([period]) => period === value);
   const today = dayKey(now());
@@ -23,20 +39,16 @@ export function PeriodFields({ label, unset, value = "", set }: FieldProps) {
   };
   return (
     <>
-      <SelectField
-        label={label}
+      <Chooser
+        {...field}
         value={days ? "custom" : value}
-        onChange={({ target }) => set(target.value === "custom" ? `${today}..${today}` : target.value || undefined)}
-      >
-        {unset && <option value="">{unset}</option>}
-        {periods.map(([period, words]) => (
-          <option key={period} value={period}>
-            {words}
-          </option>
-        ))}
-        {!isListed && <option value={value}>{value.replace(/^(\d+)d$/, "Last $1 days")}</option>}
-        <option value="custom">Custom range…</option>
-      </SelectField>
+        set={(next) => set(next === "custom" ? `${today}..${today}` : next)}
+        options={[
+          ...periods.map(([period, label]) => ({ value: period, label })),
+          ...(isListed ? [] : [{ value, label: value.replace(/^(\d+)d$/, "Last $1 days") }]),
+          { value: "custom", label: "Custom range…" },
+        ]}
+      />
       {days &&
         ["First day", "Last day"].map((name, end) => (
           <TextField
@@ -53,14 +65,7 @@ export function PeriodFields({ label, unset, value = "", set }: FieldProps) {
   );
 }
 
-export function ZoneField({ label, unset, value = "", set }: FieldProps) {
-  const zones = new Set(["UTC", ...Intl.supportedValuesOf("timeZone"), ...(value ? [value] : [])]);
-  return (
-    <SelectField label={label} value={value} onChange={({ target }) => set(target.value || undefined)}>
-      {unset && <option value="">{unset}</option>}
-      {[...zones].map((zone) => (
-        <option key={zone}>{zone}</option>
-      ))}
-    </SelectField>
-  );
+export function ZoneField(props: FieldProps) {
+  const zones = new Set(["UTC", ...Intl.supportedValuesOf("timeZone"), ...(props.value ? [props.value] : [])]);
+  return <Chooser {...props} options={[...zones].map((zone) => ({ value: zone, label: zone }))} />;
 }

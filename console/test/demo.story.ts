@@ -1,0 +1,97 @@
+// The console as the demo shows it: readable text on the pages that pages.story.ts leaves out, and on every sample canvas.
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { settingsParts } from "../src/address/route";
+import { sharedBrowser } from "./browser";
+import { type Sojourn, startDemo } from "./server";
+import { findSmallText } from "./small-text";
+import { everybodyLeaves, User } from "./user";
+
+const browser = await sharedBrowser();
+
+let demo: Sojourn;
+
+beforeAll(async () => {
+  demo = await startDemo(200);
+});
+afterEach(everybodyLeaves);
+afterAll(() => demo.stop());
+
+async function visit(address: string) {
+  const user = await User.with(browser, demo.page, { width: 1440, height: 900 });
+  await user.open(`/w/default/${address}`);
+  return user;
+}
+
+/** Shows another page without loading the console again, and checks its text once `ready` has appeared. */
+async function checkText({ page }: User, address: string, ready: string) {
+  await page.evaluate((path) => {
+    history.pushState(null, "", path);
+    dispatchEvent(new PopStateEvent("popstate"));
+  }, `/w/default/${address}`);
+  await page.locator(ready).first().waitFor();
+  await page.locator('[aria-label="Loading"], [data-loading]').first().waitFor({ state: "detached" });
+  expect(await page.evaluate(findSmallText, 12), address).toEqual([]);
+}
+
+test("every sample canvas opens readable, with signal titles and the period of its message counts", async () => {
+  const user = await visit("journeys");
+  const firstStages = {
+    abandoned_cart: "shopping",
+    home_loan: "documents",
+    onboarding: "kickoff",
+    property_sale: "browsing",
+    webinar: "invited",
+  };
+  for (const [journey, stage] of Object.entries(firstStages))
+    await checkText(user, `journeys/${journey}`, `[data-stage="${stage}"]`);
+  await user.sees(/Stage counts also include imported history/);
+  await checkText(user, "journeys/webinar/edit#try=1", '[data-full-window] [data-stage="invited"]');
+  await user.page.locator('[data-stage="invited"]').getByText("Registered for webinar").waitFor();
+  await user.page.getByRole("region", { name: "Test" }).getByText("Invited to webinar").first().waitFor();
+  await user.sees(/Stage counts also include imported history/);
+  expect(user.errors).toEqual([]);
+});
+
+test("the map and the navigation fit the window", async () => {
+  const user = await visit("paths");
+  const { page } = user;
+  await checkText(user, "paths", "[data-activity]");
+  const cutOff = await page.locator("[data-settled]").evaluate((frame) => {
+    const { left, right } = frame.getBoundingClientRect();
+    const cards = [...frame.querySelectorAll("[data-activity]")].map((card) => card.getBoundingClientRect());
+    return cards.filter((card) => card.left < left || card.right > right).length;
+  });
+  expect(cutOff).toBe(0);
+
+  const more = user.button(/^Show \d+ more$/);
+  await more.waitFor();
+  const overflows = (nav: Element) => [nav, ...nav.children].some((part) => part.scrollHeight > part.clientHeight);
+  expect(await page.getByRole("navigation", { name: "Pages" }).evaluate(overflows)).toBe(false);
+  await user.click(more);
+  await user.link("Time per loan stage").waitFor();
+  expect(user.errors).toEqual([]);
+});
+
+test("no text is under 12 px on dashboards, imports, integrations and settings", async () => {
+  const user = await visit("signals/types");
+  await user.page.getByRole("row", { name: /^Enquiry sent web\.enquiry\.submitted/ }).waitFor();
+  const pages = {
+    integrations: ':text("HubSpot")',
+    batches: ':text("No batches yet")',
+    analytics: "main svg text",
+    "paths/definitions": ':text("Live version")',
+    dashboard: "main svg text",
+    "paths/definitions/home_buyers": ':text("Most frequent paths")',
+    "paths/import": "input[type=file]",
+    "paths#view=flow": ':text("Step 1")',
+  };
+  for (const [address, ready] of Object.entries(pages)) await checkText(user, address, ready);
+  // Security needs a login, and login.story.ts checks it.
+  for (const part of settingsParts.filter((one) => one !== "security"))
+    await checkText(user, `settings/${part}`, `main:has([aria-current][href$="/${part}"]) section`);
+  // A narrow window has a picker in place of the list of settings.
+  await user.page.setViewportSize({ width: 390, height: 844 });
+  await user.pick("Settings page", "Quotas");
+  await user.sees("Quotas and usage");
+  expect(user.errors).toEqual([]);
+});
