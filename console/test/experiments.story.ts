@@ -109,6 +109,18 @@ test("the journey's page names the winner, and a new version is rolled out from 
   expect(user.errors).toEqual([]);
 });
 
+test("without a goal, an experiment compares conversions", async () => {
+  const workspace = `no-goal-${run}`;
+  await publish(api, trial.replace(/^goal: .*\n/m, ""), "Ada", workspace);
+  await send(api, [{ who: "ann@example.com", type: "trial.started" }], workspace);
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/${workspace}/journeys/trial`);
+  const results = user.page.getByRole("region", { name: "Experiment: Offer" });
+  await results.getByRole("columnheader", { name: "Converted" }).waitFor();
+  await results.getByText(/^No winner yet/).waitFor();
+  expect(user.errors).toEqual([]);
+});
+
 const order = `journey: order
 entry: [{ on: order.placed }]
 stages:

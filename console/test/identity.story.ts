@@ -4,7 +4,7 @@ import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
-import { run } from "./world";
+import { publish, run } from "./world";
 
 const browser = await sharedBrowser();
 let api: Api;
@@ -59,6 +59,13 @@ test("an administrator turns linking on, and later adds an identifier", async ()
 test("a support person resolves a conflict by merging, and unlinks a reassigned number", async () => {
   const workspace = `identity-merge-${run}`;
   await api.linking.putSettings({ workspace, settings: { names: ["crm_id", "email", "phone"] }, actor: "test" });
+  const stages = "[{ stage: new, transitions: [{ to: done, on: shop.paid }] }, { stage: done, end: converted }]";
+  await publish(
+    api,
+    `journey: hello\ntitle: First order\nentry: [{ on: shop.signup }]\nstages: ${stages}\n`,
+    "Ada",
+    workspace,
+  );
   await send(workspace, "shop.signup", { crm_id: "7", email: "ada@example.com", phone: "555" }, { city: "Delft" });
   await send(workspace, "shop.signup", { crm_id: "8", email: "ada@example.com" }, { city: "Leiden" });
 
@@ -68,6 +75,7 @@ test("a support person resolves a conflict by merging, and unlinks a reassigned 
   await user.click(user.link("crm_id=8"));
   await user.click(user.button("Merge with email=ada@example.com"));
   await user.sees(/Leiden.* replaces .*Delft/);
+  await user.sees("First order: one entry ends as merged, and another continues.");
   expect(await keyOf(workspace, "crm_id", "7")).toBe("7");
   await user.page.getByLabel("Reason").fill("Duplicate in the CRM");
   expect(await user.barriers()).toEqual([]);
