@@ -22,8 +22,14 @@ export function built(path: string) {
   return { body: readFileSync(join(folder, file)), contentType: kinds[extname(file)], headers: policy };
 }
 
+/** The paths that the server answers, and `/auth`, which belongs to the login provider of the stories. */
+const notOfTheConsole = /^\/(sojourn\.|v1\/|hooks\/|mail\/|auth\b)/;
+
+/** Playwright cannot intercept the target of a redirect. The server then serves its own page, which needs its own assets. */
+const isEmbeddedAsset = (path: string) => path.startsWith("/assets/") && !existsSync(join(home, "dist", path));
+
 export const useBuilt = (context: BrowserContext) =>
   context.route(
-    ({ pathname }) => !/^\/(sojourn\.|v1\/|hooks\/|mail\/)/.test(pathname),
+    ({ pathname }) => !notOfTheConsole.test(pathname) && !isEmbeddedAsset(pathname),
     (route) => route.fulfill(built(new URL(route.request().url()).pathname)),
   );
