@@ -261,11 +261,9 @@ fn has_old_address(
         let quoted = Value::String(value.to_text()).to_json();
         !has_whole(&body, quoted.trim_matches('"')) && !has_whole(&action.to, &value.to_text())
     };
-    // A blank leaves no trace of its own, so the whole text has to show whether it was there before.
-    let was_blank = |text: &Template| {
+    let is_intact = |text: &Template| {
         let now = text.value(&version.base, scope);
-        !text.expressions().all(reads_only_customer)
-            || now.is_ok_and(|now| body.contains(&now.to_json()))
+        now.is_ok_and(|now| body.contains(&now.to_json()))
     };
     let placeholders = || {
         let texts = texts.iter();
@@ -284,10 +282,12 @@ fn has_old_address(
         // A fallback that is not needed says nothing about the recipient.
         let (tried, value) = placeholder.choose(&version.base, scope);
         let tried = || placeholder.expressions().take(tried);
-        tried().all(reads_only_customer)
-            && tried().any(|e| reads(e, name))
+        tried().any(|e| reads(e, name) && reads_only_customer(e))
+            && !tried().any(|e| e.uses("signal"))
+            && !is_intact(text)
             && match value {
-                Ok(value) if is_blank(&value) => !was_blank(text),
+                // A blank leaves no trace of its own, so only the whole text can show whether it was there before.
+                Ok(value) if is_blank(&value) => text.expressions().all(reads_only_customer),
                 Ok(value) => is_absent(&value),
                 Err(miss) => matches!(miss, Miss::Unknown(_)),
             }
@@ -296,13 +296,13 @@ fn has_old_address(
 
 /// Whether a JSON text has this address, and not only a longer one that contains it.
 fn has_whole(text: &str, address: &str) -> bool {
-    let extends = |c: char| c.is_alphanumeric() || c == '_';
+    let extends = char::is_alphanumeric;
     text.match_indices(address).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + address.len()..]);
         let is_escape = ["\\n", "\\r", "\\t"].iter().any(|e| before.ends_with(e));
         // A country code may be written in front of a number.
         let may_extend = address.contains('@') && !is_escape;
-        let before = before.strip_suffix(['.', '-', '+']).unwrap_or(before);
+        let before = before.strip_suffix(['.', '-', '+', '_']).unwrap_or(before);
         !(after.starts_with(extends) || (may_extend && before.ends_with(extends)))
     })
 }

@@ -427,7 +427,8 @@ impl Deciding<'_> {
     /// Cancels a wait whose date has moved into the past, or has been cleared. A timer that is merely late still fires.
     fn cancel_wait(&mut self, place: &str, due: Option<Time>) {
         let mut timers = self.state.timers.iter();
-        let moved = timers.find(|t| t.place == place && Some(t.due) != due && !t.waits);
+        let moved = timers.find(|t| t.place == place && Some(t.due) != due);
+        let moved = moved.filter(|t| !t.waits || (due.is_none() && !self.due_stays));
         let is_pinned = due.is_some_and(|due| pins::holds(&self.state, place, due));
         if let Some(timer) = moved.filter(|_| !is_pinned && self.has(Feature::IfPast)) {
             self.emit(EventKind::TimerCancelled {
@@ -525,12 +526,14 @@ impl<'a> Deciding<'a> {
     fn is_undecided(&self, way: &Transition) -> bool {
         if matches!(way.trigger, Trigger::At(_)) {
             let base = &self.compiled.base;
-            let is_ahead = |time: &Expression| {
+            let will_fire = |time: &Expression| {
                 let due = point(time.eval(base, &self.scope(None)), base);
-                due.is_ok_and(|due| due > self.at)
+                let has_fired = self.state.patterns.contains_key(&way.place);
+                due.is_ok_and(|due| due > self.at || !(has_fired || way.skips(due, self.at)))
             };
             // A date that arrives in this decision is armed only after the conditions have been tried.
-            if self.armed(&way.place) || matches!(&way.trigger, Trigger::At(time) if is_ahead(time))
+            if self.armed(&way.place)
+                || matches!(&way.trigger, Trigger::At(time) if will_fire(time))
             {
                 return true;
             }

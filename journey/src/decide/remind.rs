@@ -75,8 +75,15 @@ impl Deciding<'_> {
     /// Creates actions whose expressions can read `round`.
     pub(super) fn owe_round(&mut self, actions: &[Action], round: u32) {
         self.state.set_round(Some(round));
+        let first = self.state.next;
         self.owe(actions, None);
         self.state.set_round(None);
+        for action in actions {
+            let mut created = self.state.owed.iter().filter(|o| o.number >= first);
+            if created.any(|o| o.action.place == action.place) {
+                self.skip_unrendered_rounds(&action.place);
+            }
+        }
     }
 
     pub(super) fn schedule(&mut self, reminder: &Reminder) -> Option<Schedule> {

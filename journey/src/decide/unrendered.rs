@@ -22,6 +22,18 @@ fn describe(miss: &Miss) -> String {
     }
 }
 
+fn is_round_at(failed: &Failed, place: &str) -> bool {
+    let context = failed.unrendered.as_ref();
+    failed.action.place == place && context.is_some_and(|context| context.round.is_some())
+}
+
+fn by_system(reason: &str) -> By {
+    By {
+        actor: SYSTEM.to_owned(),
+        reason: reason.to_owned(),
+    }
+}
+
 impl Deciding<'_> {
     /// Raises an incident about an action, and keeps what a retry needs.
     pub(super) fn keep_unrendered(
@@ -134,25 +146,27 @@ impl Deciding<'_> {
             .filter(is_recent)
             .cloned()
             .collect();
-        let by = |reason: &str| By {
-            actor: SYSTEM.to_owned(),
-            reason: reason.to_owned(),
-        };
         for (index, failed) in recent.iter().enumerate() {
             // Of several rounds, only the latest is sent.
-            let is_same = |other: &&Failed| other.action.place == failed.action.place;
-            if recent[index + 1..].iter().any(|later| is_same(&later)) {
+            let place = &failed.action.place;
+            let mut later = recent[index + 1..].iter();
+            if is_round_at(failed, place) && later.any(|later| is_round_at(later, place)) {
                 continue;
             }
             // A refusal only means that the value is still missing.
-            if (self.render_again(failed, by("the missing value has arrived"))).is_ok() {
-                for earlier in recent[..index].iter().filter(is_same) {
-                    self.emit(EventKind::Skipped {
-                        action: earlier.number,
-                        by: by("a later round has replaced it"),
-                    });
-                }
+            let by = by_system("the missing value has arrived");
+            if self.render_again(failed, by).is_ok() {
+                self.skip_unrendered_rounds(place);
             }
+        }
+    }
+
+    /// Skips the rounds of an action that could not be rendered, because a later one has been.
+    pub(super) fn skip_unrendered_rounds(&mut self, place: &str) {
+        let rounds = self.state.failed.iter().filter(|f| is_round_at(f, place));
+        for action in rounds.map(|failed| failed.number).collect::<Vec<_>>() {
+            let by = by_system("a later round has replaced it");
+            self.emit(EventKind::Skipped { action, by });
         }
     }
 

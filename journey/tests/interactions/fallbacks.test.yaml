@@ -10,3 +10,9 @@ tests:
     steps:
       - { signal: web.joined, attributes: { mobile: "+3161" }, expect: { sent: [webhook, webhook, webhook] } }
       - { signal: web.confirmed, expect: { sent: [{ template: welcome, to: a@x.test }] } }
+
+  - test: nor does text that is joined to the address
+    customer: { email: a@x.test }
+    steps:
+      - { signal: web.joined, attributes: { mobile: "+3161" } }
+      - { signal: web.pushed, expect: { sent: [webhook] } }

@@ -1,3 +1,4 @@
+identity: { names: [user, email] }
 tests:
   - test: of several rounds, only the latest is ever sent
     customer: { user: a }
@@ -19,3 +20,20 @@ tests:
     steps:
       - { signal: crm.created, expect: { incident: action.sync.result } }
       - { result: { action: sync, is: done, gives: X7 }, expect: { sent: [Code X7] } }
+
+  - test: separate receipts do not replace each other
+    customer: { user: a }
+    steps:
+      - signal: web.joined
+      - { signal: order.paid, data: { n: 1 }, expect: { incident: email } }
+      - { signal: order.paid, data: { n: 2 }, expect: { incident: email } }
+      - { signal: crm.updated, attributes: { email: a@x.test }, expect: { sent: [Receipt 1, Receipt 2] } }
+
+  - test: a round that renders replaces an earlier one that did not
+    customer: { user: a }
+    steps:
+      - signal: web.joined
+      - { after: 15m, expect: { incident: email } }
+      - link: { email: a@x.test }
+      - { after: 10m, expect: { sent: [Round 2] } }
+      - { signal: crm.updated, attributes: { name: Ann }, expect: { sent: [] } }

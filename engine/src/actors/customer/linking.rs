@@ -259,11 +259,11 @@ impl AwakeCustomer {
             &theirs.executions,
             &merge,
         );
-        for held in both.filter(|e| e.status == Status::Held) {
-            let id = held.id(&self.me.workspace);
-            let ending = adopted.superseded.iter().find(|s| s.ends == id);
-            if let Some(survivor) = ending.and_then(|ending| ending.continues) {
-                batch::mark::pass_on(&mut customer, id, survivor);
+        let held = both.filter(|e| e.status == Status::Held);
+        let held: Vec<_> = held.map(|e| e.id(&self.me.workspace)).collect();
+        for ending in adopted.superseded.iter().filter(|s| held.contains(&s.ends)) {
+            if let Some(survivor) = ending.continues.filter(|id| !held.contains(id)) {
+                batch::mark::pass_on(&mut customer, ending.ends, survivor);
             }
         }
         for execution in &mut adopted.executions {

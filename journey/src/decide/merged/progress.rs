@@ -1,6 +1,6 @@
 //! Combines the progress of two executions that a merge finds in the same stage.
 
-use crate::compiled::{Compiled, Stage, Transition, Trigger};
+use crate::compiled::{Action, Compiled, Stage, Transition, Trigger};
 use crate::decide::Deciding;
 use crate::event::EventKind;
 use crate::execution::{Execution, RecentSignal, VARIABLE_SINCE, acted_key};
@@ -111,8 +111,7 @@ impl Deciding<'_> {
             let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
                 continue;
             };
-            // The merge withdraws that message, so this run must send its own.
-            if theirs.has_unsent(other) {
+            if is_withdrawn_whole(other, &theirs.actions) {
                 self.catch_up(ours, &schedule);
                 continue;
             }
@@ -135,4 +134,14 @@ fn has_unsent(state: &Execution, way: &Transition) -> bool {
     let messages = way.actions.iter();
     let mut messages = messages.filter(|a| a.kind.can_be_message() && !a.options.required);
     messages.any(|message| state.owed.iter().any(|o| o.action.place == message.place))
+}
+
+/// Whether the merge withdraws every message of a round, so that the survivor can send it without repeating any.
+fn is_withdrawn_whole(state: &Execution, round: &[Action]) -> bool {
+    let is_withdrawn = |message: &Action| {
+        (!message.options.required || message.options.only_in_stage == Some(true))
+            && state.owed.iter().any(|o| o.action.place == message.place)
+    };
+    let mut messages = round.iter().filter(|a| a.kind.can_be_message());
+    messages.clone().next().is_some() && messages.all(is_withdrawn)
 }

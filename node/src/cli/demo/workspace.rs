@@ -80,6 +80,7 @@ const VIEWS: [(&str, &str); 6] = [
 
 /// Display names of the signal types.
 const TITLES: &[(&str, &str)] = &[
+    ("Shop.Order.updated", "Order updated"),
     ("app.setup.updated", "Setup completed"),
     ("billing.deposit.paid", "Deposit paid"),
     ("billing.invoice.paid", "Invoice paid"),
@@ -92,11 +93,13 @@ const TITLES: &[(&str, &str)] = &[
     ("crm.offer.accepted", "Offer accepted"),
     ("crm.offer.made", "Offer made"),
     ("crm.offer.rejected", "Offer rejected"),
+    ("crm.person.deleted", "Contact deleted"),
     ("crm.viewing.booked", "Viewing booked"),
     ("crm.viewing.cancelled", "Viewing cancelled"),
     ("crm.viewing.completed", "Viewing completed"),
     ("email.clicked", "Email clicked"),
     ("email.opened", "Email opened"),
+    ("email.unsubscribed", "Unsubscribed"),
     ("legal.contract.signed", "Contract signed"),
     ("loan.application.submitted", "Applied for loan"),
     ("loan.application.withdrawn", "Application withdrawn"),
@@ -111,7 +114,9 @@ const TITLES: &[(&str, &str)] = &[
     ("support.ticket.opened", "Ticket opened"),
     ("support.ticket.solved", "Ticket solved"),
     ("web.brochure.downloaded", "Brochure downloaded"),
+    ("web.email.confirmed", "Email confirmed"),
     ("web.enquiry.submitted", "Enquiry sent"),
+    ("web.signup", "Signed up"),
     ("webinar.attendee.left", "Attended webinar"),
     ("webinar.attendee.registered", "Registered for webinar"),
 ];
