@@ -11,9 +11,10 @@ let server: Sojourn;
 
 const journey = `
 journey: trial
+title: Free trial
 entry: [{ on: web.started }]
 stages:
-  - { stage: waiting, transitions: [{ to: reminded, on: app.nudge }] }
+  - { stage: waiting, title: Not paid yet, transitions: [{ to: reminded, on: app.nudge }] }
   - { stage: reminded, transitions: [{ to: paid, on: shop.paid }] }
   - { stage: paid, end: converted }
 `;
@@ -43,9 +44,10 @@ async function inspect(user: User, name: string) {
 
 test("all matching records are moved by a batch that can be paused, and its results can be saved", async () => {
   const user = await User.with(browser, server.page);
-  await user.open("/w/default/executions#stage=waiting");
+  await user.open("/w/default/executions#journey=trial&stage=waiting");
   await user.click(user.button("Change all…"));
   await user.sees("Dry run: 240 records.");
+  await user.page.getByRole("dialog").getByRole("row", { name: "Free trial Not paid yet 240" }).waitFor();
   await user.page.getByLabel("Operation").selectOption("override");
   await user.page.getByLabel("Next stage").selectOption("paid");
   await user.page.getByLabel("Records per second").fill("2");
@@ -53,6 +55,7 @@ test("all matching records are moved by a batch that can be paused, and its resu
   await inspect(user, "batch-dialog");
   await user.click(user.button("Move 240 records"));
   await user.sees(/^\d+ done$/);
+  await user.sees("journey: Free trial · stage: Not paid yet");
 
   await user.click(user.button("Pause…"));
   await user.click(user.button("Pause batch"));

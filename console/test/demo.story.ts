@@ -77,6 +77,7 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
   await user.page.getByRole("row", { name: /^Enquiry sent web\.enquiry\.submitted/ }).waitFor();
   const pages = {
     integrations: ':text("HubSpot")',
+    hooks: 'td:has-text("Enquiry sent")',
     batches: ':text("No batches yet")',
     analytics: "main svg text",
     "paths/definitions": ':text("Live version")',

@@ -265,21 +265,22 @@ test("an administrator filters the audit trail, pages through it and exports a f
   const user = await logIn("admin", "/w/default/settings/audit");
   const { page } = user;
   const rows = page.getByRole("table", { name: "Audit trail" }).locator("tbody tr");
-  await user.sees("Executions.Hold");
-  await user.sees("Templates.SendTest");
+  await user.sees("Records: hold");
+  await user.sees("Templates: send test");
   await picture(user, "audit");
   expect(await user.barriers()).toEqual([]);
 
   await page.getByLabel("Customer", { exact: true }).fill(customer.value);
   await user.press("Enter");
   await expect.poll(() => rows.count()).toBe(1);
-  await user.click(user.button("Details of Executions.Hold"));
+  await user.click(user.button("Details of Records: hold"));
+  await user.sees("Executions.Hold");
   await user.sees(root.slice(0, 16));
   await picture(user, "audit-details");
   await user.press("Escape");
 
   await user.click(user.button("Clear"));
-  await page.getByLabel("Operation", { exact: true }).fill("views");
+  await page.getByLabel("Operation", { exact: true }).fill("views: save");
   await user.click(user.button("Apply"));
   await expect.poll(() => rows.first().innerText()).toContain("<b>view</b> 55");
   expect(await rows.count()).toBe(50);

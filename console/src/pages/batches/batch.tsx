@@ -11,6 +11,7 @@ import {
   listResults,
   processed,
 } from "../../api/batches";
+import { type Titles, useTitles } from "../../api/titles";
 import {
   AsCommand,
   buttonClass,
@@ -58,12 +59,15 @@ function countsOf(batch: Batch): Record<Outcome, bigint> {
 const period = ({ from, to }: TimeRange) =>
   [from !== undefined && `from ${moment(from)}`, to !== undefined && `until ${moment(to)}`].filter(Boolean).join(" ");
 
-function describeSelection({ filter, namedCustomers, namedExecutions }: Batch): string {
+function describeSelection({ filter, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
+  // A stage name has one title only within one journey.
+  const journey = filter?.journeys.length === 1 ? filter.journeys[0] : undefined;
+  const stage = (name: string) => (journey === undefined ? titleOf(name) : titles.stage(journey, name));
   const flag = (value: boolean | undefined) => (value === undefined ? [] : [value ? "yes" : "no"]);
   const parts: [string, readonly (string | number)[] | undefined][] = [
-    ["journey", filter?.journeys.map((name) => titleOf(name))],
+    ["journey", filter?.journeys.map(titles.journey)],
     ["version", filter?.versions],
-    ["stage", filter?.stages.map((name) => titleOf(name))],
+    ["stage", filter?.stages.map(stage)],
     ["status", filter?.statuses.map((status) => statusLabel(statusWord(status)))],
     ["outcome", filter?.outcomes],
     ["incident", flag(filter?.incident)],
@@ -73,8 +77,8 @@ function describeSelection({ filter, namedCustomers, namedExecutions }: Batch): 
     ["entered", filter?.entered.map(period)],
     ["exited", filter?.ended.map(period)],
     ["due", filter?.due.map(period)],
-    ["visited", filter?.visited.map((name) => titleOf(name))],
-    ["moved", filter?.moved.map(({ from, to }) => `${titleOf(from)} to ${titleOf(to)}`)],
+    ["visited", filter?.visited.map(stage)],
+    ["moved", filter?.moved.map(({ from, to }) => `${stage(from)} to ${stage(to)}`)],
     ["condition", filter?.where ? [filter.where] : []],
     ["only", namedCustomers > 0 ? [many(namedCustomers, "named customer")] : []],
     ["only", namedExecutions > 0 ? [many(namedExecutions, "named record")] : []],
@@ -153,6 +157,7 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
 
 function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
   const counts = countsOf(batch);
+  const titles = useTitles(workspace, batch.filter?.journeys);
   const totals = (["done", "skipped", "refused", "cancelled"] as const).filter((name) => counts[name] > 0n);
   return (
     <>
@@ -175,7 +180,7 @@ function Details({ workspace, batch }: { workspace: string; batch: Batch }) {
             ))}
           </dd>
           <dt>Filter</dt>
-          <dd>{describeSelection(batch)}</dd>
+          <dd>{describeSelection(batch, titles)}</dd>
           <dt>Reason</dt>
           <dd>{batch.reason}</dd>
           <dt>Started</dt>

@@ -12,6 +12,7 @@ import {
   startBatch,
 } from "../../api/batches";
 import { useJourneys } from "../../api/journey";
+import { type Titles, useTitles } from "../../api/titles";
 import {
   Check,
   type Column,
@@ -27,7 +28,6 @@ import {
 import { bind } from "../../components/submit";
 import { newId } from "../../words/ids";
 import { many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
 import { span } from "../../words/times";
 
 const operations = {
@@ -41,14 +41,16 @@ const operations = {
 } as const;
 type Kind = keyof typeof operations;
 
-const stageColumns: Column<BatchStage>[] = [
-  { key: "journey", title: "Journey", render: (row) => titleOf(row.journey) },
-  { key: "stage", title: "Stage", render: (row) => titleOf(row.stage) },
+const stageColumns = (titles: Titles): Column<BatchStage>[] => [
+  { key: "journey", title: "Journey", render: (row) => titles.journey(row.journey) },
+  { key: "stage", title: "Stage", render: (row) => titles.stage(row.journey, row.stage) },
   { key: "count", title: "Records", number: true, render: (row) => number(row.count) },
 ];
 
-function DryRun({ preview, rate }: { preview: PreviewBatchResponse; rate: number }) {
+function DryRun({ workspace, preview, rate }: { workspace: string; preview: PreviewBatchResponse; rate: number }) {
   const { count, atLeast, missingShards, stages } = preview;
+  const journeys = stages.map(({ journey }) => journey);
+  const columns = stageColumns(useTitles(workspace, journeys));
   if (count === 0n && missingShards.length === 0 && !atLeast) {
     return <Notice tone="warn">This operation applies to none of the matching records.</Notice>;
   }
@@ -63,7 +65,7 @@ function DryRun({ preview, rate }: { preview: PreviewBatchResponse; rate: number
         {seconds > 1 && `The batch will take about ${span(seconds)}. `}
         Customers who enter later are not included.
       </p>
-      <Table caption="Records by stage" columns={stageColumns} rows={stages} keyOf={(r) => `${r.journey} ${r.stage}`} />
+      <Table caption="Records by stage" columns={columns} rows={stages} keyOf={(r) => `${r.journey} ${r.stage}`} />
     </>
   );
 }
@@ -161,7 +163,7 @@ export function BulkDialog({ workspace, filter, close }: { workspace: string; fi
         />
       )}
       <Shown read={dryRun} lines={3}>
-        {(preview) => <DryRun preview={preview} rate={rate ?? defaultRate} />}
+        {(preview) => <DryRun workspace={workspace} preview={preview} rate={rate ?? defaultRate} />}
       </Shown>
       <TextField label="Records per second" inputMode="numeric" {...bind(rateText, setRateText)} />
       {who.fields}

@@ -7,6 +7,7 @@ import { many } from "../../words/numbers";
 import { useRead } from "../../api";
 import { useCan } from "../../api/can";
 import { type Hook, Hooks } from "../../api/hooks";
+import { useSignalTitles } from "../../api/signal-titles";
 import { OneHook } from "./hook";
 import { authenticationOf } from "./outcomes";
 import { PutHook } from "./put";
@@ -17,7 +18,9 @@ import { PutKey } from "./put-key";
 const Name = ({ name }: { name: string }) =>
   useCan("signals.define") ? <Link to={{ page: "hooks", at: name }}>{name}</Link> : name;
 
-function TypeOf({ hook: { name, type, typeAt, document, writeKey } }: { hook: Hook }) {
+function TypeOf({ workspace, hook }: { workspace: string; hook: Hook }) {
+  const { name, type, typeAt, document, writeKey } = hook;
+  const titles = useSignalTitles(workspace);
   if (document !== "") return <Quiet>from its document</Quiet>;
   if (writeKey)
     return (
@@ -25,10 +28,11 @@ function TypeOf({ hook: { name, type, typeAt, document, writeKey } }: { hook: Ho
         {type.replace(/\.+$/, "") || name}.<Quiet> + event name</Quiet>
       </span>
     );
+  if (typeAt === "") return <span title={type}>{titles.of(type)}</span>;
   return (
     <span>
       {type}
-      {typeAt !== "" && <Quiet>{type === "" ? `from ${typeAt}` : ` + ${typeAt}`}</Quiet>}
+      <Quiet>{type === "" ? `from ${typeAt}` : ` + ${typeAt}`}</Quiet>
     </span>
   );
 }
@@ -39,14 +43,14 @@ function identifiersOf({ customer, document, writeKey }: Hook) {
   return customer.map(({ name, value }) => `${name} from ${value}`).join(", ");
 }
 
-const columns: Column<Hook>[] = [
+const columnsOf = (workspace: string): Column<Hook>[] => [
   {
     key: "name",
     title: "Name",
     main: true,
     render: ({ name }) => <Name name={name} />,
   },
-  { key: "type", title: "Signal type", render: (hook) => <TypeOf hook={hook} /> },
+  { key: "type", title: "Signal type", render: (hook) => <TypeOf workspace={workspace} hook={hook} /> },
   { key: "customer", title: "Identifier", render: identifiersOf },
   { key: "check", title: "Authentication", render: authenticationOf },
 ];
@@ -106,7 +110,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
             ) : (
               <Table
                 caption="Incoming webhooks"
-                columns={[...columns, lastDelivery]}
+                columns={[...columnsOf(workspace), lastDelivery]}
                 rows={hooks}
                 keyOf={({ name }) => name}
                 chosen={({ name }) => name === at}

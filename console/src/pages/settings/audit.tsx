@@ -25,6 +25,7 @@ import { download } from "../../components/csv";
 import { number } from "../../words/numbers";
 import { clockSeconds, date, dayKey, exact, micros, now, parseDay } from "../../words/times";
 import style from "./access.module.css";
+import { operationFilter, operationTitle } from "./operations";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";
 
@@ -35,7 +36,8 @@ function queryOf(workspace: string, { from = "", to = "", customer, ...texts }: 
   const [since, until] = [parseDay(from), parseDay(to, 1)].map((day) => day && micros(day));
   const isPseudonym = /^[0-9a-f]{32}$/.test(customer ?? "");
   const who = isPseudonym ? { pseudonym: customer } : { customer: customer ? identifierOf(customer) : undefined };
-  return { workspace, filter: { ...texts, ...who, since, until } };
+  const operation = operationFilter(texts.operation ?? "");
+  return { workspace, filter: { ...texts, operation, ...who, since, until } };
 }
 
 const withoutName: Record<string, string> = {
@@ -62,6 +64,7 @@ function Outcome({ outcome }: { outcome: string }) {
 function Details({ row, close }: { row: AuditRow; close: () => void }) {
   const facts = [
     ["Time", exact(row.at)],
+    ["Operation", row.operation],
     ["Who", row.principal > 0n ? `${row.actor} (ID ${row.principal})` : actorOf(row)],
     ["Authenticated by", row.via === "anonymous" || row.via === "system" ? "" : row.via],
     ["Credential", row.credential],
@@ -77,7 +80,7 @@ function Details({ row, close }: { row: AuditRow; close: () => void }) {
     ["Hash", row.hash],
   ];
   return (
-    <Dialog title={row.operation} close={close} wide>
+    <Dialog title={operationTitle(row.operation)} close={close} wide>
       <div className={style.body}>
         <dl className={style.facts}>
           {facts.map(
@@ -165,7 +168,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       main: true,
       render: (row) => (
         <span>
-          {row.operation} <Outcome outcome={row.outcome} />
+          {operationTitle(row.operation)} <Outcome outcome={row.outcome} />
         </span>
       ),
     },
@@ -186,7 +189,12 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Details",
       silent: true,
       render: (row) => (
-        <Button small look="quiet" aria-label={`Details of ${row.operation}`} onClick={() => setOpen(row)}>
+        <Button
+          small
+          look="quiet"
+          aria-label={`Details of ${operationTitle(row.operation)}`}
+          onClick={() => setOpen(row)}
+        >
           Details
         </Button>
       ),

@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+import { operationFilter, operationTitle } from "./operations";
+
+test.each([
+  ["Hooks.Put", "Webhooks: save"],
+  ["Templates.PutContactPolicy", "Templates: save contact policy"],
+  ["Executions.RetryAction", "Records: retry action"],
+  ["Journeys.Publish", "Journeys: publish"],
+])("%s reads as “%s”, and the filter accepts both", (name, title) => {
+  expect(operationTitle(name)).toBe(title);
+  expect(operationFilter(title).toLowerCase()).toBe(name.toLowerCase());
+  expect(operationFilter(name)).toBe(name);
+});
+
+test("the filter accepts a singular", () => {
+  expect(operationFilter("webhook")).toBe("hooks");
+});
