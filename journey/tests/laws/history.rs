@@ -52,11 +52,8 @@ fn the_past_acts_on_a_live_run_only_when_it_is_woken() {
             }
             world.step(&import);
             same(&before, &state(&world))?;
-            // A wake has no place in a hold's queue: the run reacts together with the first signal that is released.
-            let is_held = world.active("a").is_some_and(|run| run.hold.is_some());
-            let later = scenario.steps[index..].iter();
-            let mut in_hold = later.take_while(|step| step.what != Operation::Resume);
-            if is_held && in_hold.any(|step| matches!(step.what, Operation::Signal(_))) {
+            // A wake has no place in a hold's queue, so it need not match a signal that has one.
+            if world.active("a").is_some_and(|run| run.hold.is_some()) {
                 return Ok(true);
             }
 

@@ -69,6 +69,8 @@ pub struct Disguise {
     pub renamed: bool,
     pub reordered: bool,
     pub padded: bool,
+    /// Whether the padding adds no route between stages. A merge goes by routes, even those that nobody takes.
+    pub keeps_routes: bool,
 }
 
 struct Generator<'a> {
@@ -146,11 +148,11 @@ impl Journey {
         } else {
             let (mut repeats, mut ways) = (Vec::new(), Vec::new());
             if disguise.padded {
-                let first = disguise.name(0);
+                let target = disguise.name(if disguise.keeps_routes { number } else { 0 });
                 repeats
                     .push("{ every: 17h, when: x.o.never == 1, do: [{ log: never }] }".to_owned());
-                ways.push(format!("{{ to: {first}, on: x.o.never }}"));
-                ways.push(format!("{{ to: {first}, all: [x.o.a, x.o.never] }}"));
+                ways.push(format!("{{ to: {target}, on: x.o.never }}"));
+                ways.push(format!("{{ to: {target}, all: [x.o.a, x.o.never] }}"));
             }
             if self.shortcut {
                 ways.push(format!(

@@ -11,15 +11,17 @@ fn migrating_to_an_equivalent_version_changes_nothing() {
         |random| {
             let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
             let [renamed, reordered, padded] = [(); 3].map(|()| !random.one_in(3));
+            let merges = random.one_in(2);
             scenario.next = Some((
                 scenario.journey.clone(),
                 Disguise {
                     renamed,
                     reordered,
                     padded,
+                    keeps_routes: merges,
                 },
             ));
-            if random.one_in(2) {
+            if merges {
                 scenario.insert(random, 2, "a", Operation::Merge);
             }
             scenario.insert(random, 1, "a", Operation::Migrate);

@@ -108,6 +108,7 @@ fn a_printed_scenario_is_a_test_file_that_passes() {
             renamed: true,
             reordered: true,
             padded: true,
+            keeps_routes: false,
         };
         scenario.next = Some((scenario.journey.clone(), disguise));
         let history = Operation::History(vec![Row::random(random)], true);

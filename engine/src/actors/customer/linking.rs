@@ -26,6 +26,7 @@ use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::Status;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, exceeds_limits};
+use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
 use sojourn_journey::time::Time;
@@ -210,7 +211,7 @@ impl AwakeCustomer {
             match catch_unwind(AssertUnwindSafe(merged)) {
                 Ok(Ok(Some(response))) => return Ok(response),
                 Ok(Ok(None)) => {
-                    tracing::warn!("declined a merge that exceeds the size of a decision")
+                    tracing::warn!("declined a merge that is too large or needs an unknown version")
                 }
                 Ok(Err(error)) => return Err(error),
                 Err(_) => tracing::error!("declined a merge because deciding it panicked"),
@@ -219,7 +220,7 @@ impl AwakeCustomer {
         self.take(record, link_step::Step::Decline(expected), "")
     }
 
-    /// Drafts the adoption of an offer; `None` if the decision would be too large.
+    /// Drafts the adoption of an offer; `None` if the decision would be too large, or needs a version that is unknown here.
     fn merge(
         &self,
         record: CustomerState,
@@ -259,6 +260,13 @@ impl AwakeCustomer {
             &theirs.executions,
             &merge,
         );
+        // This node may not have seen a new version yet. Without it, a run could neither end nor inherit.
+        let mut contested = both
+            .clone()
+            .filter(|e| !e.is_ended() && adopted.superseded.iter().any(|s| s.journey == e.journey));
+        if contested.any(|e| Catalog::version(catalog, &e.journey, e.version).is_none()) {
+            return Ok(None);
+        }
         let held = both.filter(|e| e.status == Status::Held);
         let held: Vec<_> = held.map(|e| e.id(&self.me.workspace)).collect();
         for ending in adopted.superseded.iter().filter(|s| held.contains(&s.ends)) {
