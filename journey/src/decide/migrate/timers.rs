@@ -112,8 +112,15 @@ impl Transfer {
         };
         let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
         mover.deadlines(TimerKind::JourneyDeadline, old_journey, new_journey);
+        let ways = old.transitions.iter();
+        let begun = ways.filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
         for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-            mover.transition(old, new, filled.progress.get(&new.place));
+            // Any trigger of the stage may have inherited a signal that this one needs, not only its counterpart.
+            let replayed = filled.progress.get(&new.place).map(|replayed| {
+                let add = |progress: Vec<_>, other| with_inherited(&progress, new, other);
+                begun.clone().fold(replayed.clone(), add)
+            });
+            mover.transition(old, new, replayed.as_ref());
         }
         for (old, new) in counterparts::repeats(&old.repeats, &new.repeats) {
             mover.repeat(old, new);
@@ -195,10 +202,7 @@ impl<'a> Mover<'a> {
             return;
         }
         let kept = old.and_then(|old| before.patterns.get(&old.place));
-        let seen = match (replayed, old.zip(kept)) {
-            (Some(replayed), Some((old, kept))) => with_inherited(replayed, new, (old, kept)),
-            _ => replayed.or(kept).cloned().unwrap_or_default(),
-        };
+        let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
         let progress = match self.progress(old.and_then(Timed::of)) {
             // The signal that cancelled the old absence may not count for the new one.
