@@ -1,6 +1,6 @@
 //! A report says by which ways customers moved, over the versions of a journey.
 
-use crate::support::{Member, cluster, publish, reference, send, signal, stop};
+use crate::support::{Member, cluster, publish, reference, send, signal, stop, until};
 use sojourn_proto::v1;
 
 const LINE: &str = "journey: line
@@ -71,7 +71,12 @@ async fn who_took_which_way_to_the_same_stage() {
         assert_eq!(ways(member, 1).await, first);
         assert_eq!(ways(member, 2).await, [way(0, 1)]);
         let gone = (String::new(), false, 1);
-        assert_eq!(ways(member, 0).await, [gone, way(0, 3), hand.clone()]);
+        let all = vec![gone, way(0, 3), hand.clone()];
+        // A node numbers the ways by its own copy of the catalog, which can lag behind a publish.
+        until("the ways are numbered as in version 2", async || {
+            (ways(member, 0).await == all).then_some(())
+        })
+        .await;
     }
     stop(members).await;
 }
