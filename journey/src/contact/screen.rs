@@ -79,7 +79,7 @@ pub fn channel(action: &event::Action) -> Option<&str> {
     }
 }
 
-/// When an action for an endpoint has been pending for so long that messages no longer queue for one that follows it.
+/// The time at which other messages stop waiting for a message that is stuck behind this endpoint action.
 pub fn patience_ends(owed: &Owed) -> Option<Time> {
     owed.decided.map(|at| at.plus(limits::ORDER_PATIENCE))
 }
