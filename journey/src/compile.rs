@@ -3,6 +3,7 @@
 
 mod action;
 mod entry;
+mod idle;
 mod message;
 mod owner;
 mod remind;
@@ -323,6 +324,7 @@ impl<'k> Builder<'k> {
         let outline = Outline::new(&compiled.stages, owner, &compiled.workspace);
         compiled.base.journey = Some(outline.into());
         compiled.wakes_on_customer = self.texts.tests_owner || compiled.asks_about_customer();
+        idle::remember_activity(&mut compiled);
         let kinds = compiled.actions().map(|action| action.kind);
         let needed: Vec<Feature> = kinds.filter_map(ActionKind::feature).collect();
         compiled.features.extend(needed);

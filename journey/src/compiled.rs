@@ -8,7 +8,7 @@ use crate::reminder::Reminder;
 use crate::split::{Group, Split};
 use crate::template::Template;
 use crate::time::{Span, Time};
-use crate::wait::Wait;
+use crate::wait::{DateOptions, Wait};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
@@ -50,7 +50,7 @@ pub struct Compiled {
     pub variables: Vec<Variable>,
     /// Signal types that a rule names (entry, exit, transitions).
     pub listens: BTreeSet<String>,
-    /// Signal types that an expression asks about with `happened`.
+    /// Signal types whose times customer records keep: those of `happened`, and of `idle` triggers without `where`.
     pub happened: BTreeSet<String>,
     /// The names of the awaited actions whose results an expression reads.
     pub results: BTreeSet<String>,
@@ -138,7 +138,8 @@ impl Stage {
         let mut waits = self
             .stalled_after
             .iter()
-            .chain(self.deadlines.iter().map(|d| &d.after));
+            .chain(self.deadlines.iter().map(|d| &d.after))
+            .chain(self.repeats.iter().map(|repeat| &repeat.every));
         let mut reminders = self.reminders.iter().flat_map(Reminder::timing);
         waits.any(|w| w.uses("customer"))
             || reminders.any(|e| e.uses("customer"))
@@ -146,10 +147,13 @@ impl Stage {
                 let trigger = match &way.trigger {
                     Trigger::Any(_) | Trigger::ByHand => return false,
                     Trigger::Condition | Trigger::All { .. } | Trigger::Sequence { .. } => false,
-                    Trigger::At(expression) => expression.uses("customer"),
-                    Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
-                        wait.uses("customer")
+                    Trigger::At(date) => {
+                        date.uses("customer")
+                            || way.date_zone().is_some_and(|zone| zone.uses("customer"))
                     }
+                    Trigger::After(wait)
+                    | Trigger::Absent { within: wait, .. }
+                    | Trigger::Idle { period: wait, .. } => wait.uses("customer"),
                 };
                 trigger || way.when.iter().any(|w| w.uses("customer"))
             })
@@ -208,6 +212,8 @@ pub struct Transition {
     pub otherwise: bool,
     /// Whether it has `if_past: skip`.
     pub skips_past: bool,
+    /// The `zone` and `weekdays` of its `at`.
+    pub(crate) date_options: Option<DateOptions>,
 }
 
 impl Transition {
@@ -249,6 +255,13 @@ pub enum Trigger {
         /// The span.
         within: Wait,
     },
+    /// None of these signal types came for a period, which starts with the visit and again with each of them.
+    Idle {
+        /// The types that count as activity.
+        kinds: Vec<String>,
+        /// The period.
+        period: Wait,
+    },
     /// A delay from the start of the visit.
     After(Wait),
     /// A point in time that an expression gives when the visit begins (and again when what it asks about changes).
@@ -260,6 +273,14 @@ pub enum Trigger {
 }
 
 impl Trigger {
+    /// Whether a timer fires it.
+    pub fn is_timed(&self) -> bool {
+        matches!(
+            self,
+            Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. } | Trigger::Idle { .. }
+        )
+    }
+
     /// The `where` of each entry of `all` or `sequence`.
     pub fn filters(&self) -> &[Option<Expression>] {
         match self {

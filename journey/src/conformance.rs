@@ -99,6 +99,7 @@ fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPo
             Trigger::Absent {
                 kind: away, after, ..
             } if away == kind || after.as_deref() == Some(kind) => to.push(from),
+            Trigger::Idle { kinds, .. } if has(kinds, kind) => to.push(from),
             _ => {}
         }
     }

@@ -8,6 +8,7 @@ mod facts;
 mod failed;
 mod goal;
 mod history;
+mod idle;
 mod incident;
 pub(crate) mod merged;
 mod migrate;
@@ -22,6 +23,7 @@ mod split;
 mod task;
 mod timer;
 mod unrendered;
+mod zone;
 
 use crate::compiled::{Compiled, Stage};
 use crate::customer::Customer;

@@ -270,7 +270,7 @@ document! {
 }
 
 document! {
-    /// A reaction to at most one trigger: `on`, `all`, `sequence`, `absent`, `after` or `at`.
+    /// A reaction to at most one trigger: `on`, `all`, `sequence`, `absent`, `idle`, `after` or `at`.
     Transition, "a transition" {
         /// The next stage. Without it, the actions run and the customer stays, with all timers still running.
         "to" to: Option<Slug>,
@@ -284,12 +284,20 @@ document! {
         "absent" absent: Option<SignalType>,
         /// Bounds `all`, `sequence` and `absent`.
         "within" within: Option<Span>,
+        /// None of these signal types came for the period in `for`. Each one that comes restarts the period.
+        "idle" idle: Option<Several<SignalType>>,
+        /// The period of `idle`, counted from the start of the visit or from the latest signal.
+        "for" period: Option<Span>,
         /// A delay from the start of the visit; beside `absent`, the signal type at which the time starts.
         "after" after: Option<Span>,
         /// A point in time.
         "at" at: Option<Condition>,
         /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes the transition at once.
         "if_past" if_past: Option<Prose>,
+        /// With `at`: the time zone of a local time, or an expression such as `customer.time_zone`. Default: the journey's.
+        "zone" zone: Option<Prose>,
+        /// With `at`: a time on any other day moves forward to the first of these, such as `[mon, tue]`.
+        "weekdays" weekdays: Option<Vec<Prose>>,
         /// Taken when none of the stage's conditions is true, including when the values that they test are missing.
         "otherwise" otherwise: Option<bool>,
         /// Tests each signal by itself.
@@ -305,7 +313,7 @@ document! {
 
 document! {
     /// A wait that is no exact span. It is one of: a calendar span (`days` to `years`), a point (`date`), a field with an
-    /// offset (`field`), business hours (`business`).
+    /// offset (`field`), business hours (`business`), the next of some days of the week (`weekdays` alone).
     Calendar, "a wait" {
         /// Days by the calendar of the zone.
         "days" days: Option<Count>,
@@ -325,13 +333,13 @@ document! {
         "business" business: Option<Prose>,
         /// When business is open, `09:00-17:00`.
         "hours" hours: Option<Prose>,
-        /// On which days business is open; without it from `mon` to `fri`.
+        /// The days on which the wait may end. With `business`, the days on which business is open; by default `mon` to `fri`.
         "weekdays" weekdays: Option<Vec<Prose>>,
         /// Dates on which business is closed.
         "holidays" holidays: Option<Vec<Prose>>,
         /// The local time of the day, `09:00`.
         "at" at: Option<Prose>,
-        /// The time zone, `Europe/Amsterdam`; without it that of the journey.
+        /// A time zone such as `Europe/Amsterdam`, or an expression such as `customer.time_zone`. Default: the journey's.
         "zone" zone: Option<Prose>,
     }
 }

@@ -159,6 +159,10 @@ pub enum Feature {
     TemplateHistory,
     /// The keys `owner`, `on_move` and `application`, and the fields of `execution` that go with them.
     Owners,
+    /// The trigger `idle`.
+    Idle,
+    /// Waits with `weekdays`, or with a time zone that is read from data.
+    LocalWaits,
 }
 
 impl Feature {
@@ -250,6 +254,8 @@ impl Feature {
             Feature::Otherwise => (9, "`otherwise`"),
             Feature::OptOutRules => (9, "a list of `suppress` rules, or the rule `unsubscribed`"),
             Feature::SealedLinks => (9, "encrypted links in emails"),
+            Feature::Idle => (9, "`idle`"),
+            Feature::LocalWaits => (9, "`weekdays` or a customer's time zone in a wait"),
             Feature::IfPast => (9, "`if_past`"),
             Feature::ConsentLog => (9, "the consent log"),
             Feature::Topics => (9, "topics or `preferences:` links"),

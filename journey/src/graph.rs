@@ -119,11 +119,18 @@ pub(crate) fn trigger(way: &Transition) -> String {
             after: Some(after),
             within,
         } => format!("no {kind} within {} after {after}", within.source),
+        Trigger::Idle { kinds, period } => {
+            format!("no {} for {}", kinds.join(" or "), period.source)
+        }
         Trigger::After(wait) => format!("after {}", wait.source),
         Trigger::At(expression) if way.skips_past => {
-            format!("at {}, unless that has passed", short(&expression.source))
+            format!(
+                "at {}{}, unless that has passed",
+                short(&expression.source),
+                way.date_suffix()
+            )
         }
-        Trigger::At(expression) => format!("at {}", short(&expression.source)),
+        Trigger::At(expression) => format!("at {}{}", short(&expression.source), way.date_suffix()),
         Trigger::Condition if way.otherwise => "otherwise".to_owned(),
         Trigger::Condition => String::new(),
         Trigger::ByHand => "by hand".to_owned(),

@@ -148,6 +148,7 @@ pub mod evolve;
 #[cfg(feature = "rules")]
 pub mod experiment;
 pub mod identifier;
+mod idle;
 pub mod limits;
 #[cfg(feature = "rules")]
 pub mod linking;

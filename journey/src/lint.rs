@@ -14,6 +14,7 @@ mod order;
 pub(crate) mod seen;
 mod signal;
 mod split;
+mod stranded;
 mod task;
 
 use crate::compiled::{Action, Body, Compiled};
@@ -35,6 +36,7 @@ pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     order::lint(definition, compiled, problems);
     names::lint(definition, compiled, problems);
     happened::lint(definition, compiled, problems);
+    stranded::lint(definition, compiled, problems);
     signal::lint(definition, compiled, problems);
     action::lint(definition, compiled, problems);
     task::lint(definition, compiled, problems);

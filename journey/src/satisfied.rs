@@ -7,6 +7,7 @@ use crate::expr::{Base, Miss, Scope};
 use crate::migration::pins;
 use crate::time::Time;
 use crate::value::Value;
+use crate::wait::Wait;
 
 /// The step that marks an absence whose time has passed, where the time comes from what is known. Step 0: its signal came.
 pub(crate) const STAYED_AWAY: u32 = 1;
@@ -31,6 +32,11 @@ pub(crate) fn satisfied(
     let has_come = |due: Result<Time, Miss>| {
         due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
     };
+    // Once its timer has fired, a change of time zone does not bring a wait back.
+    let is_over = |wait: &Wait, start: Time| {
+        let due = wait.due(start, base, scope);
+        (due.is_ok() && wait.follows_zone()) || has_come(due)
+    };
     match &transition.trigger {
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),
@@ -49,18 +55,19 @@ pub(crate) fn satisfied(
             ..
         } => match wait.expression() {
             Some(_) => seen.iter().any(|s| s.step == STAYED_AWAY),
-            None => seen.is_empty() && has_come(wait.due(visit.began.at, base, scope)),
+            None => seen.is_empty() && is_over(wait, visit.began.at),
         },
+        Trigger::Idle { period, .. } => is_over(period, crate::idle::since(state, place)),
         // a time that what is known gives is marked when it has come, and may be put off afterwards
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);
             match wait.expression() {
                 Some(_) => !seen.is_empty() && (due.is_err() || has_come(due)),
-                None => has_come(due),
+                None => is_over(wait, visit.began.at),
             }
         }
         Trigger::At(expression) => {
-            let due = point(expression.eval(base, scope), base);
+            let due = point(transition.date(expression, base, scope), base);
             !seen.is_empty() && (due.is_err() || has_come(due))
         }
     }

@@ -10,8 +10,12 @@ use jiff::fmt::temporal::Pieces;
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use std::collections::BTreeSet;
 
+mod date;
+mod local;
 mod text;
 
+pub(crate) use date::DateOptions;
+pub(crate) use local::Local;
 pub use text::{exact, length, zone, zone_or_offset};
 
 /// The longest span that can be written: about a thousand years.
@@ -26,12 +30,16 @@ const SKIPPED_ROUNDS: u32 = 10_000;
 /// More rounds than a rhythm of a second has between the ends of the calendar.
 const MOST_ROUNDS: i64 = 1 << 40;
 
+/// The least time between two rounds of a calendar rhythm whose time zone changes.
+const SHORTEST_REST: Span = Span::from_seconds(20 * 3_600);
+
 /// A span or a point in time, ready to be computed.
 #[derive(Debug)]
 pub struct Wait {
     /// The text, as the author wrote it.
     pub source: String,
     pub(crate) kind: Kind,
+    pub(crate) local: Local,
 }
 
 #[derive(Debug)]
@@ -46,6 +54,8 @@ pub(crate) enum Kind {
     },
     /// A fixed point.
     Point(Time),
+    /// A local date and time, which [`Local`] turns into a point.
+    Date { time: DateTime, zone: TimeZone },
     /// A time that an expression gives, and an offset.
     Field {
         field: Expression,
@@ -74,16 +84,24 @@ impl Wait {
     /// # Errors
     /// When it needs a value that is unknown or is no time, or the result is beyond the calendar.
     pub fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
+        let computed = self.local.zone(base, scope);
+        let computed = computed.as_ref();
         match &self.kind {
             Kind::Exact(span) => Ok(from.plus(*span)),
             Kind::Point(time) => Ok(*time),
-            Kind::Calendar { span, at, zone } => calendar(from, *span, *at, zone),
+            Kind::Date { time, zone } => {
+                self.local.on_weekday(*time, None, computed.unwrap_or(zone))
+            }
+            Kind::Calendar { span, at, zone } => {
+                self.after_days(from, *span, *at, computed.unwrap_or(zone))
+            }
             Kind::Field {
                 field,
                 offset,
                 at,
                 zone,
             } => {
+                let zone = computed.unwrap_or(zone);
                 let value = field.eval_in(zone, base, scope)?;
                 let time = point(&value, zone).ok_or_else(|| {
                     Miss::Error(format!(
@@ -93,13 +111,42 @@ impl Wait {
                     ))
                 })?;
                 let time = time.plus(*offset);
-                match at {
-                    Some(at) => instant(local(time, zone)?.date().to_datetime(*at), zone),
-                    None => Ok(time),
+                if at.is_none() && self.local.weekdays.is_none() {
+                    return Ok(time);
                 }
+                let end = local(time, zone)?;
+                let end = at.map_or(end, |at| end.date().to_datetime(at));
+                self.local.on_weekday(end, None, zone)
             }
-            Kind::Business { span, open } => business(from, *span, open),
+            Kind::Business { span, open } => {
+                business(from, *span, open, computed.unwrap_or(&open.zone))
+            }
         }
+    }
+
+    /// The end of a calendar span. With weekdays, a time of day that has passed means its next occurrence.
+    fn after_days(
+        &self,
+        from: Time,
+        span: jiff::Span,
+        at: Option<civil::Time>,
+        zone: &TimeZone,
+    ) -> Result<Time, Miss> {
+        let start = local(from, zone)?;
+        let date = start.date().checked_add(span).map_err(|_| beyond())?;
+        let end = date.to_datetime(at.unwrap_or(start.time()));
+        self.local.on_weekday(end, at.map(|_| from), zone)
+    }
+
+    /// Whether it counts from a start and reads its time zone from data.
+    pub(crate) fn follows_zone(&self) -> bool {
+        self.local.zone.is_some() && self.expression().is_none()
+    }
+
+    /// The expressions of its field and its time zone.
+    pub(crate) fn expressions(&self) -> impl Iterator<Item = &Expression> {
+        let zone = self.local.zone.as_deref();
+        self.expression().into_iter().chain(zone)
     }
 
     /// The exact span, where it is one.
@@ -112,7 +159,7 @@ impl Wait {
 
     /// Whether it asks about a built-in name.
     pub(crate) fn uses(&self, root: &str) -> bool {
-        self.expression().is_some_and(|e| e.uses(root))
+        self.expressions().any(|e| e.uses(root))
     }
 
     /// The first point of the rhythm that begins at `begin` which lies after `last`, its latest point, and after `now`.
@@ -121,7 +168,15 @@ impl Wait {
     ///
     /// # Errors
     /// As [`Wait::due`]; and when the rhythm makes no step forward.
-    pub fn next_in_rhythm(&self, begin: Time, last: Time, now: Time) -> Result<Time, Miss> {
+    pub fn next_in_rhythm(
+        &self,
+        begin: Time,
+        (last, now): (Time, Time),
+        base: &Base,
+        scope: &Scope<'_>,
+    ) -> Result<Time, Miss> {
+        let computed = self.local.zone(base, scope);
+        let computed = computed.as_ref();
         let nth = |n: i64| match &self.kind {
             Kind::Exact(span) => n
                 .checked_mul(span.0)
@@ -129,11 +184,19 @@ impl Wait {
                 .map(Time)
                 .ok_or_else(beyond),
             Kind::Calendar { span, at, zone } => {
-                let all = span.checked_mul(n).map_err(|_| beyond())?;
-                calendar(begin, all, *at, zone)
+                // Weekdays without a span mean each of those days, starting with the first.
+                let all = if span.is_zero() && self.local.weekdays.is_some() {
+                    jiff::Span::new().try_days(n - 1)
+                } else {
+                    span.checked_mul(n)
+                };
+                let all = all.map_err(|_| beyond())?;
+                self.after_days(begin, all, *at, computed.unwrap_or(zone))
             }
-            Kind::Business { span, open } => business_after(last, now, *span, open),
-            Kind::Point(_) | Kind::Field { .. } => Err(Miss::Error(
+            Kind::Business { span, open } => {
+                business_after(last, now, *span, open, computed.unwrap_or(&open.zone))
+            }
+            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => Err(Miss::Error(
                 "a point in time cannot be an interval".to_owned(),
             )),
         };
@@ -161,7 +224,16 @@ impl Wait {
         }
     }
 
-    /// The expression in it, if it has one.
+    /// The earliest time after which the round that follows one at `last` may be due. A change of time zone must not
+    /// bring the same day's round a second time.
+    pub(crate) fn rest_after(&self, last: Time) -> Time {
+        match self.kind {
+            Kind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),
+            _ => last,
+        }
+    }
+
+    /// The expression that gives its time, if it has one.
     pub fn expression(&self) -> Option<&Expression> {
         match &self.kind {
             Kind::Field { field, .. } => Some(field),
@@ -238,10 +310,16 @@ pub(crate) fn calendar(
 }
 
 /// The first step of a rhythm of open hours, counted on from `last`, that lies after `now`.
-fn business_after(last: Time, now: Time, span: Span, open: &Open) -> Result<Time, Miss> {
+fn business_after(
+    last: Time,
+    now: Time,
+    span: Span,
+    open: &Open,
+    zone: &TimeZone,
+) -> Result<Time, Miss> {
     let mut due = last;
     for _ in 0..SKIPPED_ROUNDS {
-        let next = business(due, span, open)?;
+        let next = business(due, span, open, zone)?;
         if next <= due {
             return Ok(due);
         }
@@ -250,21 +328,21 @@ fn business_after(last: Time, now: Time, span: Span, open: &Open) -> Result<Time
             return Ok(due);
         }
     }
-    business(now, span, open)
+    business(now, span, open, zone)
 }
 
 /// When `span` of open hours has passed since `from`.
-fn business(from: Time, span: Span, open: &Open) -> Result<Time, Miss> {
+fn business(from: Time, span: Span, open: &Open, zone: &TimeZone) -> Result<Time, Miss> {
     let mut left = span.0;
-    let mut date = local(from, &open.zone)?.date();
+    let mut date = local(from, zone)?.date();
     // ten years of days: more closed days than that in a row is a calendar that never opens
     for _ in 0..3_660 + left / 3_600_000_000 {
         let weekday = date.weekday().to_monday_zero_offset();
         let works = usize::try_from(weekday).is_ok_and(|day| open.weekdays[day])
             && !open.holidays.contains(&date);
         if works {
-            let start = instant(date.to_datetime(open.from), &open.zone)?.max(from);
-            let end = instant(date.to_datetime(open.to), &open.zone)?;
+            let start = instant(date.to_datetime(open.from), zone)?.max(from);
+            let end = instant(date.to_datetime(open.to), zone)?;
             let available = end.since(start).0;
             if available > 0 && left <= available {
                 return Ok(start.plus(Span(left)));
@@ -316,6 +394,7 @@ mod tests {
         let wait = Wait {
             source: String::new(),
             kind,
+            local: Local::default(),
         };
         match wait.due(from, &Base::default(), &scope) {
             Ok(time) => time.to_string(),

@@ -18,6 +18,7 @@ use std::fmt::Write;
 use words::{sentence, words};
 
 mod stay;
+mod wait;
 mod words;
 
 /// Where an execution is and what could happen to it.
@@ -235,6 +236,7 @@ impl Asking<'_> {
             way.text
                 .push_str("; this time was kept from an earlier version");
         }
+        self.explain_wait(transition, &mut way);
         if transition.otherwise {
             way.text
                 .push_str(": otherwise, once no date or result of this stage is pending");
@@ -349,11 +351,7 @@ impl Asking<'_> {
             }
             _ => vec![Waiting::Condition],
         };
-        let by_time = matches!(
-            transition.trigger,
-            Trigger::Absent { .. } | Trigger::After(_) | Trigger::At(_)
-        );
-        if by_time
+        if transition.trigger.is_timed()
             && transition.when.is_some()
             && satisfied(transition, self.state, &self.compiled.base, &self.scope)
         {
@@ -391,6 +389,11 @@ impl Asking<'_> {
                         until,
                     }])
                     .collect()
+            }
+            Trigger::Idle { kinds, .. } => {
+                let until = self.timer(place).map(|t| t.due);
+                let kinds = kinds.iter().cloned();
+                kinds.map(|kind| Waiting::Absence { kind, until }).collect()
             }
             Trigger::After(wait) => {
                 vec![Waiting::Time {

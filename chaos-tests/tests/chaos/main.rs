@@ -68,6 +68,7 @@ mod hostile_requests;
 mod hostile_signals;
 mod identifiers;
 mod identity;
+mod idle;
 mod incidents;
 mod integrations;
 mod journey_owners;

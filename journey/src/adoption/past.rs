@@ -1,6 +1,6 @@
 //! What a customer's record remembers about the endings and goals of their runs, for a later merge.
 
-use crate::compiled::{Compiled, Stage, Trigger};
+use crate::compiled::{Compiled, Stage};
 use crate::customer::Run;
 use crate::event::{Event, EventKind};
 use crate::execution::Status;
@@ -101,12 +101,7 @@ impl Run {
                 .transitions
                 .iter()
                 .filter(|way| way.to.is_some_and(is_the_end));
-            ways.any(|way| {
-                !matches!(
-                    way.trigger,
-                    Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. }
-                )
-            })
+            ways.any(|way| !way.trigger.is_timed())
         };
         self.outcome.as_deref() != Some(CONVERTED)
             && !version

@@ -242,7 +242,12 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
             plain(format!("on {text}"))
         }
         (Trigger::At(expression), text) => Field {
-            value: format!("at {} {}", expression.source, way.skips_past),
+            value: format!(
+                "at {}{} {}",
+                expression.source,
+                way.date_suffix(),
+                way.skips_past
+            ),
             text,
         },
         (_, text) => plain(text),

@@ -1,6 +1,6 @@
 //! Compiles a stage's reminders.
 
-use super::wait::clock;
+use super::wait::{clock, is_expression};
 use super::{Builder, MAX_LISTED};
 use crate::definition::{self, Condition, Count, Prose, Shorthand};
 use crate::expr::Expression;
@@ -70,9 +70,8 @@ impl Builder<'_> {
         }
     }
 
-    /// A zone's name or offset has none of the characters that a path, call or string needs.
     fn reminder_zone(&mut self, written: &Prose) -> Option<Zone> {
-        if !written.text.contains(['.', '(', '[', '"', '\'']) {
+        if !is_expression(written) {
             let zone = self.read(Some(written), wait::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));
         }

@@ -130,6 +130,7 @@ impl Builder<'_> {
             None => self.stay(way).then_some(None),
         };
         let (trigger, skips_past) = (self.trigger(way), self.skips_past(way));
+        let date_options = self.date_options(way);
         let (where_, when) = (self.test(way.where_.as_ref()), self.test(way.when.as_ref()));
         let keep: Vec<_> = way
             .keep
@@ -174,6 +175,7 @@ impl Builder<'_> {
             actions: actions?,
             otherwise: way.otherwise == Some(true),
             skips_past: skips_past?,
+            date_options,
         })
     }
 
@@ -247,6 +249,7 @@ impl Builder<'_> {
             ("all", way.all.is_some()),
             ("sequence", way.sequence.is_some()),
             ("absent", way.absent.is_some()),
+            ("idle", way.idle.is_some()),
             ("after", delay.is_some()),
             ("at", way.at.is_some()),
         ]
@@ -262,6 +265,14 @@ impl Builder<'_> {
                     present.join(" and ")
                 ),
             );
+            return None;
+        }
+        if let (Some(period), None) = (&way.period, &way.idle) {
+            // An `idle` that could not be read has been reported already.
+            if !self.problems.reported_below(&way.place.path) {
+                let message = "`for` applies only to `idle`";
+                self.problems.error(period.place(), message);
+            }
             return None;
         }
         if way.otherwise.is_some() {
@@ -302,6 +313,9 @@ impl Builder<'_> {
         }
         if let Some(absent) = &way.absent {
             return self.absent(way, absent, within);
+        }
+        if let Some(idle) = &way.idle {
+            return self.idle(way, idle);
         }
         if let Some(delay) = delay {
             return self.wait(delay).map(Trigger::After);

@@ -1,13 +1,15 @@
 //! Compiles durations and points in time.
 
 use super::Builder;
-use crate::definition::{Calendar, Count, Location, Prose, Span};
-use crate::wait::{self, Kind, Open, Wait};
+use crate::definition::{Calendar, Condition, Count, Location, Prose, Span, Transition};
+use crate::expr::Expression;
+use crate::feature::Feature;
+use crate::wait::{self, DateOptions, Kind, Local, Open, Wait};
 use jiff::civil;
 use std::collections::BTreeSet;
 
 /// The forms of a wait that is a map: the keys that make it, and those that go with it.
-const FORMS: &str = "one of: days, weeks, months, years; date; field; business";
+const FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
 
 impl Builder<'_> {
     /// A wait in any form.
@@ -25,14 +27,19 @@ impl Builder<'_> {
                 Some(Wait {
                     source: text.text.clone(),
                     kind: Kind::Exact(kind),
+                    local: Local::default(),
                 })
             }
             Span::Calendar(calendar) => {
                 let before = self.problems.count();
-                let kind = self.calendar(calendar)?;
+                let weekdays = calendar.weekdays.as_ref();
+                let weekdays = weekdays.filter(|_| calendar.business.is_none());
+                let local = self.local(calendar.zone.as_ref(), weekdays, &calendar.place);
+                let kind = self.calendar(calendar, &local)?;
                 (self.problems.count() == before).then(|| Wait {
                     source: source(calendar),
                     kind,
+                    local,
                 })
             }
         }
@@ -50,7 +57,7 @@ impl Builder<'_> {
         let wait = self.wait(span)?;
         let refused = match wait.kind {
             Kind::Exact(span) if span.0 <= 0 => "the interval must be at least a second",
-            Kind::Point(_) | Kind::Field { .. } => {
+            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => {
                 "a point in time cannot be an interval; expected a duration"
             }
             _ => return Some(wait),
@@ -69,11 +76,85 @@ impl Builder<'_> {
         }
     }
 
-    fn calendar(&mut self, c: &Calendar) -> Option<Kind> {
-        let zone = self
-            .read(c.zone.as_ref(), wait::zone)
+    /// Reads the `zone` and `weekdays` beside a transition's `at`.
+    pub(super) fn date_options(&mut self, way: &Transition) -> Option<DateOptions> {
+        let (zone, weekdays) = (way.zone.as_ref(), way.weekdays.as_ref());
+        if zone.is_none() && weekdays.is_none() {
+            return None;
+        }
+        self.features.insert(Feature::LocalWaits);
+        if way.at.is_none() {
+            self.problems.error_with_help(
+                &way.place,
+                "a transition's own `zone` and `weekdays` apply only to `at`",
+                "put them inside the wait, as in `after: { days: 1, weekdays: [mon] }`",
+            );
+        }
+        let on = weekdays.map(|days| format!(" on {}", day_list(days)));
+        let within = zone.map(|zone| format!(" in {}", zone.text));
+        Some(DateOptions {
+            source: on.into_iter().chain(within).collect(),
+            zone: self.fixed_zone(zone),
+            local: self.local(zone, weekdays, &way.place),
+        })
+    }
+
+    /// The zone that is named, or else the journey's.
+    fn fixed_zone(&mut self, zone: Option<&Prose>) -> jiff::tz::TimeZone {
+        self.read(zone.filter(|zone| !is_expression(zone)), wait::zone)
             .or_else(|| self.zone.clone())
-            .unwrap_or(jiff::tz::TimeZone::UTC);
+            .unwrap_or(jiff::tz::TimeZone::UTC)
+    }
+
+    /// Reads a time zone that is an expression, and the weekdays on which a wait may end.
+    fn local(
+        &mut self,
+        zone: Option<&Prose>,
+        weekdays: Option<&Vec<Prose>>,
+        place: &Location,
+    ) -> Local {
+        let zone = zone.filter(|zone| is_expression(zone));
+        if zone.is_some() || weekdays.is_some() {
+            self.features.insert(Feature::LocalWaits);
+        }
+        if weekdays.is_some_and(Vec::is_empty) {
+            let message = "`weekdays` is empty, so the wait would never end";
+            self.problems.error(place, message);
+        }
+        Local {
+            zone: zone.and_then(|zone| self.computed_zone(zone)).map(Box::new),
+            weekdays: weekdays.map(|names| self.weekdays(names)),
+        }
+    }
+
+    fn computed_zone(&mut self, written: &Prose) -> Option<Expression> {
+        let written = Condition {
+            text: written.text.clone(),
+            place: written.place.clone(),
+        };
+        let zone = self.expression(&written)?;
+        for name in ["signal", "now"].into_iter().filter(|name| zone.uses(name)) {
+            self.problems.error_with_help(
+                &written.place,
+                format!("the zone of a wait cannot use `{name}`, because it is read again later"),
+                "use an attribute such as `customer.time_zone`, or keep the value in a variable",
+            );
+        }
+        Some(zone)
+    }
+
+    fn weekdays(&mut self, names: &[Prose]) -> [bool; 7] {
+        let mut weekdays = [false; 7];
+        for name in names {
+            if let Some(day) = self.read(Some(name), weekday) {
+                weekdays[day] = true;
+            }
+        }
+        weekdays
+    }
+
+    fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<Kind> {
+        let zone = self.fixed_zone(c.zone.as_ref());
         let at = self.read(c.at.as_ref(), clock);
         let spans = [&c.days, &c.weeks, &c.months, &c.years]
             .iter()
@@ -89,17 +170,15 @@ impl Builder<'_> {
             // what was to make it could not be read
             return None;
         }
-        if forms != 1 {
+        if forms > 1 || (forms == 0 && c.weekdays.is_none()) {
             self.problems
                 .error(&c.place, format!("a wait written as a map needs {FORMS}"));
             return None;
         }
-        let business_only = c.hours.is_some() || c.weekdays.is_some() || c.holidays.is_some();
+        let business_only = c.hours.is_some() || c.holidays.is_some();
         if business_only && c.business.is_none() {
-            self.problems.error(
-                &c.place,
-                "`hours`, `weekdays` and `holidays` apply only to `business`",
-            );
+            self.problems
+                .error(&c.place, "`hours` and `holidays` apply only to `business`");
         }
         if c.offset.is_some() && c.field.is_none() {
             self.problems
@@ -110,15 +189,28 @@ impl Builder<'_> {
                 .error(&c.place, "`at` cannot be used with `business`");
         }
         if let Some(date) = &c.date {
+            let is_local = local.zone.is_some() || local.weekdays.is_some();
             // a time of the day beside the date counts, unless `at` gives another
             if at.is_none()
                 && let Ok(time) = crate::time::Time::parse(&date.text)
             {
+                if is_local {
+                    self.problems.error_with_help(
+                        &date.place,
+                        "a time with a UTC offset cannot follow `weekdays` or a customer's time zone",
+                        "write a local time, such as `2026-12-24T18:00`",
+                    );
+                }
                 return Some(Kind::Point(time));
             }
             let local: civil::DateTime = self.read(Some(date), date_of)?;
             let local = at.map_or(local, |at| local.date().to_datetime(at));
-            return self.point(local, &zone, &c.place);
+            let point = self.point(local, &zone, &c.place)?;
+            return Some(if is_local {
+                Kind::Date { time: local, zone }
+            } else {
+                point
+            });
         }
         if let Some(field) = &c.field {
             let offset = match &c.offset {
@@ -183,15 +275,10 @@ impl Builder<'_> {
     fn open(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<Open> {
         let hours = self.read(c.hours.as_ref(), open_hours);
         let (from, to) = hours.unwrap_or((civil::time(9, 0, 0, 0), civil::time(17, 0, 0, 0)));
-        let mut weekdays = [true, true, true, true, true, false, false];
-        if let Some(names) = &c.weekdays {
-            weekdays = [false; 7];
-            for name in names {
-                if let Some(day) = self.read(Some(name), weekday) {
-                    weekdays[day] = true;
-                }
-            }
-        }
+        let weekdays = match &c.weekdays {
+            Some(names) => self.weekdays(names),
+            None => [true, true, true, true, true, false, false],
+        };
         if !weekdays.contains(&true) {
             self.problems.error(
                 &c.place,
@@ -227,6 +314,11 @@ impl Builder<'_> {
             }
         }
     }
+}
+
+/// A zone's name or offset has none of the characters that a path, call or string needs.
+pub(super) fn is_expression(zone: &Prose) -> bool {
+    zone.text.contains(['.', '(', '[', '"', '\''])
 }
 
 fn date_of<T: std::str::FromStr>(text: &str) -> Result<T, String> {
@@ -279,6 +371,11 @@ fn weekday(text: &str) -> Result<usize, String> {
         })
 }
 
+fn day_list(days: &[Prose]) -> String {
+    let days: Vec<&str> = days.iter().map(|day| day.text.as_str()).collect();
+    days.join("/")
+}
+
 /// A short human-readable text.
 fn source(c: &Calendar) -> String {
     let mut parts = Vec::new();
@@ -306,6 +403,10 @@ fn source(c: &Calendar) -> String {
             .as_ref()
             .map(|business| format!("{} of business time", business.text)),
     );
+    if let (Some(days), None) = (&c.weekdays, &c.business) {
+        let lead = if parts.is_empty() { "the next" } else { "on" };
+        parts.push(format!("{lead} {}", day_list(days)));
+    }
     parts.extend(c.at.as_ref().map(|at| format!("at {}", at.text)));
     parts.extend(c.zone.as_ref().map(|zone| format!("in {}", zone.text)));
     parts.join(" ")

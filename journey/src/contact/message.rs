@@ -5,7 +5,7 @@
 use super::reader::is_own_address;
 use super::screen::channel;
 use crate::action_kind::Destination;
-use crate::compiled::{Action, Compiled, Stage, Trigger};
+use crate::compiled::{Action, Compiled, Stage};
 use crate::customer::Customer;
 use crate::execution::{Execution, Status};
 use crate::linking::MERGED;
@@ -171,12 +171,7 @@ fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
     let here = compiled.by_name.get(here).copied();
     let transitions = stage.transitions.iter().filter(|t| t.to == here);
     let mut timed = transitions
-        .map(|t| {
-            matches!(
-                t.trigger,
-                Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. }
-            )
-        })
+        .map(|t| t.trigger.is_timed())
         .chain(
             stage
                 .deadlines

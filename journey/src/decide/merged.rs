@@ -63,6 +63,7 @@ impl Merging<'_> {
                 .version(&other.state.journey, other.state.version);
             deciding.inherit(other, version.as_deref(), self.catalog);
         }
+        deciding.count_recorded_activity();
         deciding.credit_milestones(self.milestones);
         if deciding.is_before_start() {
             deciding.changed |= others.iter().any(|other| other.is_rival);
@@ -99,6 +100,7 @@ impl Deciding<'_> {
             self.inherit_values(state);
             if let Some(version) = version.filter(|_| !self.is_of_the_past(state)) {
                 patterns = self.inherit_progress(state, version);
+                self.inherit_activity(state, version);
             }
         }
         // What an earlier purchase was waiting to hear concerns this run only if it happened after this run began.

@@ -254,7 +254,8 @@ impl Deciding<'_> {
                     after: None,
                     within,
                     ..
-                } => {
+                }
+                | Trigger::Idle { period: within, .. } => {
                     self.arm_wait(
                         visit,
                         TimerKind::Absent,
@@ -328,7 +329,7 @@ impl Deciding<'_> {
 
     fn arm_at(&mut self, way: &Transition, expression: &Expression, signal: Option<&Signal>) {
         let (place, base) = (&way.place, &self.compiled.base);
-        let due = point(expression.eval(base, &self.scope(signal)), base);
+        let due = point(way.date(expression, base, &self.scope(signal)), base);
         if let Ok(Some(due)) = self.due_or_incident(place, &expression.source, due)
             && !way.skips(due, self.at)
         {
@@ -365,6 +366,7 @@ impl Deciding<'_> {
     /// changed. Without a signal: what the signal of the visit's begin gave stays as it was.
     pub(super) fn rearm(&mut self) {
         let compiled = self.compiled;
+        self.follow_zones();
         if let Some(stage) = self.stage() {
             let visit = self.state.visit.number;
             for transition in &stage.transitions {
@@ -375,7 +377,7 @@ impl Deciding<'_> {
                 match &transition.trigger {
                     Trigger::At(expression) => {
                         let base = &compiled.base;
-                        let value = expression.eval(base, &self.scope(None));
+                        let value = transition.date(expression, base, &self.scope(None));
                         let is_cleared = value.as_ref().is_ok_and(is_blank);
                         match point(value, base) {
                             Ok(due) if transition.skips(due, self.at) => {
@@ -528,7 +530,7 @@ impl<'a> Deciding<'a> {
         if matches!(way.trigger, Trigger::At(_)) {
             let base = &self.compiled.base;
             let will_fire = |time: &Expression| {
-                let due = point(time.eval(base, &self.scope(None)), base);
+                let due = point(way.date(time, base, &self.scope(None)), base);
                 let has_fired = self.state.patterns.contains_key(&way.place);
                 due.is_ok_and(|due| due > self.at || !(has_fired || way.skips(due, self.at)))
             };

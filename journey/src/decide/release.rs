@@ -72,6 +72,7 @@ impl Deciding<'_> {
             .filter(|t| t.waits && t.replay_at.is_none() && (none || t.behind == 0))
             // A reminder lets every waiting signal go first, because one of them may move its date or end the visit.
             .filter(|t| none || t.kind != TimerKind::Reminder)
+            .filter(|t| !self.may_be_restarted(t))
             .filter(|t| imported_at.is_none_or(|at| t.due <= at))
             .min_by_key(|t| t.due)
             .cloned()

@@ -65,7 +65,10 @@ impl<'a> Deciding<'a> {
             if let Some(pin) = pin {
                 *pin = pins::pin(start.min(now), None);
             }
-            return wait.next_in_rhythm(start.min(now), now, now).ok();
+            let (base, scope) = (&self.compiled.base, self.scope(None));
+            return wait
+                .next_in_rhythm(start.min(now), (now, now), base, &scope)
+                .ok();
         }
         if start <= now {
             return None;
@@ -81,7 +84,7 @@ impl<'a> Deciding<'a> {
     }
 
     /// A timer's definition, and the time from which it is counted; `None` if it only depends on a date.
-    fn wait_of(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
+    pub(super) fn wait_of(&self, timer: &Timer) -> Option<(&'a Wait, Time)> {
         let (compiled, stage, place) = (self.compiled, self.stage()?, &timer.place);
         let began = self.state.visit.began.at;
         let deadline = |all: &'a [Deadline]| all.iter().find(|d| d.place == *place);
@@ -93,6 +96,9 @@ impl<'a> Deciding<'a> {
                     Trigger::Absent { after, within, .. } if after.is_none() => (within, began),
                     Trigger::Absent { within, .. } => {
                         (within, self.state.patterns.get(place)?.last()?.at)
+                    }
+                    Trigger::Idle { period, .. } => {
+                        (period, crate::idle::since(&self.state, place))
                     }
                     _ => return None,
                 }

@@ -52,6 +52,8 @@ impl Deciding<'_> {
         } else {
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
         }
+        // The customer was active, whenever the signal is decided and even if there is no room for it.
+        self.restart_idle(signal);
     }
 
     /// Rules 2 to 6. `reported`: a signal that came from outside and is recorded as unmatched when it does nothing.
@@ -129,10 +131,16 @@ impl Deciding<'_> {
 
     /// Rules 3 to 5. Whether it moved or ended.
     fn react(&mut self, signal: &Signal) -> Result<bool, Broken> {
-        if self.exits(signal)? {
-            return Ok(true);
+        let moved = match self.exits(signal) {
+            Ok(true) => return Ok(true),
+            Ok(false) => self.transitions(signal),
+            Err(Broken) => Err(Broken),
+        };
+        // Activity counts even if another rule could not be computed, and before any condition is tried.
+        if !matches!(moved, Ok(true)) {
+            self.restart_idle(signal);
         }
-        let moved = self.transitions(signal)?;
+        let moved = moved?;
         if moved || self.unsettled || self.customer_new || self.is_left_behind() {
             self.settle(Some(signal));
         }
@@ -336,9 +344,11 @@ impl Deciding<'_> {
                 }
                 Ok(Match::No)
             }
-            Trigger::After(_) | Trigger::At(_) | Trigger::Condition | Trigger::ByHand => {
-                Ok(Match::No)
-            }
+            Trigger::Idle { .. }
+            | Trigger::After(_)
+            | Trigger::At(_)
+            | Trigger::Condition
+            | Trigger::ByHand => Ok(Match::No),
         }
     }
 

@@ -58,6 +58,9 @@ impl Deciding<'_> {
                 return;
             }
         }
+        if self.replay.is_none() && self.has_missed_activity(timer) {
+            return;
+        }
         self.changed = false;
         self.by_timer = true;
         self.emit(EventKind::TimerFired {
@@ -155,7 +158,8 @@ impl Deciding<'_> {
     fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
         let begin = pins::rhythm_start(&self.state, &repeat.place);
-        match every.next_in_rhythm(begin, last, from) {
+        let times = (last, from.max(every.rest_after(last)));
+        match every.next_in_rhythm(begin, times, &self.compiled.base, &self.scope(None)) {
             Ok(due) => Some(due),
             Err(Miss::Unknown(_)) => None,
             Err(Miss::Error(error)) => {

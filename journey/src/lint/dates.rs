@@ -41,10 +41,10 @@ pub(crate) fn lint(
         for (written, way) in written.transitions.iter().flatten().zip(&stage.transitions) {
             let (date, help) = match &way.trigger {
                 Trigger::At(time) if !way.skips_past => (
-                    past(point(time.eval(base, &scope), base).ok()),
+                    past(point(way.date(time, base, &scope), base).ok()),
                     "choose a later date, or add `if_past: skip`",
                 ),
-                Trigger::At(time) => (past(point(time.eval(base, &scope), base).ok()), LATER),
+                Trigger::At(time) => (past(point(way.date(time, base, &scope), base).ok()), LATER),
                 Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
                     (end_of(wait), LATER)
                 }

@@ -67,7 +67,7 @@ fn expiring(when: Option<&Expression>, place: &Location, problems: &mut Problems
         problems.warning(
             place,
             "this condition is not evaluated again when the period of `happened` runs out, only when new information arrives",
-            "to wait until a signal has stayed away, use a transition with `absent` and `within`",
+            "to wait until a signal has stayed away, use a transition with `idle` and `for`",
         );
     }
 }

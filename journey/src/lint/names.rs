@@ -199,12 +199,17 @@ impl<'a> Names<'a> {
                 self.expression(filter, place);
             }
         }
+        if let Some(zone) = way.date_zone() {
+            self.expression(zone, &written.place);
+        }
         match &way.trigger {
             Trigger::At(at) => self.expression(
                 at,
                 written.at.as_ref().map_or(&written.place, |at| &at.place),
             ),
-            Trigger::After(wait) | Trigger::Absent { within: wait, .. } => {
+            Trigger::After(wait)
+            | Trigger::Absent { within: wait, .. }
+            | Trigger::Idle { period: wait, .. } => {
                 self.waits(&written.place, std::iter::once(wait))
             }
             Trigger::All { within, .. } | Trigger::Sequence { within, .. } => {
@@ -215,7 +220,7 @@ impl<'a> Names<'a> {
     }
 
     fn waits<'w>(&mut self, place: &Location, waits: impl Iterator<Item = &'w Wait>) {
-        for expression in waits.filter_map(|wait| wait.expression()) {
+        for expression in waits.flat_map(Wait::expressions) {
             self.expression(expression, place);
         }
     }

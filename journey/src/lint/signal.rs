@@ -92,7 +92,7 @@ impl Signals<'_> {
         let why = match way.trigger {
             Trigger::Any(_) => return,
             Trigger::All { .. } | Trigger::Sequence { .. } => return self.pattern(written, way),
-            Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. } => {
+            Trigger::After(_) | Trigger::At(_) | Trigger::Absent { .. } | Trigger::Idle { .. } => {
                 "this transition is triggered by time, so there is no `signal`"
             }
             Trigger::Condition => "no signal triggers this transition, so there is no `signal`",

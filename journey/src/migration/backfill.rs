@@ -25,7 +25,7 @@ pub struct Filled {
     pub vars: BTreeMap<String, Value>,
     /// The signals of the current visit that count towards each new or changed trigger, by its place.
     pub progress: BTreeMap<String, Vec<RecentSignal>>,
-    /// The notes of the `all` triggers among those, by path.
+    /// The notes of the `all` and `idle` triggers among those, by path.
     pub notes: BTreeMap<String, Value>,
 }
 
@@ -174,7 +174,7 @@ impl Backfill {
     }
 }
 
-/// The new version's `all`, `sequence` and `absent` transitions that cannot keep the progress of the old `stage`.
+/// The new version's `all`, `sequence`, `absent` and `idle` transitions that cannot keep the progress of the old `stage`.
 pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
     let (Some(old), Some(new)) = (
         stage_named(versions.old, stage),
@@ -186,7 +186,10 @@ pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transi
     let changed = pairs.into_iter().filter(|(old, new)| {
         matches!(
             new.trigger,
-            Trigger::All { .. } | Trigger::Sequence { .. } | Trigger::Absent { .. }
+            Trigger::All { .. }
+                | Trigger::Sequence { .. }
+                | Trigger::Absent { .. }
+                | Trigger::Idle { .. }
         ) && !old.is_some_and(|old| is_same_trigger(old, new))
     });
     changed.map(|(_, new)| new).collect()

@@ -8,6 +8,7 @@ use crate::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
 use crate::expr::Expression;
 use crate::reminder::{Lead, Reminder};
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// Each part of the new version, in order, with its counterpart in the old one.
 pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
@@ -32,6 +33,7 @@ impl Versions<'_> {
                 Trigger::Sequence { .. } => "sequence".to_owned(),
                 // The timer of an absence says nothing about other signal types.
                 Trigger::Absent { kind, after, .. } => format!("absent {kind} {after:?}"),
+                Trigger::Idle { kinds, .. } => format!("idle {:?}", BTreeSet::from_iter(kinds)),
                 Trigger::After(_) => "after".to_owned(),
                 Trigger::At(_) => "at".to_owned(),
                 Trigger::Condition => "when".to_owned(),
@@ -96,7 +98,7 @@ impl Versions<'_> {
     }
 }
 
-/// Whether two `all`, `sequence` or `absent` triggers count the same signals, so that progress means the same in both.
+/// Whether two `all`, `sequence`, `absent` or `idle` triggers count the same signals, so that progress means the same in both.
 pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     let counts_same = match (&old.trigger, &new.trigger) {
         (Trigger::All { .. }, Trigger::All { .. })
@@ -112,6 +114,9 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
                 ..
             },
         ) => (kind, after) == (new_kind, new_after),
+        (Trigger::Idle { kinds, .. }, Trigger::Idle { kinds: new, .. }) => {
+            BTreeSet::from_iter(kinds) == BTreeSet::from_iter(new)
+        }
         _ => false,
     };
     counts_same && source(old.where_.as_ref()) == source(new.where_.as_ref())

@@ -11,7 +11,9 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
     let mut found = Vec::new();
     for way in rebuilt(versions, stage) {
         let kinds: Vec<&String> = match &way.trigger {
-            Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => kinds.iter().collect(),
+            Trigger::All { kinds, .. }
+            | Trigger::Sequence { kinds, .. }
+            | Trigger::Idle { kinds, .. } => kinds.iter().collect(),
             Trigger::Absent { kind, after, .. } => after.iter().chain([kind]).collect(),
             _ => Vec::new(),
         };

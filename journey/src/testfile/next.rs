@@ -188,7 +188,9 @@ impl TestRun<'_> {
                         }
                     }
                     Waiting::Absence { kind, .. } => {
-                        signals.of(kind, conditions);
+                        // A signal that restarts `idle` need not make the transition's `when` true.
+                        let when = transition.idle().map_or(&transition.when, |_| &None);
+                        signals.of(kind, [&transition.where_, when]);
                     }
                     Waiting::ByHand => next.by_hand.push(way.to.clone()),
                     Waiting::Time { .. } | Waiting::Condition => {}

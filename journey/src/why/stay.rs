@@ -17,6 +17,7 @@ impl Asking<'_> {
             let (lead, when) = ("act and stay".to_owned(), transition.when.as_ref());
             self.describe(place, stage, lead, waits_for, when)
         };
+        self.explain_wait(transition, &mut way);
         way.stays = true;
         way
     }

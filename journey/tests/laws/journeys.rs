@@ -11,9 +11,9 @@ pub const PAID: &str = "x.o.paid";
 /// The parts of the language that a law allows.
 #[derive(Clone, Copy)]
 pub struct Allowed {
-    /// `after`, `absent`, repeats and windows.
+    /// `after`, `absent`, `idle`, repeats and windows.
     pub timers: bool,
-    /// `all`, `absent` and repeats, which a journey of only `on`, `after` and `sequence` lacks.
+    /// `all`, `absent`, `idle` and repeats, which a journey of only `on`, `after` and `sequence` lacks.
     pub patterns: bool,
     /// Conditions on facts, variables and the results of tasks.
     pub state: bool,
@@ -148,11 +148,21 @@ impl Journey {
         } else {
             let (mut repeats, mut ways) = (Vec::new(), Vec::new());
             if disguise.padded {
-                let target = disguise.name(if disguise.keeps_routes { number } else { 0 });
+                let to = if disguise.keeps_routes { number } else { 0 };
+                let target = disguise.name(to);
                 repeats
                     .push("{ every: 17h, when: x.o.never == 1, do: [{ log: never }] }".to_owned());
-                ways.push(format!("{{ to: {target}, on: x.o.never }}"));
-                ways.push(format!("{{ to: {target}, all: [x.o.a, x.o.never] }}"));
+                // A repeat's waiting message outlasts a move only if nothing but timers leads to the next stage, so
+                // another route to that stage is not an equivalent change.
+                let is_timed = |way: &Way| {
+                    let timers = ["after", "absent", "idle"];
+                    (way.keys.iter()).any(|key| timers.iter().any(|timer| key.starts_with(timer)))
+                };
+                let mut there = stage.ways.iter().filter(|way| way.to == Some(to));
+                if stage.repeat.is_none() || !there.any(is_timed) {
+                    ways.push(format!("{{ to: {target}, on: x.o.never }}"));
+                    ways.push(format!("{{ to: {target}, all: [x.o.a, x.o.never] }}"));
+                }
             }
             if self.shortcut {
                 ways.push(format!(
@@ -270,7 +280,7 @@ impl Generator<'_> {
             keys: Vec::new(),
         };
         let mut has_signal = true;
-        match self.random.below(9) {
+        match self.random.below(10) {
             0 | 1 if patterns => way.list = Some(("all", random_list(self.random))),
             2 => way.list = Some(("sequence", random_list(self.random))),
             3 if timers => {
@@ -282,6 +292,11 @@ impl Generator<'_> {
                 way.keys
                     .extend(self.random.one_in(2).then(|| format!("after: {other}")));
             }
+            9 if timers && patterns => way.keys.push(if self.random.one_in(2) {
+                format!("idle: {kind}, for: {hours}h")
+            } else {
+                format!("idle: [{kind}, {other}], for: {hours}h")
+            }),
             // Only forwards, so that conditions cannot form a loop that never waits.
             5 | 6 if from + 1 < self.stages && !self.conditions().is_empty() => {
                 way.to = Some(from + 1 + self.random.below(self.stages - from - 1));

@@ -154,6 +154,10 @@ fn lint_explains_mistakes() {
         ("when: happened(A.Start)", "differs only in case"),
         ("when: '!happened(a.b, 3d)'", "is not evaluated again"),
         (
+            "after: 3d\n        when: '!happened(a.b, 3d)'",
+            "may stay in `one` for ever",
+        ),
+        (
             "on: a.b\n        when: '!happened(a.b)'",
             "includes the signal that triggers",
         ),
@@ -163,7 +167,7 @@ fn lint_explains_mistakes() {
     }
     for fine in [
         "when: happened(a.b, 3d)",
-        "after: 3d\n        when: '!happened(a.b, 3d)'",
+        "after: 3d\n        when: '!happened(a.b, 3d)'\n      - { to: two, after: 4d }",
     ] {
         assert_eq!(problems(&journey("", fine)), "", "{fine}");
     }

@@ -1,4 +1,4 @@
-//! Moves the notes of reminders and `all` triggers to their counterparts.
+//! Moves the notes of reminders, and of `all` and `idle` triggers, to their counterparts.
 
 use crate::execution::{Execution, VARIABLE_SINCE};
 use crate::migration::counterparts::is_same_trigger;

@@ -23,6 +23,7 @@ pub(crate) fn replay_signal(
     deciding.take_facts(signal);
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {
+        deciding.observe_activity(way, signal);
         let Trigger::Absent {
             kind, after: None, ..
         } = &way.trigger

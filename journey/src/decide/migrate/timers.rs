@@ -5,6 +5,7 @@ use crate::compiled::{Deadline, Repeat, Stage, Transition, Trigger};
 use crate::decide::stalled_place;
 use crate::execution::{Execution, RecentSignal, Timer, TimerKind, acted_key};
 use crate::expr::{Base, Expression, Miss, Scope};
+use crate::idle;
 use crate::migration::{Filled, Versions, counterparts, pins};
 use crate::reminder::Reminder;
 use crate::satisfied::{STAYED_AWAY, point};
@@ -38,7 +39,7 @@ struct Timed<'a> {
 #[derive(Clone, Copy)]
 enum Timing<'a> {
     Wait(&'a Wait),
-    At(&'a Expression),
+    At(&'a Transition, &'a Expression),
 }
 
 /// How far the wait of the old version has got.
@@ -62,8 +63,9 @@ impl<'a> Timed<'a> {
     fn of(transition: &'a Transition) -> Option<Timed<'a>> {
         let (kind, timing) = match &transition.trigger {
             Trigger::After(wait) => (TimerKind::Delay, Timing::Wait(wait)),
-            Trigger::At(time) => (TimerKind::Delay, Timing::At(time)),
+            Trigger::At(time) => (TimerKind::Delay, Timing::At(transition, time)),
             Trigger::Absent { within, .. } => (TimerKind::Absent, Timing::Wait(within)),
+            Trigger::Idle { period, .. } => (TimerKind::Absent, Timing::Wait(period)),
             _ => return None,
         };
         Some(Timed {
@@ -76,21 +78,25 @@ impl<'a> Timed<'a> {
     fn follows_data(&self) -> bool {
         match self.timing {
             Timing::Wait(wait) => wait.expression().is_some(),
-            Timing::At(_) => true,
+            Timing::At(..) => true,
         }
+    }
+
+    fn follows_zone(&self) -> bool {
+        matches!(self.timing, Timing::Wait(wait) if wait.follows_zone())
     }
 
     fn source(&self) -> &str {
         match self.timing {
             Timing::Wait(wait) => &wait.source,
-            Timing::At(time) => &time.source,
+            Timing::At(_, time) => &time.source,
         }
     }
 
     fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
         match self.timing {
             Timing::Wait(wait) => wait.due(from, base, scope),
-            Timing::At(time) => point(time.eval(base, scope), base),
+            Timing::At(way, time) => point(way.date(time, base, scope), base),
         }
     }
 }
@@ -108,6 +114,7 @@ impl Transfer {
             versions,
             before,
             scope,
+            filled,
             result: Transfer::default(),
         };
         let (old_journey, new_journey) = (&versions.old.deadlines, &versions.new.deadlines);
@@ -151,6 +158,7 @@ struct Mover<'a> {
     versions: Versions<'a>,
     before: &'a Execution,
     scope: Scope<'a>,
+    filled: &'a Filled,
     result: Transfer,
 }
 
@@ -201,6 +209,9 @@ impl<'a> Mover<'a> {
             patterns.insert(acted_key(&new.place), mark.clone());
             return;
         }
+        if new.idle().is_some() {
+            return self.idle(old.filter(|_| replayed.is_none()), new);
+        }
         let kept = old.and_then(|old| before.patterns.get(&old.place));
         let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
@@ -245,6 +256,22 @@ impl<'a> Mover<'a> {
         }
     }
 
+    /// `old` is the same trigger in the old version. Without one, the latest activity comes from the backfill.
+    fn idle(&mut self, old: Option<&Transition>, new: &Transition) {
+        let visit = &self.before.visit;
+        let active = match old {
+            Some(old) => idle::last_activity(self.before, &old.place),
+            None => {
+                let note = self.filled.notes.get(&idle::note_path(&new.place));
+                note.and_then(|note| idle::noted(note, visit.number))
+            }
+        };
+        if let Some(timed) = Timed::of(new) {
+            let progress = self.progress(old.and_then(Timed::of));
+            self.wait(timed, progress, active.unwrap_or(visit.began.at));
+        }
+    }
+
     fn deadlines(&mut self, kind: TimerKind, old: &[Deadline], new: &[Deadline]) {
         let of_stage = kind == TimerKind::StageDeadline;
         let start = if of_stage {
@@ -265,11 +292,21 @@ impl<'a> Mover<'a> {
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
         // Nothing computes the other times again.
-        let needs_pin =
-            new.follows_data() || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
+        let needs_pin = new.follows_data()
+            || new.follows_zone()
+            || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
         match progress {
             Progress::NotStarted if recompute => self.start(new, computed),
-            Progress::NotStarted => self.start(new, new.due(now, base, &self.scope)),
+            Progress::NotStarted => {
+                let due = new.due(now, base, &self.scope);
+                if let (Ok(computed), Ok(due)) = (&computed, &due)
+                    && new.follows_zone()
+                    && computed != due
+                {
+                    self.pin(new.place, *computed, Some(*due));
+                }
+                self.start(new, due);
+            }
             Progress::Pending(timer) => {
                 let computed = computed.ok();
                 let due = computed.filter(|_| recompute && timer.replay_at.is_none());
@@ -318,7 +355,10 @@ impl<'a> Mover<'a> {
             _ if !recompute || timer.replay_at.is_some() => None,
             1 => timed.due(began, base, &self.scope).ok(),
             _ if timer.due <= now => Some(timer.due),
-            _ => new.every.next_in_rhythm(began, began, now).ok(),
+            _ => new
+                .every
+                .next_in_rhythm(began, (began, now), base, &self.scope)
+                .ok(),
         };
         let due = recomputed.unwrap_or(timer.due);
         self.keep(timer, &new.place, due, timer.round);

@@ -1,0 +1,88 @@
+//! The trigger `idle` on a real server: across a kill, an erasure and a restore.
+
+use crate::erasure::erase;
+use crate::support::{customer, execution, now, publish, send, signal, until_execution};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::invariants::timers_are_neither_lost_nor_early;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restored;
+use sojourn_client::{Client, Identifier};
+
+const JOURNEY: &str = "journey: quiet
+entry: [{ on: app.signup }]
+stages:
+  - stage: active
+    transitions: [{ to: dormant, idle: app.login, for: 12s }]
+  - { stage: dormant, end: lost }
+";
+const PERIOD: i64 = 12_000_000;
+
+/// Sends a login, and returns the due time of the one timer that it leaves.
+async fn log_in(client: &Client, who: &Identifier, id: &str) -> Result<i64> {
+    let before = now();
+    send(client, signal("app.login", who, id)).await?;
+    let timers = execution(client, who, "quiet").await?.timers;
+    ensure!(timers.len() == 1, "{timers:?}");
+    let due = timers.first().context("a timer")?.due;
+    ensure!(
+        due >= before + PERIOD,
+        "the login did not restart {timers:?}"
+    );
+    Ok(due)
+}
+
+async fn fires_once_at(client: &Client, who: &Identifier, due: i64) -> Result<()> {
+    until_execution(client, who, "quiet", "is dormant", |e| e.stage == "dormant").await?;
+    let fired = timers_are_neither_lost_nor_early(client, who, "quiet", now()).await?;
+    ensure!(fired.iter().map(|f| f.due).eq([due]), "{fired:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    let (ann, bo) = (customer("ann"), customer("bo"));
+    send(&client, signal("app.signup", &bo, "bo-0")).await?;
+    log_in(&client, &bo, "bo-1").await?;
+    erase(&server.commands(), "id=bo").await?;
+    send(&client, signal("app.signup", &ann, "ann-0")).await?;
+    log_in(&client, &ann, "ann-1").await?;
+    let due = log_in(&client, &ann, "ann-2").await?;
+    server.crash().await?;
+
+    fires_once_at(&client, &ann, due).await?;
+    let erased = execution(&client, &bo, "quiet").await;
+    ensure!(erased.is_err(), "the timer brought back {erased:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let place = folder.path().display().to_string();
+    let server = Server::start(Setup::default()).await?;
+    let (client, ann) = (server.client()?, customer("ann"));
+    publish(&client, JOURNEY).await?;
+    send(&client, signal("app.signup", &ann, "0")).await?;
+    let due = log_in(&client, &ann, "1").await?;
+    server
+        .commands()
+        .ends(0, &["backup", "now", "--to", &place])
+        .await?;
+    drop(server);
+
+    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (client, cli) = (copy.client()?, copy.commands());
+    cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"])
+        .await?;
+    cli.ends(0, &["cluster", "begin-restored"]).await?;
+    until_execution(&client, &ann, "quiet", "has an overdue timer", |e| {
+        e.timers.iter().any(|timer| timer.waits && timer.due == due)
+    })
+    .await?;
+    let due = log_in(&client, &ann, "2").await?;
+    cli.ends(0, &["journey", "activate", "quiet"]).await?;
+    fires_once_at(&client, &ann, due).await
+}

@@ -1,0 +1,62 @@
+//! Compiles the trigger `idle`.
+
+use super::Builder;
+use crate::compiled::{Compiled, Trigger};
+use crate::definition::{self, Several, SignalType};
+use crate::feature::Feature;
+use crate::wait::Kind;
+
+impl Builder<'_> {
+    pub(super) fn idle(
+        &mut self,
+        way: &definition::Transition,
+        types: &Several<SignalType>,
+    ) -> Option<Trigger> {
+        self.features.insert(Feature::Idle);
+        let kinds = self.kinds(&types.0);
+        self.distinct(&types.0, "idle");
+        if kinds.is_empty() {
+            let message = "`idle` needs at least one signal type";
+            self.problems.error(&way.place, message);
+            return None;
+        }
+        let Some(written) = &way.period else {
+            // A `for` that could not be read has been reported already.
+            if !self.problems.reported_below(&way.place.path) {
+                self.problems.error_with_help(
+                    &way.place,
+                    "`idle` needs `for`: how long the customer must be inactive",
+                    "add a duration, such as `for: 14d`",
+                );
+            }
+            return None;
+        };
+        let period = self.wait(written)?;
+        let is_duration = match &period.kind {
+            Kind::Exact(span) | Kind::Business { span, .. } => span.0 > 0,
+            Kind::Calendar { span, .. } => !span.is_zero(),
+            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => false,
+        };
+        if !is_duration {
+            self.problems.error_with_help(
+                written.place(),
+                "`for` must be a duration longer than zero, because each signal restarts it",
+                "to wait until a date, use `absent` with `within`",
+            );
+            return None;
+        }
+        Some(Trigger::Idle { kinds, period })
+    }
+}
+
+/// Makes customer records keep the times of the signals that restart `idle` triggers, for executions that miss them.
+pub(super) fn remember_activity(compiled: &mut Compiled) {
+    if compiled.instance_key.is_some() {
+        return;
+    }
+    let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
+    let unfiltered = ways.filter(|way| way.where_.is_none());
+    for (kinds, _) in unfiltered.filter_map(|way| way.idle()) {
+        compiled.happened.extend(kinds.iter().cloned());
+    }
+}

@@ -1,0 +1,112 @@
+//! Restarts `idle` triggers when the customer is active.
+
+use super::Deciding;
+use crate::compiled::{Compiled, Transition};
+use crate::execution::{Execution, Timer, TimerKind};
+use crate::idle;
+use crate::migration::counterparts::is_same_trigger;
+use crate::migration::stage_named;
+use crate::signal::Signal;
+use crate::time::Time;
+
+impl<'a> Deciding<'a> {
+    /// The current stage's `idle` transitions that can still be taken in this visit.
+    fn idle_transitions(&self) -> Vec<&'a Transition> {
+        let all = self.stage().into_iter().flat_map(|s| &s.transitions);
+        all.filter(|way| way.idle().is_some() && !self.state.has_acted(&way.place))
+            .collect()
+    }
+
+    /// Restarts every trigger that the signal matches.
+    pub(super) fn restart_idle(&mut self, signal: &Signal) {
+        for way in self.idle_transitions() {
+            self.observe_activity(way, signal);
+        }
+    }
+
+    /// Restarts one trigger from the signal's event time, if the signal matches it.
+    pub(super) fn observe_activity(&mut self, way: &Transition, signal: &Signal) {
+        if !way.is_restarted_by(&signal.kind) {
+            return;
+        }
+        let time = signal.time.unwrap_or(self.occurred).min(self.at);
+        if time < idle::since(&self.state, &way.place) {
+            return;
+        }
+        // A `where` that fails raises an incident. The signal counts, because the customer may well have been active.
+        let tests = [way.where_.as_ref(), None];
+        if self.holds(&way.place, Some(signal), tests).unwrap_or(true) {
+            self.restart(way, time);
+        }
+    }
+
+    fn restart(&mut self, way: &Transition, time: Time) {
+        let Some((_, period)) = way.idle() else {
+            return;
+        };
+        let (place, visit) = (&way.place, self.state.visit.number);
+        self.emit(idle::note(place, visit, time));
+        let running = self.state.timers.iter().find(|t| t.place == *place);
+        let round = running.map_or(1, |timer| timer.round).saturating_add(1);
+        if let Ok(Some(due)) = self.due(place, period, time) {
+            self.arm(visit, TimerKind::Absent, place, due, round);
+        }
+    }
+
+    fn restart_if_later(&mut self, way: &Transition, time: Option<Time>) {
+        if let Some(time) = time.filter(|time| *time > idle::since(&self.state, &way.place)) {
+            self.restart(way, time);
+        }
+    }
+
+    /// Counts the activity that the same trigger has seen in a run that a merge ends. In the same stage, the start of
+    /// that run's visit counts too.
+    pub(super) fn inherit_activity(&mut self, other: &Execution, version: &Compiled) {
+        let Some(stage) = stage_named(version, &other.visit.stage) else {
+            return;
+        };
+        let began = (stage.name == self.state.visit.stage).then_some(other.visit.began.at);
+        for ours in self.idle_transitions() {
+            let same = stage.transitions.iter();
+            let same = same.filter(|theirs| is_same_trigger(theirs, ours));
+            let times =
+                same.filter_map(|theirs| idle::last_activity(other, &theirs.place).or(began));
+            self.restart_if_later(ours, times.max());
+        }
+    }
+
+    /// Counts the signals in the customer's record. They may not have reached this execution, because they came to a
+    /// customer who has been merged since, or while the journey dropped its signals. The record has only their types and
+    /// times, so it cannot answer a `where` or tell instances apart.
+    pub(super) fn count_recorded_activity(&mut self) {
+        if self.compiled.instance_key.is_some() {
+            return;
+        }
+        let recorded = &self.customer.activity.signals;
+        for way in self.idle_transitions() {
+            if let (Some((kinds, _)), None) = (way.idle(), &way.where_) {
+                let times = kinds.iter().filter_map(|kind| recorded.get(kind));
+                self.restart_if_later(way, times.map(|times| times.last).max());
+            }
+        }
+    }
+
+    /// Checks the customer's record before a timer fires, and returns whether that has restarted it.
+    pub(super) fn has_missed_activity(&mut self, timer: &Timer) -> bool {
+        if timer.kind != TimerKind::Absent {
+            return false;
+        }
+        self.count_recorded_activity();
+        !self.state.timers.contains(timer)
+    }
+
+    /// Whether a timer belongs to an `idle` trigger that a waiting signal may restart.
+    pub(super) fn may_be_restarted(&self, timer: &Timer) -> bool {
+        let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
+        ways.find(|way| way.place == timer.place)
+            .is_some_and(|way| {
+                let mut waiting = self.state.waiting.iter();
+                waiting.any(|signal| way.is_restarted_by(&signal.kind))
+            })
+    }
+}

@@ -1,0 +1,36 @@
+//! Moves pending timers when the time zone that they read from data arrives or changes.
+
+use super::Deciding;
+use crate::execution::{Timer, TimerKind};
+use crate::feature::Feature;
+use crate::migration::pins;
+use crate::time::Time;
+
+impl Deciding<'_> {
+    pub(super) fn follow_zones(&mut self) {
+        if !self.compiled.features.contains(&Feature::LocalWaits) {
+            return;
+        }
+        for timer in self.state.timers.clone() {
+            if let Some(due) = self.due_in_zone(&timer).filter(|due| *due != timer.due) {
+                self.arm(timer.visit, timer.kind, &timer.place, due, timer.round);
+            }
+        }
+    }
+
+    /// A timer's due time in the present zone, if both times are still ahead. A change of zone never fires a timer.
+    fn due_in_zone(&self, timer: &Timer) -> Option<Time> {
+        let (wait, start) = self.wait_of(timer)?;
+        // A later round of a repeat was computed from the round before it, whose time is no longer known.
+        let is_later_round = timer.kind == TimerKind::Repeat && timer.round > 1;
+        if !wait.follows_zone()
+            || timer.due <= self.at
+            || is_later_round
+            || pins::is_kept(&self.state, &timer.place)
+        {
+            return None;
+        }
+        let due = wait.due(start, &self.compiled.base, &self.scope(None));
+        due.ok().filter(|due| *due > self.at)
+    }
+}

@@ -1,0 +1,44 @@
+//! The parts of a wait that fit it to a customer's week: a time zone read from data, and the weekdays on which it may end.
+
+use super::{beyond, instant, zone_or_offset};
+use crate::expr::{Base, Expression, Miss, Scope};
+use crate::time::Time;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+
+/// A wait's own time zone expression and weekdays.
+#[derive(Debug, Default)]
+pub(crate) struct Local {
+    /// Gives the time zone. The wait's fixed zone is the fallback.
+    pub(crate) zone: Option<Box<Expression>>,
+    /// The days on which the wait may end. Monday is 0, and at least one is set.
+    pub(crate) weekdays: Option<[bool; 7]>,
+}
+
+impl Local {
+    /// The time zone that the expression gives; `None` if there is none, or its value is missing or not a time zone.
+    pub(crate) fn zone(&self, base: &Base, scope: &Scope<'_>) -> Option<TimeZone> {
+        let name = self.zone.as_ref()?.eval(base, scope).ok()?.to_text();
+        zone_or_offset(name.trim()).ok()
+    }
+
+    /// The instant of a local time, moved forward by whole days until it is on one of the weekdays and later than `after`.
+    pub(super) fn on_weekday(
+        &self,
+        mut local: DateTime,
+        after: Option<Time>,
+        zone: &TimeZone,
+    ) -> Result<Time, Miss> {
+        let Some(weekdays) = self.weekdays else {
+            return instant(local, zone);
+        };
+        loop {
+            let day = usize::from(local.weekday().to_monday_zero_offset().unsigned_abs());
+            let time = instant(local, zone)?;
+            if weekdays[day] && after.is_none_or(|after| time > after) {
+                return Ok(time);
+            }
+            local = local.tomorrow().map_err(|_| beyond())?;
+        }
+    }
+}

@@ -1,0 +1,141 @@
+identity:
+  names: [user, email]
+versions:
+  week: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - stage: active
+        transitions: [{ to: dormant, on: app.left }, { to: dormant, idle: [shop.order, app.login], for: 7d }]
+      - { stage: dormant, end: lost }
+  absent: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - { stage: active, transitions: [{ to: dormant, absent: app.login, within: 14d }] }
+      - { stage: dormant, end: lost }
+tests:
+  - test: logins during a hold count, even after the timer came due
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 1d, hold: review }
+      - { after: 19d, signal: app.login, expect: { receipt: held } }
+      - { after: 19d, signal: app.login }
+      - { after: 1d, resume: done, expect: { stage: active, sent: [], due: 53d } }
+      - { after: 13d, expect: { stage: dormant, sent: [We miss you] } }
+
+  - test: a period that ran out during a hold fires when it ends
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 1d, hold: review }
+      - { after: 1d, signal: app.login }
+      - { after: 30d, expect: { stage: active, sent: [] } }
+      - { resume: done, expect: { stage: dormant, sent: [We miss you] } }
+
+  - test: a merge keeps the later activity of the run that ends
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 1d, signal: web.signup, customer: { user: u-1 } }
+      - { signal: app.trial, customer: { user: u-1 } }
+      - { after: 1d, signal: app.login, data: { human: true } }
+      - { after: 3d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, signal: app.login, data: { human: false }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 19d } }
+
+  - test: a merge keeps the later activity of the run that survives
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 1d, signal: web.signup, customer: { user: u-1 } }
+      - { after: 1d, signal: app.login, customer: { user: u-1 } }
+      - { after: 3d, signal: app.login }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: active, due: 19d } }
+
+  - test: a merge counts the logins of a customer who was not in the journey
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 10d, signal: app.login, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: active, due: 24d } }
+
+  - test: a migration keeps the timer, and the next login uses the new period
+    version: week
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 2d, signal: app.login }
+      - { after: 1d, migrate: { to: current }, expect: { due: 9d } }
+      - { signal: app.login, time: "2026-01-06T09:00:00Z", expect: { due: 9d } }
+      - { after: 1d, signal: app.login, expect: { due: 18d } }
+
+  - test: recomputed timers count from the latest activity
+    version: week
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 2d, signal: app.login }
+      - { after: 1d, migrate: { recompute_timers: true }, expect: { due: 16d } }
+
+  - test: a new trigger counts from the migration
+    version: absent
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 2d, signal: app.login }
+      - { after: 30d, migrate: { to: current }, expect: { stage: active, due: 46d } }
+
+  - test: a new trigger that is recomputed counts from the latest login in the timeline
+    version: absent
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 2d, signal: app.login }
+      - { after: 20d, signal: app.login }
+      - { after: 1d, migrate: { recompute_timers: true }, expect: { stage: active, due: 36d } }
+
+  - test: a login that was queued before a migration goes before the new timer
+    version: absent
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 1d, signal: app.login }
+      - { hold: review }
+      - { after: 30d, signal: app.login }
+      - { migrate: { recompute_timers: true } }
+      - { after: 1d, resume: done, expect: { stage: active, sent: [], due: 45d } }
+
+  - test: imported logins restart the period at their own times
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - history:
+          - { signal: web.signup, time: "2026-02-01T00:00:00Z" }
+          - { signal: app.login, time: "2026-02-10T00:00:00Z" }
+          - { signal: app.login, time: "2026-02-20T00:00:00Z" }
+        expect: { stage: active, sent: [], due: "2026-03-06T00:00:00Z" }
+      - { after: 5d, expect: { sent: [We miss you] } }
+
+  - test: a customer who became dormant in imported history gets no email
+    customer: { email: ada@example.com }
+    steps:
+      - history:
+          - { signal: web.signup, time: "2025-02-01T00:00:00Z" }
+          - { signal: app.login, time: "2025-02-10T00:00:00Z" }
+      - { after: 30d, expect: { stage: dormant, sent: [] } }
+
+  - test: an import postpones a live run only with a newer login
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 5d, signal: app.login }
+      - after: 5d
+        history:
+          - { signal: app.login, time: "2025-01-01T09:00:00Z" }
+          - { signal: app.login, time: "2026-01-07T09:00:00Z" }
+        expect: { due: 19d }
+      - { history: [{ signal: app.login, time: "2026-01-12T09:00:00Z" }], expect: { due: 21d } }
+      - { after: 11d, expect: { sent: [We miss you] } }

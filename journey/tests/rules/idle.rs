@@ -1,0 +1,279 @@
+//! The trigger `idle`. Holds, merges, migrations and imports are in `tests/interactions/idle.test.yaml`.
+
+use crate::helper::{World, at, check, compile, key, problems};
+use sojourn_journey::activity::Occurrences;
+use sojourn_journey::decide::{Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::feature::Feature;
+use sojourn_journey::limits::WAITING_SIGNALS;
+use sojourn_journey::time::Time;
+use sojourn_journey::{conformance, graph};
+
+const IDLE: &str = "{ to: end, idle: a.login, for: 14d }";
+
+pub fn journey(transitions: &str) -> String {
+    format!(
+        "journey: j
+entry: [{{ on: a.start }}]
+stages:
+  - {{ stage: one, transitions: [{transitions}] }}
+  - {{ stage: end, end: done }}
+"
+    )
+}
+
+pub fn world(journey: &str, steps: &[(&str, &str)]) -> World {
+    let mut world = World::new(&[journey]);
+    for (when, what) in steps {
+        world.step(when, what);
+    }
+    world
+}
+
+pub fn due(world: &World) -> Vec<Time> {
+    world.execution().timers.iter().map(|t| t.due).collect()
+}
+
+fn stage(world: &World) -> &str {
+    &world.execution().visit.stage
+}
+
+#[test]
+fn every_matching_signal_restarts_the_period() {
+    let text = journey("{ to: end, idle: [a.login, a.order], for: 14d, where: signal.data.n > 0 }");
+    let mut world = check(
+        &text,
+        &[
+            ("0s", "a.start", "started", "start one 1 | arm one/0 14d"),
+            ("1d", r#"a.login {"n":1}"#, "recorded", "*"),
+            ("9d", r#"a.order {"n":1}"#, "recorded", "*"),
+            ("10d", r#"a.login {"n":0}"#, "unmatched", "*"),
+            ("22d23h", "wait", "", ""),
+        ],
+    );
+    assert_eq!(due(&world), [at("23d")]);
+    world.step("23d", "wait");
+    assert_eq!(stage(&world), "end");
+}
+
+#[test]
+fn a_late_signal_counts_from_its_own_time_and_never_shortens_the_wait() {
+    let mut world = world(&journey(IDLE), &[("0s", "a.start")]);
+    for (when, signal, expected) in [
+        ("1d", "a.login at=-2d", "14d"),
+        ("5d", "a.login at=-1d", "18d"),
+        ("6d", "a.login at=-4d", "18d"),
+        ("7d", "a.login", "21d"),
+    ] {
+        world.step(when, signal);
+        assert_eq!(due(&world), [at(expected)], "{when} {signal}");
+    }
+}
+
+#[test]
+fn the_period_can_be_business_time() {
+    // The clock starts on a Monday at 08:00.
+    let text = journey("{ to: end, idle: a.login, for: { business: 8h } }");
+    let mut world = world(&text, &[("4d", "a.start")]);
+    assert_eq!(due(&world), [at("4d9h")]);
+    world.step("4d5h", "a.login");
+    assert_eq!(due(&world), [at("7d5h")]);
+}
+
+#[test]
+fn a_signal_can_restart_it_and_trigger_another_transition() {
+    let steps = [("0s", "a.start"), ("3d", "a.login")];
+    for (other, visit, expected) in [
+        ("{ on: a.login, do: [log: hello] }", 1, vec![at("17d")]),
+        ("{ to: one, on: a.login }", 2, vec![at("17d")]),
+        ("{ to: end, on: a.login }", 2, vec![]),
+        (
+            "{ to: end, on: a.login, when: 1 / size(signal.data) > 0 }",
+            1,
+            vec![at("17d")],
+        ),
+    ] {
+        for transitions in [format!("{other}, {IDLE}"), format!("{IDLE}, {other}")] {
+            let world = world(&journey(&transitions), &steps);
+            let found = (world.execution().visit.number, due(&world));
+            assert_eq!(found, (visit, expected.clone()), "{transitions}");
+        }
+    }
+}
+
+#[test]
+fn a_where_that_fails_raises_an_incident_and_counts_as_activity() {
+    let text = journey("{ to: end, idle: a.login, for: 14d, where: 1 / signal.data.n > 0 }");
+    let world = world(&text, &[("0s", "a.start"), ("3d", r#"a.login {"n":0}"#)]);
+    assert!(world.execution().incident.is_some());
+    assert_eq!(due(&world), [at("17d")]);
+}
+
+#[test]
+fn a_condition_may_become_true_later_unless_the_customer_has_returned() {
+    let text = journey("{ to: end, idle: a.login, for: 14d, when: customer.plan == 'pro' }");
+    let upgrade = r#"b.updated attributes={"plan":"pro"}"#;
+    let silent = world(
+        &text,
+        &[("0s", "a.start"), ("1d", "a.login"), ("20d", upgrade)],
+    );
+    assert_eq!(stage(&silent), "end");
+    for steps in [
+        vec![("19d", "a.login"), ("20d", upgrade)],
+        vec![("19d", r#"a.login attributes={"plan":"pro"}"#)],
+        vec![
+            ("15d", "hold"),
+            ("16d", upgrade),
+            ("19d", "a.login"),
+            ("20d", "resume"),
+        ],
+    ] {
+        let back = world(&text, &[vec![("0s", "a.start")], steps].concat());
+        assert_eq!((stage(&back), due(&back)), ("one", vec![at("33d")]));
+    }
+}
+
+#[test]
+fn without_to_it_acts_once_per_visit() {
+    let text = journey("{ idle: a.login, for: 1d, do: [log: quiet] }, { to: end, on: a.end }");
+    let world = world(
+        &text,
+        &[("0s", "a.start"), ("2d", "a.login"), ("9d", "wait")],
+    );
+    assert_eq!((world.bodies().len(), due(&world)), (1, vec![]));
+}
+
+#[test]
+fn thousands_of_signals_leave_one_timer_and_one_note() {
+    let mut world = world(&journey(IDLE), &[("0s", "a.start")]);
+    for minute in 1..=3_000 {
+        world.step(&format!("{minute}m"), "a.login");
+    }
+    let state = world.execution();
+    assert_eq!((state.facts.len(), state.patterns.len()), (1, 0));
+    assert_eq!(due(&world), [at("14d3000m")]);
+}
+
+#[test]
+fn a_signal_that_a_full_queue_refuses_still_counts() {
+    let mut world = world(&journey(IDLE), &[("0s", "a.start"), ("0s", "hold")]);
+    for _ in 0..WAITING_SIGNALS {
+        world.step("1d", "a.login");
+    }
+    let (answer, _) = world.step("30d", "a.login");
+    assert!(answer.starts_with("refused"), "{answer}");
+    world.step("31d", "resume");
+    assert_eq!((stage(&world), due(&world)), ("one", vec![at("44d")]));
+}
+
+#[test]
+fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing() {
+    let text = journey(IDLE);
+    let world = world(&text, &[("0s", "a.start")]);
+    let mut customer = world
+        .simulation
+        .customer(&key())
+        .expect("the customer")
+        .clone();
+    customer
+        .activity
+        .record("a.login", Occurrences::at(at("10d")));
+    let timer = Input::Timer {
+        visit: 1,
+        place: "stage/one/transition/0",
+        round: 1,
+    };
+    let (state, now) = (world.execution(), Moment::now(at("14d")));
+    let (_, state) =
+        decide_and_evolve(&compile(&text), state, &customer, timer, now).expect("a decision");
+    assert_eq!((state.visit.number, state.timers[0].due), (1, at("24d")));
+}
+
+#[test]
+fn repairing_time_counts_a_signal_from_the_future_as_of_now() {
+    let text = journey("{ to: end, idle: a.login, for: 60d }");
+    let world = world(&text, &[("0s", "a.start"), ("30d", "a.login")]);
+    let compiled = compile(&text);
+    let customer = world.simulation.customer(&key()).expect("the customer");
+    let repair = |state| repair_time(&compiled, state, customer, at("1d"));
+    let (_, repaired) = repair(world.execution()).expect("a repair");
+    assert_eq!(repaired.timers[0].due, at("61d"));
+    assert_eq!(repair(&repaired), None);
+    let why = sojourn_journey::why::why(&compiled, &repaired, customer, at("1d"));
+    let text = &why.ways[0].text;
+    assert!(
+        text.ends_with(&format!("last active at {}", at("1d"))),
+        "{text}"
+    );
+}
+
+#[test]
+fn it_is_explained_drawn_and_gated() {
+    let text = journey(IDLE);
+    let world = world(&text, &[("0s", "a.start"), ("1d", "a.login")]);
+    let (until, last) = (at("15d"), at("1d"));
+    assert_eq!(
+        world.why("2d").ways[0].text,
+        format!("to `end`: waits for no `a.login` until {until}; last active at {last}")
+    );
+    let compiled = compile(&text);
+    let transition = &compiled.stages[0].transitions[0];
+    assert_eq!(graph::describe(transition), "no a.login for 14d");
+    let mut follows = conformance::order(&compiled).follows.into_iter();
+    assert!(follows.any(|(a, b)| a == "a.login" && b == "a.login"));
+    assert!(compiled.features.contains(&Feature::Idle));
+    assert!(!Feature::Idle.is_available_at(8));
+}
+
+#[test]
+fn mistakes_are_reported() {
+    for (keys, expected) in [
+        ("idle: a.b", "`idle` needs `for`"),
+        ("idle: a.b, within: 1d", "`within` applies only to"),
+        ("idle: [a.b, a.b], for: 1d", "names `a.b` twice"),
+        ("idle: a.b, for: 0s", "longer than zero"),
+        ("idle: a.b, for: { weekdays: [mon] }", "longer than zero"),
+        ("idle: a.b, for: { date: 2030-01-01 }", "must be a duration"),
+        (
+            "idle: a.b, for: { field: customer.due }",
+            "must be a duration",
+        ),
+        ("idle: a.b, for: 1d, after: 1d", "at most one trigger"),
+        ("on: a.b, for: 1d", "`for` applies only to `idle`"),
+    ] {
+        let found = problems(&journey(&format!("{{ to: end, {keys} }}")));
+        assert!(found.contains(expected), "{keys}: {found}");
+    }
+}
+
+#[test]
+fn lint_warns_only_if_a_signal_can_strand_the_customer() {
+    assert_eq!(problems(&journey(IDLE)), "");
+    for stranding in [
+        "{ to: end, absent: a.login, within: 14d }",
+        "{ to: end, after: 14d, when: '!happened(a.login, 14d)' }",
+    ] {
+        for other in [
+            "",
+            ", { to: end, on: a.order }",
+            ", { on: a.login, do: [log: hi] }",
+        ] {
+            let found = problems(&journey(&format!("{stranding}{other}")));
+            assert!(
+                found.contains("may stay in `one` for ever"),
+                "{stranding}{other}: {found}"
+            );
+        }
+        for way_out in [
+            "{ to: end, on: a.login }",
+            "{ to: end, after: 30d }",
+            "{ to: end, when: happened(a.login) }",
+        ] {
+            let text = journey(&format!("{stranding}, {way_out}"));
+            assert_eq!(problems(&text), "", "{text}");
+        }
+        for top in ["deadline: { after: 90d }", "exit: [{ on: a.login }]"] {
+            let text = format!("{top}\n{}", journey(stranding));
+            assert_eq!(problems(&text), "", "{text}");
+        }
+    }
+}
