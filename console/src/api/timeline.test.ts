@@ -156,3 +156,9 @@ test("a merge names the record that was taken over, and the experiment that it c
     "counted as a success for group Discount of Offer test",
   ]);
 });
+
+test("a signal that restarts an inactivity timer says so", () => {
+  const note = { path: "vars.stage/active/transition/0", changed: true };
+  const [item] = itemsOf([entry(0, signal("app.login"), [{ what: { case: "fact", value: note } }])], none);
+  expect(item?.effects.map(({ text }) => text)).toEqual(["inactivity timer restarted"]);
+});

@@ -80,6 +80,8 @@ function eventWords(event: Event, { title, type, actionOf }: Telling): Phrase | 
     case "started":
       return say(`started in ${title(what.value.stage)}`, "good");
     case "fact":
+      // Of the server's notes about a transition, only that of `idle` counts as a change.
+      if (what.value.changed && what.value.path.startsWith("vars.stage/")) return say("inactivity timer restarted");
       return what.value.changed
         ? say(`${short(what.value.path, type)} set to ${valueText(what.value.value)}`)
         : undefined;

@@ -181,7 +181,7 @@ export function complete(text: string, offset: number, known: Known): Completion
       options.push(...known.stages.map(({ name, title }) => ({ text: name, about: title, kind: "stage" as const })));
     else if (last === "to" && path.at(-2) === "webhook")
       options.push(...known.endpoints.map((name) => ({ text: name, kind: "endpoint" as const })));
-    else if (["on", "all", "sequence", "absent"].includes(last))
+    else if (["on", "all", "sequence", "absent", "idle"].includes(last))
       options.push(...known.signals.map((name) => ({ text: name, kind: "signal" as const })));
     else if (expressions.includes(last)) {
       const begin = /[\w.]*$/.exec(word)?.[0] ?? "";

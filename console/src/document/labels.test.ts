@@ -17,6 +17,18 @@ test.each([
   expect([conditionLabel(source), conditionLabel(source, true)]).toEqual([label, clause]);
 });
 
+test.each([
+  [{ idle: ["app.login", "shop.order"], for: "14d" }, "No app.login or shop.order for 14 days"],
+  [{ idle: [], for: "" }, "No activity for …"],
+  [
+    { after: { weekdays: ["tue", "thu"], at: "09:00", zone: "customer.time_zone" } },
+    "On Tue or Thu at 09:00 local time",
+  ],
+  [{ after: { days: 3, weekdays: ["mon", "tue", "wed", "thu", "fri"] } }, "After 3 days on a weekday"],
+  [{ after: { business: "8h", weekdays: ["mon"] } }, "After 8 hours of business time"],
+  [{ at: "vars.starts", weekdays: ["mon"] }, "On the date in “starts”, on Mon"],
+])("the wait %j is put in words", (rule, label) => expect(triggerLabel(rule)).toBe(label));
+
 test("triggers name tasks and dates", () => {
   const when = 'action.review.result == "approve"';
   expect(triggerLabel({ when }, ["review"])).toBe("Task completed as approve");

@@ -6,7 +6,7 @@ import type { Value } from "./nodes";
 import { type Completion, completionIn, completionOf } from "./results";
 import { withSamples } from "./samples";
 import { SEND_SMS } from "./sms";
-import { isMap, listOf, stepSignal, textOf, valueAt } from "./values";
+import { isMap, listOf, stepSignal, textOf, textsOf, valueAt } from "./values";
 
 /** Stands in for a value that has not been entered yet. */
 const BLANK = "…";
@@ -77,6 +77,19 @@ function describe(condition: Condition, nested: boolean, clause: boolean): strin
 export const conditionLabel = (source: Value | undefined, clause = false) =>
   describe(parseCondition(textOf(source)), false, clause);
 
+/** The weekdays of a wait or date: "Tue or Thu", "a weekday". */
+function daysLabel(owner: Value | undefined): string {
+  const days = textsOf(valueAt(owner, ["weekdays"]));
+  return days.join() === "mon,tue,wed,thu,fri" ? "a weekday" : days.map(titleOf).join(" or ");
+}
+
+/** Marks a time whose zone is read from a field. */
+const localLabel = (owner: Value | undefined) => (textOf(valueAt(owner, ["zone"])).includes(".") ? " local time" : "");
+
+/** Whether a wait is for the next of some weekdays, without a period or date. */
+export const isWeekdayWait = (wait: Value | undefined) =>
+  isMap(wait) && "weekdays" in wait && Object.keys(wait).every((key) => ["weekdays", "at", "zone"].includes(key));
+
 /** The length of a wait: "3 days", "1 month at 09:00", "1 day before starts". */
 export function waitLabel(wait: Value | undefined): string {
   if (!isMap(wait)) return durationWords(textOf(wait)) || BLANK;
@@ -89,7 +102,9 @@ export function waitLabel(wait: Value | undefined): string {
     parts.push(durationWords(text("offset").replace(/^[+-]/, "")), text("offset").startsWith("-") ? "before" : "after");
   if ("field" in wait) parts.push(dateFieldLabel(text("field")));
   if (text("date") !== "") parts.push(dateLabel(text("date")) ?? text("date"));
-  if (text("at") !== "") parts.push(`at ${text("at")}`);
+  const days = "business" in wait ? "" : daysLabel(wait);
+  if (days !== "") parts.push(parts.length > 0 ? `on ${days}` : days);
+  if (text("at") !== "") parts.push(`at ${text("at")}${localLabel(wait)}`);
   return parts.join(" ") || BLANK;
 }
 
@@ -97,7 +112,7 @@ export function waitLabel(wait: Value | undefined): string {
 export function dueLabel(wait: Value | undefined): string {
   const label = waitLabel(wait);
   if (isMap(wait) && "field" in wait) return textOf(wait["offset"]) === "" ? `on the date in ${label}` : label;
-  return `${isMap(wait) && "date" in wait ? "on" : "after"} ${label}`;
+  return `${(isMap(wait) && "date" in wait) || isWeekdayWait(wait) ? "on" : "after"} ${label}`;
 }
 
 function ifLabel(owner: Value | undefined): string {
@@ -128,7 +143,7 @@ function stepLabel(step: Value): string {
 
 export function repeatLabel(repeat: Value | undefined): string {
   const most = textOf(valueAt(repeat, ["at_most"]));
-  const every = `every ${waitLabel(valueAt(repeat, ["every"])).replace(/^1 (?=[a-z]+$)/, "")}`;
+  const every = `every ${waitLabel(valueAt(repeat, ["every"])).replace(/^1 (?=[a-z]+$)|^a /, "")}`;
   const limit = most && `, ${most === "1" ? "once" : `up to ${most} times`}`;
   return every + limit + ifLabel(repeat);
 }
@@ -156,8 +171,10 @@ export function triggerLabel(rule: Value | undefined, tasks: readonly string[] =
   else if (has("sequence")) trigger = signals("sequence", ", then ") + within;
   else if (has("absent"))
     trigger = `No ${textOf(at("absent")) || BLANK}${within}${has("after") ? ` of ${textOf(at("after"))}` : ""}`;
+  else if (has("idle")) trigger = `No ${textsOf(at("idle")).join(" or ") || "activity"} for ${waitLabel(at("for"))}`;
   else if (has("after")) trigger = dueLabel(at("after")).replace(/^./, (first) => first.toUpperCase());
-  else if (has("at")) trigger = pointLabel(textOf(at("at")));
+  else if (has("at"))
+    trigger = pointLabel(textOf(at("at"))) + localLabel(rule) + (has("weekdays") ? `, on ${daysLabel(rule)}` : "");
   else if (completion && tasks.includes(completion.name))
     return completionLabel(tasks.length === 1 ? "Task" : titleOf(completion.name), completion);
   else return tests.length > 0 ? `If ${tests.join(" and ")}` : "Manual";

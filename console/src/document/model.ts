@@ -263,6 +263,10 @@ function triggerOf(way: Node): Pick<Way, "trigger" | "text" | "signals" | "other
       text: `no ${absent}${limit}${since === undefined ? "" : ` after ${since}`}${tests}`,
     };
   }
+  if (at("idle")) {
+    const signals = words(at("idle"));
+    return { trigger: "time", signals, text: `no ${signals.join(" or ")} for ${wait(at("for")) ?? "…"}${tests}` };
+  }
   const after = wait(at("after"));
   if (after !== undefined) return { trigger: "time", signals: [], text: `after ${after}${tests}` };
   const point = word(at("at"));

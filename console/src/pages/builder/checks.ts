@@ -48,10 +48,10 @@ export function check(root: Value): Finding[] {
     if (part) findings.push({ path, message: `Enter a ${part} for each condition.`, warning: false, blank: true });
   };
   const rule = (path: Path) => {
-    for (const key of ["on", "all", "sequence", "absent"]) {
+    for (const key of ["on", "all", "sequence", "absent", "idle"]) {
       if (!has([...path, key]) || textsOf(valueAt(root, [...path, key])).length > 0) continue;
       // Without the signal, the server also objects to the keys that depend on it.
-      const replaces = { path, message: /^`(?:within|where|after)` / };
+      const replaces = { path, message: /^`(?:within|where|after|for|idle)` / };
       findings.push({ path: [...path, key], message: "Enter a signal.", warning: false, blank: true, replaces });
     }
     for (const key of ["where", "when"]) condition([...path, key]);
@@ -94,6 +94,7 @@ export function check(root: Value): Finding[] {
       rule(transition);
       if (!has([...transition, "absent"])) wait([...transition, "after"]);
       wait([...transition, "within"]);
+      wait([...transition, "for"]);
       ifPresent([...transition, "at"], "Enter a date, or the field that holds it.");
       ifPresent([...transition, "to"], "Choose the next stage.");
       if (!["to", "keep"].some((key) => has([...transition, key])))

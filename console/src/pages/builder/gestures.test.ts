@@ -126,6 +126,10 @@ test("changing a trigger keeps the values that still apply", () => {
     absent: "",
     within: { months: 1 },
   });
+  const idle = { to: "a", idle: "x.y", for: "14d" };
+  expect(withTrigger({ to: "a", absent: "x.y", within: "14d" }, "idle")).toEqual(idle);
+  expect(withTrigger(idle, "after")).toEqual({ to: "a", after: "14d" });
+  expect(withTrigger({ to: "a", at: "vars.x", zone: "UTC", weekdays: ["mon"] }, "manual")).toEqual({ to: "a" });
   expect(withTrigger(way, "manual")).toEqual(rest);
 });
 
@@ -141,6 +145,7 @@ test("a new transition of any kind is reported until it is filled in", () => {
     "all",
     "sequence",
     "absent,within",
+    "idle,for",
     "after",
     "at",
     "when",

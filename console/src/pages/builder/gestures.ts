@@ -227,6 +227,7 @@ export const triggerKinds = {
   all: "All signals received",
   sequence: "Signals received in order",
   absent: "Signal not received",
+  idle: "No activity for…",
   after: "Time delay",
   at: "Wait until date",
   when: "Condition is met",
@@ -239,7 +240,7 @@ export type TriggerKind = keyof typeof triggerKinds;
 
 /** A task trigger is written as a condition, and counts as one here. */
 export const triggerKindOf = (transition: Value | undefined): TriggerKind =>
-  (["on", "all", "sequence", "absent", "after", "at", "when", "otherwise"] as const).find(
+  (["on", "all", "sequence", "absent", "idle", "after", "at", "when", "otherwise"] as const).find(
     (key) => (valueAt(transition, [key]) ?? false) !== false,
   ) ?? "manual";
 
@@ -250,8 +251,12 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
     all,
     sequence,
     absent,
+    idle,
+    for: period,
     after,
     at,
+    zone,
+    weekdays,
     if_past,
     otherwise: _,
     within,
@@ -259,9 +264,9 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
     where,
     ...rest
   } = isMap(transition) ? transition : {};
-  const signals = [on, all, sequence, absent].flatMap(signalsOf);
+  const signals = [on, all, sequence, absent, idle].flatMap(signalsOf);
   // Beside `absent`, `after` is a signal type.
-  const wait = within ?? (absent === undefined ? after : undefined) ?? "";
+  const wait = within ?? period ?? (absent === undefined ? after : undefined) ?? "";
   const kept = (values: { [key: string]: Value | undefined }) =>
     Object.fromEntries(Object.entries(values).filter(([, value]) => textOf(value) !== "")) as ValueMap;
   switch (kind) {
@@ -272,10 +277,17 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
       return { ...rest, [kind]: all ?? sequence ?? signals, ...kept({ within, where, when }) };
     case "absent":
       return { ...rest, absent: signals[0] ?? "", within: wait, ...kept({ where, when }) };
+    case "idle":
+      return {
+        ...rest,
+        idle: signals.length === 1 ? (signals[0] ?? "") : signals,
+        for: wait,
+        ...kept({ where, when }),
+      };
     case "after":
       return { ...rest, after: wait, ...kept({ when }) };
     case "at":
-      return { ...rest, at: at ?? "", ...kept({ if_past, when }) };
+      return { ...rest, at: at ?? "", ...(weekdays && { weekdays }), ...kept({ zone, if_past, when }) };
     case "otherwise":
       return { ...rest, otherwise: true };
     case "task":

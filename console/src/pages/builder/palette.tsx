@@ -89,6 +89,7 @@ const groups: Record<string, Block[]> = {
   Transitions: [
     transitionBlock("on", "signal"),
     transitionBlock("after", "clock"),
+    transitionBlock("idle", "clock"),
     transitionBlock("at", "calendar"),
     { ...transitionBlock("when", "condition"), add: inStage((stage) => (text) => newBranch(text, stage)) },
     { ...transitionBlock("task", "tasks"), add: inStage(newTaskWay) },

@@ -5,15 +5,17 @@ import { useValue } from "./context";
 import { Expression, Pick, Text } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
+import { WaitZone, Weekdays } from "./local-time";
 
 const isLocalTime = (text: string) => /^\d{4,6}-\d\d-\d\dT\d\d:\d\d$/.test(text);
 
-export function DateTrigger({ transition }: { transition: Path }) {
+export default function DateTrigger({ transition }: { transition: Path }) {
   const path = [...transition, "at"];
   const ifPast = [...transition, "if_past"];
   const [value, setValue] = useValue(path);
   const [, setIfPast] = useValue(ifPast);
   const zone = textOf(useValue(["zone"])[0]) || "UTC";
+  const hasOwnZone = useValue([...transition, "zone"])[0] !== undefined;
   const text = textOf(value);
   // A blank date does not say which type it is, and an expression stays one while it is typed.
   const [chosen, setChosen] = useState(text === "" || isLocalTime(text) ? "date" : "field");
@@ -43,7 +45,7 @@ export function DateTrigger({ transition }: { transition: Path }) {
           path={path}
           label="Date and time"
           beside={picker}
-          hint={`In the journey’s time zone, ${zone}.`}
+          hint={!hasOwnZone && `In the journey’s time zone, ${zone}.`}
         />
       ) : (
         <Expression
@@ -52,9 +54,11 @@ export function DateTrigger({ transition }: { transition: Path }) {
           label="Date field"
           beside={picker}
           placeholder="Attribute or variable"
-          hint={`A time without a zone is read in ${zone}.`}
+          hint={!hasOwnZone && `A time without a zone is read in ${zone}.`}
         />
       )}
+      <Weekdays path={[...transition, "weekdays"]} />
+      <WaitZone path={[...transition, "zone"]} />
       <Pick
         path={ifPast}
         label="If the date has already passed"

@@ -26,6 +26,7 @@ stages:
       - { to: done, all: [a] }
       - { to: done, sequence: [a] }
       - { to: done, absent: a }
+      - { to: done, idle: a }
       - { to: done, at: vars.x }
       - { to: done, otherwise: true }
   - { stage: choose, split: { name: offer, groups: [{ group: a, share: 100, to: done }] } }
@@ -81,7 +82,10 @@ function objectsIn(schema: Schema, name: string): [string, Schema][] {
   ];
 }
 
-test("every key of the journey schema has a form field", { timeout: 60_000 }, () => {
+test("every key of the journey schema has a form field", { timeout: 60_000 }, async () => {
+  // Rendering them once loads the fields that are imported on demand.
+  renderedPaths("journey: a\nstages: [{ stage: b, transitions: [{ to: b, at: x }, { to: b, after: { days: 1 } }] }]");
+  await vi.dynamicImportSettled();
   const offered = new Map<Schema, Set<string>>();
   for (const path of renderedPaths(sample)) {
     for (const [index, key] of path.entries()) {

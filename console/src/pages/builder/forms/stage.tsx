@@ -1,5 +1,5 @@
 // The forms of a stage and of a transition.
-import { useState } from "react";
+import { Suspense, lazy, useState } from "react";
 import { type Stage, type Way, titleOf, valueAt } from "../../../document";
 import { completionOf } from "../../../document/results";
 import { Button } from "../../../components";
@@ -21,7 +21,6 @@ import { put, together } from "../edits";
 import { Actions } from "./actions";
 import { Tests } from "./conditions";
 import { useForm, useValue } from "./context";
-import { DateTrigger } from "./date-trigger";
 import {
   Field,
   Messages,
@@ -45,6 +44,8 @@ import { Steps } from "./steps";
 import { TaskTrigger } from "./task-trigger";
 import { Deadlines, Reminders, Repeats } from "./timers";
 import { Wait } from "./wait";
+
+const DateTrigger = lazy(() => import("./date-trigger"));
 
 function Transitions({ stage }: { stage: Stage }) {
   const { journey, act, select } = useForm();
@@ -223,8 +224,23 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
         {kind === "absent" && (
           <Signal path={key("after")} label="Start counting at" hint="Leave blank to count from entering the stage." />
         )}
+        {kind === "idle" && (
+          <>
+            <Signals one path={key("idle")} label="Activity" hint="Each of these signals restarts the wait." />
+            <Wait
+              period
+              path={key("for")}
+              label="Inactive for"
+              hint="Counted from entering the stage, or from the latest activity."
+            />
+          </>
+        )}
         {kind === "after" && <Wait path={key("after")} label="Wait" hint="Counted from entering the stage." />}
-        {kind === "at" && <DateTrigger transition={way.path} />}
+        {kind === "at" && (
+          <Suspense>
+            <DateTrigger transition={way.path} />
+          </Suspense>
+        )}
         {kind === "task" && completion && <TaskTrigger stage={stage} way={way} completion={completion} />}
         {kind === "when" && <Tests path={way.path} signal={false} required />}
         <Pick

@@ -91,7 +91,7 @@ function Leads({ path }: { path: Path }) {
 export function Reminders({ path }: { path: Path }) {
   const form = useForm();
   const { value, act } = form;
-  const zoneFields = useFields(path).filter((field) => /zone/i.test(field));
+  const zoneFields = [...new Set(["customer.time_zone", ...useFields(path).filter((field) => /zone/i.test(field))])];
   return (
     <Section
       path={path}

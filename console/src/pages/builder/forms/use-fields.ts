@@ -11,7 +11,7 @@ function signalsAt(root: Value, path: Path): string[] {
     const isStep = path[length - 2] === "all" || path[length - 2] === "sequence";
     const types = isStep
       ? signalsOf(owner)
-      : ["on", "all", "sequence", "absent"].flatMap((key) => signalsOf(valueAt(owner, [key])));
+      : ["on", "all", "sequence", "absent", "idle"].flatMap((key) => signalsOf(valueAt(owner, [key])));
     if (types.length > 0) return types;
   }
   return [];

@@ -1,0 +1,73 @@
+// The fields that fit a wait to the customer's week: its weekdays and its time zone.
+import { type Path, textOf, textsOf, titleOf } from "../../../document";
+import { Check } from "../../../components";
+import { useValue } from "./context";
+import { Messages, Zone, useProblemsAt } from "./fields";
+import style from "./forms.module.css";
+import { useFields } from "./use-fields";
+
+const weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+
+interface WeekdaysProps {
+  path: Path;
+  /** They are the days on which business is open. */
+  business?: boolean;
+  /** They are all that the wait consists of. */
+  required?: boolean;
+}
+
+export function Weekdays({ path, business, required }: WeekdaysProps) {
+  const [value, setValue] = useValue(path);
+  const chosen = value === undefined && business ? weekdays.slice(0, 5) : textsOf(value);
+  const isOptional = !business && !required;
+  const toggle = (day: string, checked: boolean) => {
+    const days = weekdays.filter((other) => (other === day ? checked : chosen.includes(other)));
+    setValue(days.length === 0 && isOptional ? undefined : days);
+  };
+  return (
+    <fieldset className={style.group} data-path={path.join(".")}>
+      <legend className={style.label}>{business ? "Business days" : required ? "Days" : "Only on these days"}</legend>
+      <div className={style.days}>
+        {weekdays.map((day) => (
+          <Check
+            key={day}
+            label={titleOf(day)}
+            checked={chosen.includes(day)}
+            onChange={({ target }) => toggle(day, target.checked)}
+          />
+        ))}
+      </div>
+      <Messages problems={useProblemsAt(path, true)} />
+      {isOptional && (
+        <p className={style.hint}>
+          {chosen.length === 0 ? "With none ticked, any day will do." : "The wait continues until one of these days."}
+        </p>
+      )}
+    </fieldset>
+  );
+}
+
+/** The attribute that quiet hours and date formats read too. */
+const CUSTOMER_ZONE = "customer.time_zone";
+
+export function WaitZone({ path }: { path: Path }) {
+  const [value, setValue] = useValue(path);
+  const fields = useFields(path).filter((field) => /zone/i.test(field) && !field.startsWith("signal."));
+  const isCustomers = textOf(value) === CUSTOMER_ZONE;
+  return (
+    <>
+      <Zone
+        path={path}
+        label="Time zone"
+        placeholder="Same as journey"
+        fields={fields}
+        hint={isCustomers && "Customers without a time zone use the journey’s."}
+      />
+      <Check
+        label="Use the customer’s time zone"
+        checked={isCustomers}
+        onChange={({ target }) => setValue(target.checked ? CUSTOMER_ZONE : undefined)}
+      />
+    </>
+  );
+}

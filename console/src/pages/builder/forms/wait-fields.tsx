@@ -1,0 +1,121 @@
+// The fields of a wait that is more than a number and a unit.
+import { useState } from "react";
+import { type Path, type ValueMap, isMap, textOf } from "../../../document";
+import { put, together } from "../edits";
+import { useForm, useValue } from "./context";
+import { Chips, DateField, Expression, Field, Text, checkCount } from "./fields";
+import style from "./forms.module.css";
+import { Input, Select } from "./input";
+import { WaitZone, Weekdays } from "./local-time";
+import { Amount, Duration, type WaitKind } from "./wait";
+
+const periods = ["days", "weeks", "months", "years"] as const;
+
+function Period({ path, unit, choices }: { path: Path; unit: string; choices: readonly string[] }) {
+  const { act } = useForm();
+  const [wait] = useValue(path);
+  const [count, setCount] = useValue([...path, unit]);
+  const free = choices.filter((other) => other === unit || !(isMap(wait) && other in wait));
+  return (
+    <Field path={[...path, unit]} label="Period">
+      {(control) => (
+        <>
+          <Input
+            {...control}
+            className={style.number}
+            inputMode="numeric"
+            value={textOf(count)}
+            validate={checkCount}
+            commit={(text, join) => setCount(text === "" ? "" : Number(text), join)}
+          />
+          <Select
+            aria-label="Period: unit"
+            value={unit}
+            options={free.map((other) => [other, other])}
+            choose={(next) => act(together(put([...path, next], count ?? ""), put([...path, unit], undefined)))}
+          />
+        </>
+      )}
+    </Field>
+  );
+}
+
+function Offset({ path }: { path: Path }) {
+  const [value, setValue] = useValue(path);
+  const [blankSign, setBlankSign] = useState("-");
+  const amount = textOf(value).replace(/^[+-]/, "");
+  const sign = amount === "" ? blankSign : textOf(value).startsWith("-") ? "-" : "";
+  return (
+    <Field path={path} label="Offset">
+      {(control) => (
+        <>
+          <Amount
+            control={control}
+            label="Offset"
+            text={amount}
+            commit={(text, join) => {
+              setBlankSign(sign);
+              setValue(text === "" ? undefined : sign + text, join);
+            }}
+          />
+          <Select
+            aria-label="Offset: direction"
+            value={sign}
+            options={[
+              ["-", "before"],
+              ["", "after"],
+            ]}
+            choose={(next) => {
+              setBlankSign(next);
+              if (amount !== "") setValue(next + amount);
+            }}
+          />
+        </>
+      )}
+    </Field>
+  );
+}
+
+const isDate = (text: string) => /^\d{4}-\d\d-\d\d$/.test(text);
+
+interface WaitFieldsProps {
+  path: Path;
+  wait: ValueMap;
+  kind: WaitKind;
+  lead: boolean | undefined;
+}
+
+export default function WaitFields({ path, wait, kind, lead }: WaitFieldsProps) {
+  const key = (name: string) => [...path, name];
+  return (
+    <div className={style.inset}>
+      {periods.map(
+        (unit) =>
+          unit in wait && <Period key={unit} path={path} unit={unit} choices={lead ? periods.slice(0, 3) : periods} />,
+      )}
+      {kind === "date" && <DateField keep path={key("date")} label="Date" />}
+      {kind === "field" && (
+        <>
+          <Expression keep path={key("field")} label="Date field" placeholder="vars.… or customer.…" />
+          <Offset path={key("offset")} />
+        </>
+      )}
+      {kind === "business" && (
+        <>
+          <Duration keep initialUnit="h" path={key("business")} label="Business time" />
+          <Text whole path={key("hours")} label="Opening hours" placeholder="09:00-17:00" />
+          <Weekdays business path={key("weekdays")} />
+          <Chips
+            path={key("holidays")}
+            label="Holidays"
+            placeholder="YYYY-MM-DD"
+            validate={(text) => (isDate(text) ? undefined : "Enter a date as YYYY-MM-DD.")}
+          />
+        </>
+      )}
+      {kind !== "business" && !lead && <Weekdays required={kind === "weekday"} path={key("weekdays")} />}
+      {kind !== "business" && <Text path={key("at")} label="Time of day" type="time" />}
+      {!lead && <WaitZone path={key("zone")} />}
+    </div>
+  );
+}

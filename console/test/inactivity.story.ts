@@ -1,0 +1,86 @@
+// Waiting for inactivity, and waits in the customer's time zone, built with the forms alone.
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { afterEach, expect, inject, test } from "vitest";
+import { plain } from "../src/document";
+import { blankCanvas, choose, enter, field } from "./canvas";
+import { apiOf } from "./server";
+import { everybodyLeaves } from "./user";
+import { run, send } from "./world";
+
+const api = apiOf(inject("server"));
+
+afterEach(everybodyLeaves);
+
+/** Saves a screenshot if PICTURES names a directory. */
+async function picture(page: Page, name: string) {
+  if (process.env.PICTURES) await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
+}
+
+test("a customer who stops logging in leaves the stage, and their timeline says why", async () => {
+  const workspace = `idle-${run}`;
+  const { user, page, panel, card, block, publish } = await blankCanvas(workspace);
+  await enter(panel, "Signal", "web.signup");
+  await block("No activity for…").click();
+  await enter(panel, "Activity", "app.login");
+  await enter(panel, "Inactive for", "14");
+  await choose(panel, "Next stage", "New end stage: lost");
+  await card("new_stage").getByText("No app.login for 14 days").click();
+  await picture(page, "idle-form");
+  expect(await user.barriers()).toEqual([]);
+  await enter(panel, "Inactive for", "5");
+  await choose(panel, "Inactive for: unit", "seconds");
+  await publish();
+
+  const who = "ann@example.com";
+  for (const type of ["web.signup", "app.login"]) await send(api, [{ who, type }], workspace);
+  await user.open(`/w/${workspace}/customers#email=${who}`);
+  await user.sees(/inactivity timer restarted/i);
+  await user.sees("New stage → Lost; ended as lost");
+  await user.sees("No app.login for 5 seconds");
+  await picture(page, "idle-timeline");
+  expect(user.errors).toEqual([]);
+});
+
+test("delays and dates use the customer's time zone and chosen weekdays", async () => {
+  const workspace = `local-${run}`;
+  const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
+  const inCustomersZone = () => field(panel, "Use the customer’s time zone").check();
+  await enter(panel, "Signal", "web.signup");
+  await block("Time delay").click();
+  await choose(panel, "Wait: type", "Day of the week");
+  await field(panel, "Thu").check();
+  await inCustomersZone();
+  await choose(panel, "Next stage", "New end stage: converted");
+  await card("new_stage").getByText("On Mon or Thu at 09:00 local time").click();
+  await picture(page, "weekday-form");
+
+  await select("new_stage");
+  await block("Time delay").click();
+  await choose(panel, "Wait: type", "Calendar period");
+  await enter(panel, "Period", "3");
+  await field(panel, "Fri").check();
+  await picture(page, "calendar-form");
+  await choose(panel, "Next stage", "New end stage: lost");
+
+  await select("new_stage");
+  await block("Wait until date").click();
+  await enter(panel, "Date and time", "2040-12-24T09:00");
+  await field(panel, "Tue").check();
+  await inCustomersZone();
+  await picture(page, "date-form");
+  expect(await user.barriers()).toEqual([]);
+  await choose(panel, "Next stage", "Lost");
+
+  const zone = "customer.time_zone";
+  const transitions = [
+    { after: { weekdays: ["mon", "thu"], at: "09:00", zone } },
+    { after: { days: 3, weekdays: ["fri"] } },
+    { at: "2040-12-24T09:00", weekdays: ["tue"], zone },
+  ];
+  await expect
+    .poll(async () => plain((await api.journeys.getDraft({ workspace, journey: "new_journey" })).draft?.text ?? ""))
+    .toMatchObject({ stages: [{ transitions }, {}, {}] });
+  await publish();
+  expect(user.errors).toEqual([]);
+});
