@@ -29,6 +29,9 @@ pub fn repair_time(
             moved.push((timer, due));
         }
     }
+    if !state.is_ended() {
+        deciding.pin_fired_deadlines(&mut patterns);
+    }
     deciding.emit(EventKind::TimeRepaired { patterns });
     for (timer, due) in moved {
         deciding.arm(timer.visit, timer.kind, &timer.place, due, timer.round);
@@ -57,6 +60,31 @@ fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
 }
 
 impl<'a> Deciding<'a> {
+    /// Keeps the deadlines that were read from a field and fired early from firing again, unless their dates change.
+    fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
+        let (state, began) = (&self.state, self.state.visit.began.at);
+        let of_stage = self.stage().into_iter().flat_map(|stage| &stage.deadlines);
+        let of_stage = of_stage.map(|deadline| (deadline, true));
+        let of_journey = self.compiled.deadlines.iter().map(|d| (d, false));
+        for (deadline, is_of_stage) in of_stage.chain(of_journey) {
+            let (place, after) = (&deadline.place, &deadline.after);
+            if after.expression().is_none() || state.timers.iter().any(|t| t.place == *place) {
+                continue;
+            }
+            let Ok(due) = after.due(began, &self.compiled.base, &self.scope(None)) else {
+                continue;
+            };
+            // A journey's deadline leaves no mark, but it either ends the execution or begins a visit.
+            let has_fired = match is_of_stage {
+                true => state.patterns.contains_key(place),
+                false => deadline.to.is_some() && began >= due,
+            };
+            if has_fired && due > self.at && !pins::holds(state, place, due) {
+                patterns.insert(pins::key(place), pins::pin(due, None));
+            }
+        }
+    }
+
     /// A timer's due time if it is counted from the present. Also updates the pin that a migration gave it.
     fn repaired_due(&self, timer: &Timer, patterns: &mut Patterns) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;

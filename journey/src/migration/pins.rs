@@ -1,4 +1,5 @@
-//! Marks that keep a migrated wait from being recomputed with the new version's duration.
+//! Marks that keep a migrated wait from being recomputed with the new version's duration, and a deadline that a wrong
+//! clock fired early from being armed again.
 //!
 //! A pin is an entry of [`Execution::patterns`]. For a wait, it has the due time that the new version computed at the
 //! migration, followed by the due time that was kept, if the timer was pending. The pin holds until the computed time

@@ -6,6 +6,7 @@ use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::repair_time;
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
+use sojourn_journey::value::Value;
 
 const JOURNEY: &str = "journey: j
 entry: [{ on: a.start }]
@@ -89,4 +90,46 @@ fn consent_from_the_future_does_not_outlast_a_later_opt_out() {
     });
     receive(&mut customer, "email.unsubscribed", "2d");
     assert_eq!(unsubscribed_at(&customer), Some(at("2d")));
+}
+
+#[test]
+fn a_deadline_that_fired_early_fires_again_only_for_a_new_date() {
+    const OF_STAGE: &str = "journey: j
+entry: [{ on: a.start }]
+variables: { date: { from: signal.data.date } }
+stages:
+  - stage: one
+    deadline: { after: { field: vars.date }, escalate: [log: late] }
+    transitions: [{ to: end, on: a.paid }]
+  - { stage: end, end: done }
+";
+    const OF_JOURNEY: &str = "journey: j
+entry: [{ on: a.start }]
+variables: { date: { from: signal.data.date } }
+deadline: { after: { field: vars.date }, escalate: [log: late], move: late }
+stages:
+  - { stage: one, transitions: [{ to: end, on: a.paid }] }
+  - { stage: late, transitions: [{ to: end, on: a.paid }] }
+  - { stage: end, end: done }
+";
+    for journey in [OF_STAGE, OF_JOURNEY] {
+        let mut world = World::new(&[journey]);
+        world.step("1h", START);
+        world.step("60d", "wait");
+        assert_eq!(world.bodies().len(), 1, "{journey}");
+        let compiled = world.simulation.journey("j").expect("the journey");
+        let customer = world.simulation.customer(&key()).expect("the customer");
+        let repair = |state: &Execution| repair_time(compiled, state, customer, at("1d"));
+
+        let (_, mut repaired) = repair(world.execution()).expect("a repair");
+        assert_eq!(timers(&repaired), [""; 0], "{journey}");
+        // Every decision arms timers as a repair does.
+        assert_eq!(repair(&repaired), None, "{journey}");
+
+        let moved = Value::Timestamp(at("70d"));
+        repaired.vars.insert("date".to_owned(), moved);
+        let (_, rearmed) = repair(&repaired).expect("a new timer");
+        let due: Vec<_> = rearmed.timers.iter().map(|timer| timer.due).collect();
+        assert_eq!(due, [at("70d")], "{journey}");
+    }
 }
