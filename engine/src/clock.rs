@@ -124,7 +124,7 @@ pub fn confirmed() -> Option<Time> {
 
 /// Whether a recorded time is still to come, which means that a wrong clock recorded it. Nothing should wait for such a time.
 pub fn is_future(recorded: i64) -> bool {
-    confirmed().is_some_and(|now| recorded > now.plus(TOLERANCE).0)
+    Clock::Wall.is_future(Time(recorded))
 }
 
 /// How far the system clock is ahead of the node's time.
@@ -192,6 +192,12 @@ impl Clock {
     /// Whether it stands still until the next comparison, as it does just after a cluster's node has slept.
     pub fn has_lapsed(&self) -> bool {
         matches!(self, Clock::Wall) && setting().lapsed(read()).is_some()
+    }
+
+    /// Like [`is_future`], by this clock.
+    pub fn is_future(&self, recorded: Time) -> bool {
+        self.confirmed()
+            .is_some_and(|now| recorded > now.plus(TOLERANCE))
     }
 
     /// What it shows, unless that is only an estimate.

@@ -145,6 +145,8 @@ pub enum Input {
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
+    /// Backdates consent that a wrong clock left in the future, and changes no other time.
+    BackdateConsent,
 }
 
 impl Input {
@@ -186,6 +188,7 @@ impl Input {
             | Input::ActionResult { .. }
             | Input::Release { .. }
             | Input::RepairTime
+            | Input::BackdateConsent
             | Input::Evict => false,
         }
     }
@@ -199,6 +202,7 @@ impl Input {
             | Input::Release { .. }
             | Input::Link(_)
             | Input::RepairTime
+            | Input::BackdateConsent
             | Input::Evict => 0,
         }
     }

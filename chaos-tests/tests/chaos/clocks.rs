@@ -1,5 +1,7 @@
 //! Wrong clocks fire no timers, and shards that one has left in the future can be repaired.
 
+use crate::consent_log::{backup, logged, restore};
+use crate::mailing::{OFFER, Shop};
 use crate::support::{
     customer, execution, now, publish, says, send, signal, skipped, until_execution,
 };
@@ -260,4 +262,81 @@ async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
     let newest = cli.json(&back_up).await?;
     let checked = cli.ends(0, &["backup", "check", "--from", &place]).await?;
     says(&checked, newest["id"].as_str().context("the backup's ID")?)
+}
+
+/// Moves the clock past the wrong dates, and checks that only the customer who never opted out again gets mail.
+async fn only_bo_gets_mail(shop: &Shop) -> Result<()> {
+    shop.server.faults()?.clock(6 * DAY)?;
+    for who in ["bo", "signal", "meanwhile", "listed", "later", "merged"] {
+        let arrived = shop.offer(who, &format!("{who}@example.org")).await?;
+        ensure!(arrived == (who == "bo"), "mail to {who} arrived: {arrived}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn future_consent_overrides_no_later_opt_out_without_a_repair() -> Result<()> {
+    let Some((_library, setup)) = with_clocks("consent in the future") else {
+        return Ok(());
+    };
+    let setup = Setup { shards: 1, ..setup };
+    let mut shop = Shop::open(setup.clone()).await?;
+    let place = shop.server.scratch().join("backups").display().to_string();
+    let list = |who| format!("suppression add {who}@example.org --reason unsubscribed");
+    let dated_opt_out =
+        |who| signal("email.unsubscribed", &customer(who), who).time(jiff::Timestamp::now());
+    publish(&shop.client, OFFER).await?;
+    run(&shop.server, "identity put id visitor").await?;
+    run(&shop.server, &list("bo")).await?;
+    for who in ["bo", "meanwhile", "listed", "merged"] {
+        shop.start("crm.synced", who).await?;
+    }
+    let id = backup(&shop.server, &place).await?;
+
+    shop.server.faults()?.clock(5 * DAY)?;
+    for who in ["bo", "signal", "meanwhile", "listed"] {
+        shop.start("email.subscribed", who).await?;
+    }
+    run(
+        &shop.server,
+        "signal send email.subscribed --customer visitor=v",
+    )
+    .await?;
+    run(
+        &shop.server,
+        "signal send web.login --customer id=merged --customer visitor=v",
+    )
+    .await?;
+    let ignored = send(&shop.client, dated_opt_out("meanwhile")).await?;
+    says(&ignored.notes.concat(), "the opt-out was ignored")?;
+    let delayed = dated_opt_out("signal");
+    logged(&shop.server).await?;
+
+    shop.server.stop().await?;
+    shop.server.faults()?.clock(0)?;
+    std::fs::remove_file(shop.server.data().join("clock"))?;
+    shop.server.again().await?;
+    send(&shop.client, delayed).await?;
+    shop.start("email.subscribed", "later").await?;
+    for who in ["listed", "later", "merged"] {
+        run(&shop.server, &list(who)).await?;
+    }
+    for (who, words) in [
+        ("bo", "resubscribed since"),
+        ("meanwhile", "unsubscribed since"),
+    ] {
+        let show = format!("customer show id={who}");
+        until(words, WHOLE, async || {
+            Ok(run(&shop.server, &show)
+                .await?
+                .contains(words)
+                .then_some(()))
+        })
+        .await?;
+    }
+    logged(&shop.server).await?;
+
+    let (restored, _) = restore(&place, &id, setup).await?;
+    only_bo_gets_mail(&restored).await?;
+    only_bo_gets_mail(&shop).await
 }

@@ -223,12 +223,6 @@ impl Remote for ActionContext {
         self.contacts.policy(self, workspace)?.looks_back(channel)
     }
 
-    fn listed_opt_outs(&self, workspace: &str, customer: &Customer) -> Vec<Time> {
-        self.endpoints
-            .catalog_state()
-            .listed_opt_outs(workspace, customer)
-    }
-
     fn is_erased_address(&self, workspace: &str, address: &str) -> bool {
         erased::has_address(self, workspace, address)
     }

@@ -4,6 +4,7 @@
 mod batch;
 mod draft;
 mod erasing;
+mod future_consent;
 mod history;
 mod linking;
 mod migration;
@@ -286,6 +287,7 @@ impl AwakeCustomer {
             }
             Input::Evict => self.leave(moment),
             Input::RepairTime => self.repair_time(),
+            Input::BackdateConsent => self.backdate_consent(moment),
             Input::Link(_) => Err(Reply::Internal("a step of a merge has no draft".into())),
         }
     }
@@ -324,6 +326,7 @@ impl AwakeCustomer {
             | Input::ActionResult { .. }
             | Input::Release { .. }
             | Input::RepairTime
+            | Input::BackdateConsent
             | Input::Evict => {
                 return Ok(Some(request));
             }

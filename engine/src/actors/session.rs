@@ -30,6 +30,8 @@ pub struct Session {
     pub executions: ExecutionActors,
     /// Notified when an operator asks for the shard's time to be repaired.
     pub repair_wanted: Notify,
+    /// Notified regularly while the shard's time is ahead.
+    pub found_ahead: Notify,
     counter: AtomicU64,
     clock: AtomicI64,
 }
@@ -61,6 +63,7 @@ impl Session {
             counter: AtomicU64::new(0),
             clock: AtomicI64::new(start),
             repair_wanted: Notify::new(),
+            found_ahead: Notify::new(),
         }
     }
 

@@ -3,6 +3,7 @@
 use super::CatalogState;
 use super::address::dialling::{self, Country};
 use super::address::{Recipients, normalize};
+use crate::clock;
 use crate::erasure::hashed_address;
 use sojourn_journey::address::ADDRESSES;
 use sojourn_journey::contact::reader::is_own_address;
@@ -17,9 +18,11 @@ use std::collections::BTreeSet;
 pub const POLICY: &str = "contact";
 
 /// Whether an entry, shown with its readable address, applies to a customer. Explicit consent overrides an older opt-out of
-/// the address that it was given for, but no other reason.
+/// the address that it was given for, but no other reason. Consent that is dated in the future overrides nothing.
 pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
-    let overrides = |at: Time| at.0 > entry.at && consent_covers(customer, at, &entry.address);
+    let overrides = |at: Time| {
+        at.0 > entry.at && !clock::is_future(at.0) && consent_covers(customer, at, &entry.address)
+    };
     entry.reason() != SuppressionReason::Unsubscribed
         || !consent::resubscribed_at(customer).is_some_and(overrides)
 }
@@ -109,18 +112,6 @@ impl CatalogState {
         entries
     }
 
-    /// The times of the opt-outs for a customer's addresses, including those that consent overrides.
-    pub fn listed_opt_outs(&self, workspace: &str, customer: &Customer) -> Vec<Time> {
-        let addresses = ADDRESSES
-            .into_iter()
-            .flat_map(|name| addresses_of(customer, name));
-        addresses
-            .flat_map(|address| self.blocks_of(workspace, &address))
-            .filter(|entry| entry.reason() == SuppressionReason::Unsubscribed)
-            .map(|entry| Time(entry.at))
-            .collect()
-    }
-
     /// Describes a customer's consent, with the functions that the check before sending uses.
     pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
         let addresses: BTreeSet<String> = ADDRESSES
@@ -136,7 +127,7 @@ impl CatalogState {
         CustomerConsent {
             phone_only: recorded.is_none() && !opt_outs.is_empty() && opt_outs.iter().all(is_phone),
             unsubscribed_at: recorded.or(opt_outs.iter().map(|entry| entry.at).max()),
-            resubscribed_at: consent::resubscribed_at(customer).map(|at| at.0),
+            resubscribed_at: consent::resubscribed_by(customer).map(|at| at.0),
             blocks,
         }
     }

@@ -7,13 +7,14 @@ use super::Shard;
 use crate::actors::session::Session;
 use crate::clock::trust::NEGLIGIBLE;
 use crate::limits;
-use crate::request::{CustomerKey, Input, Responder};
+use crate::request::{CustomerKey, Input, Reply, Responder};
 use crate::shard::context::ShardContext;
+use crate::shard::customer::CustomerState;
 use crate::shard::read;
 use prost::Message;
 use sojourn_cluster::EntryKind;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::time::Span;
+use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -69,34 +70,11 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     let context = &shard.context;
     let is_ahead = || session.at().since(context.env.clock.now()) > NEGLIGIBLE;
     // Decisions with the old time may still be on their way, so the pass that rewinds the session is never the last.
-    let mut is_clean = !is_ahead();
+    let was_ahead = is_ahead();
     session.rewind();
     commit(shard, stored::CatalogAt::default()).await?;
-    let mut from = Bound::Unbounded;
-    loop {
-        let hashes: Vec<u64> = {
-            let state = context.state.lock();
-            let page = state.buckets.iter_from(from).take(PAGE);
-            page.map(|(hash, _)| *hash).collect()
-        };
-        let Some(last) = hashes.last() else { break };
-        from = Bound::Excluded(*last);
-        let reader = context.clone();
-        let found = context
-            .env
-            .executor
-            .blocking(move || records_ahead(&reader, &hashes));
-        let mut replies = Vec::new();
-        for customer in found.await.flatten()? {
-            is_clean = false;
-            let (sender, reply) = oneshot::channel();
-            let (input, responder) = (Arc::new(Input::RepairTime), Responder::once(sender));
-            // The next pass finds every record that could not be repaired.
-            let _ = shard.customers.submit_inner(customer, input, responder);
-            replies.push(reply);
-        }
-        futures::future::join_all(replies).await;
-    }
+    let pass = decide_all(shard, Input::RepairTime, |record, now| record.last_at > now).await?;
+    let is_clean = !was_ahead && pass.found == 0;
     // A merge may have brought in a record from a shard that is still ahead.
     if is_clean && !is_ahead() {
         let entry = stored::CatalogAt {
@@ -110,15 +88,71 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     Ok(())
 }
 
-/// The records under these hashes whose last decision is in the future, including evicted ones.
-fn records_ahead(context: &ShardContext, hashes: &[u64]) -> Result<Vec<CustomerKey>, String> {
+/// Whether a record has something that is later than the given time.
+type IsAhead = fn(&CustomerState, Time) -> bool;
+
+/// The numbers of records that one pass over a shard found, and that could not decide its input.
+#[derive(Default)]
+pub(super) struct Pass {
+    pub found: usize,
+    pub refused: usize,
+}
+
+/// Gives an input to every record that is ahead, and waits for the decisions.
+pub(super) async fn decide_all(
+    shard: &Shard,
+    input: Input,
+    is_ahead: IsAhead,
+) -> Result<Pass, String> {
+    let (context, input) = (&shard.context, Arc::new(input));
+    let (mut pass, mut from) = (Pass::default(), Bound::Unbounded);
+    loop {
+        let hashes: Vec<u64> = {
+            let state = context.state.lock();
+            let page = state.buckets.iter_from(from).take(PAGE);
+            page.map(|(hash, _)| *hash).collect()
+        };
+        let Some(last) = hashes.last() else {
+            return Ok(pass);
+        };
+        from = Bound::Excluded(*last);
+        let reader = context.clone();
+        let found = context
+            .env
+            .executor
+            .blocking(move || records_ahead(&reader, &hashes, is_ahead));
+        let mut replies = Vec::new();
+        for customer in found.await.flatten()? {
+            let (sender, reply) = oneshot::channel();
+            let responder = Responder::once(sender);
+            if let Err(refused) = shard
+                .customers
+                .submit_inner(customer, input.clone(), responder)
+            {
+                refused.responder.give(refused.reply);
+            }
+            replies.push(reply);
+        }
+        for reply in futures::future::join_all(replies).await {
+            pass.found += 1;
+            pass.refused += usize::from(!matches!(reply, Ok(Reply::Receipt(_))));
+        }
+    }
+}
+
+/// The records under these hashes that are ahead, including evicted ones.
+fn records_ahead(
+    context: &ShardContext,
+    hashes: &[u64],
+    is_ahead: IsAhead,
+) -> Result<Vec<CustomerKey>, String> {
     let mut found = Vec::new();
     for &hash in hashes {
         let (bucket, _) = read::bucket(context, hash).map_err(|error| error.to_string())?;
         let limit = context.env.clock.now().plus(NEGLIGIBLE);
         let ahead = bucket
             .iter()
-            .filter(|r| r.last_at > limit && !r.is_tombstone());
+            .filter(|r| is_ahead(r, limit) && !r.is_tombstone());
         found.extend(ahead.map(|record| CustomerKey {
             hash,
             workspace: record.workspace.as_str().into(),

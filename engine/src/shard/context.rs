@@ -17,7 +17,6 @@ use crate::linking::progress::Merges;
 use crate::request::CustomerKey;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
-use sojourn_journey::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Signal;
 use sojourn_journey::time::{Span, Time};
@@ -38,11 +37,6 @@ pub trait Remote: Send + Sync {
     /// The longest period of the frequency caps on a channel, if it has any.
     fn cap_period(&self, _workspace: &str, _channel: &str) -> Option<Span> {
         None
-    }
-
-    /// The times of the suppression list's opt-outs for a customer's addresses, including those that consent overrides.
-    fn listed_opt_outs(&self, _workspace: &str, _customer: &Customer) -> Vec<Time> {
-        Vec::new()
     }
 
     /// Whether an erased customer had this email address or phone number.

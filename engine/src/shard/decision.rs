@@ -21,6 +21,11 @@ use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 
+/// The reason of a decision that brings a whole record back from the future.
+pub const TIME_REPAIR: &str = "time repair";
+/// The reason of a decision that does so only for its consent.
+pub const BACKDATED_CONSENT: &str = "consent was dated in the future";
+
 /// One input of one customer, decided: applied wholly or not at all.
 #[derive(Clone, Debug)]
 pub struct Decision {
@@ -151,6 +156,11 @@ impl Decision {
     /// Whether the history of its customer before it is past its retention.
     pub fn is_expiry(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.expires)
+    }
+
+    /// Whether it corrects times that a wrong clock left in the future.
+    pub fn corrects_time(&self) -> bool {
+        matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if [TIME_REPAIR, BACKDATED_CONSENT].contains(&sweep.why.as_str()))
     }
 
     /// The stored bytes.

@@ -16,6 +16,8 @@ pub const RESUBSCRIBED_AT: &str = "resubscribed_at";
 pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 /// The signal type that records explicit consent.
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
+/// The earliest time of consent that a wrong clock dated, if nothing narrows it down. Such consent overrides no opt-out.
+pub const UNKNOWN_TIME: Time = Time(0);
 
 /// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
 pub(crate) fn is_reserved(name: &str) -> bool {
@@ -102,10 +104,26 @@ pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     stored.map(|(_, attribute)| attribute.occurred).max()
 }
 
-/// When the customer last gave explicit consent.
+/// When the customer last gave explicit consent. If only a range is known, this is its start, so that opt-outs win.
 pub fn resubscribed_at(customer: &Customer) -> Option<Time> {
     let attribute = customer.attributes.get(RESUBSCRIBED_AT)?;
     matches!(attribute.value, Value::Timestamp(_)).then_some(attribute.occurred)
+}
+
+/// The time to show for a customer's consent. If only a range is known, this is its end.
+pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
+    match customer.attributes.get(RESUBSCRIBED_AT)?.value {
+        Value::Timestamp(time) => Some(time),
+        _ => None,
+    }
+}
+
+/// The value of [`RESUBSCRIBED_AT`] for consent that was given at some time in a range.
+pub fn given_between(earliest: Time, latest: Time) -> Attribute {
+    Attribute {
+        value: Value::Timestamp(latest),
+        occurred: earliest,
+    }
 }
 
 /// The values that a customer's record has under `name`, as an identifier or as an attribute.

@@ -99,6 +99,7 @@ impl AwakeCustomer {
             plan.parts.retain(|part| super::batch::reaches(only, part));
         }
         self.check_backlog(workspace, &plan, signal, moment)?;
+        self.date_new_consent(&mut plan.customer, &mut plan.change);
         if !conflicts.is_empty() {
             let change = CustomerChange {
                 conflicts,

@@ -260,6 +260,7 @@ impl AwakeCustomer {
             &theirs.executions,
             &merge,
         );
+        self.backdate_merged_consent(&mut customer);
         // This node may not have seen a new version yet. Without it, a run could neither end nor inherit.
         let mut contested = both
             .clone()

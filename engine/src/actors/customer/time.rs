@@ -4,15 +4,11 @@ use super::AwakeCustomer;
 use super::draft::Draft;
 use crate::clock::Clock;
 use crate::request::Reply;
-use crate::shard::customer::CustomerState;
-use crate::shard::decision::{Decision, DecisionPart};
-use crate::shard::read::{self, ReadError};
-use sojourn_journey::contact::consent::{RESUBSCRIBED_AT, resubscribed_at};
-use sojourn_journey::customer::{Attribute, CustomerChange};
+use crate::shard::decision::{DecisionPart, TIME_REPAIR};
+use sojourn_journey::customer::CustomerChange;
 use sojourn_journey::decide::{Moment, repair_time};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::time::Time;
-use sojourn_journey::value::Value;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,30 +32,6 @@ impl AwakeCustomer {
         known.map_or(at, |known| at.max(known.last_at))
     }
 
-    /// The time of the earliest listed opt-out that may have followed consent that is dated in the future. That consent was
-    /// given at some point after the record's last correctly dated decision.
-    fn opt_out_in_doubt(
-        &self,
-        known: &CustomerState,
-        now: Time,
-    ) -> Result<Option<Time>, ReadError> {
-        if resubscribed_at(&known.customer) <= Some(now) {
-            return Ok(None);
-        }
-        let (me, context) = (&self.me, &*self.context);
-        let mut opt_outs = context
-            .remote
-            .listed_opt_outs(&me.workspace, &known.customer);
-        read::records_while(context, me.hash, known.first_index, |record| {
-            let decision = Decision::decode(&record.bytes)?;
-            if decision.customer == me.key && decision.at <= now {
-                opt_outs.retain(|at| *at > decision.at);
-            }
-            Ok(!opt_outs.is_empty())
-        })?;
-        Ok(opt_outs.into_iter().min())
-    }
-
     /// Drafts the decision that brings the record and its executions back to the node's time.
     pub(super) fn repair_time(&mut self) -> Result<Draft, Reply> {
         let now = self.context.env.clock.now();
@@ -72,18 +44,11 @@ impl AwakeCustomer {
         if known.linking.is_frozen() {
             return Err(Reply::Refused("the customer is being merged".into()));
         }
-        let mut change = CustomerChange {
+        let backdating = self.backdating(known, now);
+        let change = CustomerChange {
             rewind_to: Some(now),
-            ..CustomerChange::default()
+            ..backdating.map_err(|error| Reply::Refused(error.to_string()))?
         };
-        let opt_out = self.opt_out_in_doubt(known, now);
-        if let Some(occurred) = opt_out.map_err(|error| Reply::Refused(error.to_string()))? {
-            // Moved to the present, the consent would override the opt-out. The list wins a tie.
-            let value = Value::Timestamp(occurred);
-            change
-                .attributes
-                .insert(RESUBSCRIBED_AT.to_owned(), Attribute { value, occurred });
-        }
         let mut customer = known.customer.clone();
         Arc::make_mut(&mut customer).apply(&change);
         let view = self.context.view();
@@ -113,7 +78,7 @@ impl AwakeCustomer {
         Ok(Draft {
             cause: stored::cause::Cause::Sweep(stored::SweepCause {
                 execution: String::new(),
-                why: "time repair".into(),
+                why: TIME_REPAIR.into(),
             }),
             moment: Moment::now(now),
             customer,

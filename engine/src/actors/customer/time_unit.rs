@@ -21,7 +21,7 @@ const UNITS: [(&str, i64); 2] = [("seconds", 1_000_000), ("milliseconds", 1_000)
 /// The time to use instead of a signal's own, and the reason.
 pub(super) struct Reading {
     pub(super) time: Time,
-    note: String,
+    pub(super) note: String,
 }
 
 impl Reading {
@@ -50,7 +50,9 @@ impl Reading {
 impl AwakeCustomer {
     /// Returns `None` if the signal's time needs no correction.
     pub(super) fn reading(&self, signal: &Signal, sent: &v1::Signal, now: Time) -> Option<Reading> {
-        Reading::of(sent, now).or_else(|| self.as_first_received(signal, sent, now))
+        self.after_future_consent(signal)
+            .or_else(|| Reading::of(sent, now))
+            .or_else(|| self.as_first_received(signal, sent, now))
     }
 
     /// A signal without a time counts from its arrival, so resent consent would lift the opt-outs that followed it.
@@ -61,6 +63,13 @@ impl AwakeCustomer {
         let view = self.context.view();
         let restored = view.restored_consent.as_ref()?;
         let time = original_time(restored, &self.me.workspace, sent)?;
+        if !consent::opts_out(signal) && self.context.env.clock.is_future(time) {
+            let note = "this consent first arrived before the restore, while the clock was wrong, so it lifts no opt-out";
+            return Some(Reading {
+                time: consent::UNKNOWN_TIME,
+                note: note.to_owned(),
+            });
+        }
         // After the deduplication window, a sender may use the ID for a new opt-out.
         let may_be_new = now.since(Time(restored.at)) > self.context.dedup_window;
         if time >= signal.time.unwrap_or(now) || (may_be_new && consent::opts_out(signal)) {

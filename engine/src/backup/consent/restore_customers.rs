@@ -16,7 +16,7 @@ use crate::shard::{self, read};
 use bytes::Bytes;
 use sojourn_cluster::Position;
 use sojourn_cluster::ring::shard_of;
-use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNSUBSCRIBED};
+use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED};
 use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
@@ -33,20 +33,37 @@ struct Consent {
     unsubscribed_at: Option<i64>,
     resubscribed_at: Option<i64>,
     as_of: i64,
+    /// The shard and log index at which it was read, if that was in the cluster that made the backup.
+    read_at: Option<(u32, u64)>,
 }
 
 impl Consent {
-    fn of(record: &CustomerState) -> Consent {
+    fn of(record: &CustomerState, read_at: (u32, u64)) -> Consent {
         Consent {
             unsubscribed_at: consent::unsubscribed_at(&record.customer).map(|at| at.0),
             resubscribed_at: consent::resubscribed_at(&record.customer).map(|at| at.0),
             as_of: record.last_at.0,
+            read_at: Some(read_at),
         }
+    }
+
+    /// Whether this is consent that the same shard has since withdrawn or backdated. A wrong clock cannot change that order.
+    fn is_replaced_by(self, other: Consent) -> bool {
+        let both = self.read_at.zip(other.read_at);
+        both.is_some_and(|(ours, theirs)| ours.0 == theirs.0 && ours.1 < theirs.1)
+            && self.unsubscribed_at.is_none()
+            && other.unsubscribed_at.or(other.resubscribed_at).is_some()
     }
 
     /// The later of two. Neither signals nor merges move a customer's latest statement back in time, so this order holds
     /// across shards. Consent that a wrong clock dated in the future has no known place in it, and loses.
     fn latest(self, other: Consent) -> Consent {
+        if self.is_replaced_by(other) {
+            return other;
+        }
+        if other.is_replaced_by(self) {
+            return self;
+        }
         std::cmp::max_by_key(self, other, |c| {
             let consent = c
                 .resubscribed_at
@@ -80,7 +97,7 @@ pub fn apply(
     for log in &logs.related {
         for (id, mut consent) in restore.latest(log, &deleted)? {
             if consent.unsubscribed_at.is_some() && consent.as_of >= logs.backup_at {
-                consent.resubscribed_at = None;
+                (consent.resubscribed_at, consent.read_at) = (None, None);
                 keep_latest(&mut latest, id, consent);
             }
         }
@@ -91,7 +108,9 @@ pub fn apply(
         if record.pointer().is_some() && logged.unsubscribed_at.is_none() {
             continue;
         }
-        if let Some(change) = change_of(&record, id, &latest) {
+        let (machine, position) = restore.shard(record.id());
+        let before = Consent::of(&record, (machine.shard.into(), position.index));
+        if let Some(change) = change_of(&record, before, id, &latest) {
             restore.decide(&record, packed, change)?;
         }
     }
@@ -100,8 +119,12 @@ pub fn apply(
 
 /// What the log changes in the record that holds `id`. Its identifiers may have been unlinked since the backup, and then
 /// the opt-out of any of them counts, as in a merge.
-fn change_of(record: &CustomerState, id: RecordId, latest: &Latest) -> Option<CustomerChange> {
-    let before = Consent::of(record);
+fn change_of(
+    record: &CustomerState,
+    before: Consent,
+    id: RecordId,
+    latest: &Latest,
+) -> Option<CustomerChange> {
     let owned = record.customer.owned();
     let ids = owned
         .map(|key| RecordId::of(&record.workspace, key))
@@ -114,7 +137,12 @@ fn change_of(record: &CustomerState, id: RecordId, latest: &Latest) -> Option<Cu
     let each: Vec<Consent> = each.collect();
     let opt_out = each.iter().filter_map(|c| c.unsubscribed_at).max();
     let consent = each.iter().map(|c| c.resubscribed_at).min()?;
-    let consent = consent.max(before.resubscribed_at);
+    let is_backdated =
+        |c: &Consent| c.unsubscribed_at.is_none() && c.resubscribed_at < before.resubscribed_at;
+    let consent = match each.iter().any(is_backdated) {
+        true => consent,
+        false => consent.max(before.resubscribed_at),
+    };
     if (opt_out, consent) == (before.unsubscribed_at, before.resubscribed_at) {
         return None;
     }
@@ -130,8 +158,15 @@ fn change_of(record: &CustomerState, id: RecordId, latest: &Latest) -> Option<Cu
         Value::Bool(opt_out.is_some()),
         opt_out.or(consent)?,
     );
-    if let Some(at) = consent {
-        set(RESUBSCRIBED_AT, Value::Timestamp(Time(at)), at);
+    if let Some(at) = consent.filter(|_| consent != before.resubscribed_at) {
+        // The restored shard may not be ahead, and then nothing else would backdate this consent.
+        let dated = match Time(at) {
+            at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
+                consent::given_between(UNKNOWN_TIME, clock::wall())
+            }
+            at => consent::given_between(at, at),
+        };
+        set(RESUBSCRIBED_AT, dated.value, dated.occurred.0);
     }
     Some(change)
 }
@@ -158,7 +193,10 @@ impl<'a> Restore<'a> {
     /// Each identifier's latest consent in one cluster's log, apart from what has been erased since.
     fn latest(&self, log: &[ConsentSpan], deleted: &HashMap<&str, i64>) -> Result<Latest, String> {
         let mut latest = Latest::new();
-        for entry in log.iter().flat_map(|span| &span.customers) {
+        let entries = log
+            .iter()
+            .flat_map(|span| span.customers.iter().map(move |entry| (span, entry)));
+        for (span, entry) in entries {
             let (hash, check) = (entry.hash, entry.check);
             let id = RecordId { hash, check };
             let erased_at = self.record(id)?.0.erased_at.map(|at| at.0);
@@ -168,6 +206,7 @@ impl<'a> Restore<'a> {
                     unsubscribed_at: entry.unsubscribed_at,
                     resubscribed_at: entry.resubscribed_at,
                     as_of: entry.as_of,
+                    read_at: span.shard.map(|shard| (shard, span.up_to)),
                 };
                 keep_latest(&mut latest, id, consent);
             }

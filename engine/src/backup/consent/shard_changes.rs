@@ -123,6 +123,12 @@ impl Changes {
                 self.given = given.map(|given| (given.occurred, decision.at));
                 self.merged_since.clear();
             }
+            // The log must not keep the wrong date, which would outlast later opt-outs.
+            _ if decision.corrects_time() => {
+                if let Some(given) = decision.change.attributes.get(RESUBSCRIBED_AT) {
+                    self.given = Some((given.occurred, decision.at));
+                }
+            }
             Cause::Link(stored::LinkStep {
                 step: Some(Step::Adopt(adopt)),
                 ..

@@ -66,6 +66,10 @@ impl Timekeeper {
                 last_confirmed = Some(Instant::now());
                 self.save();
                 tokio::time::sleep(PAUSE).await;
+                // After the pause, the decisions that were made before a correction of the time have been applied.
+                for shard in membership.shards.all() {
+                    shard.check_time();
+                }
                 continue;
             }
             if last_confirmed

@@ -2,6 +2,7 @@
 
 use super::{Arrival, EMAIL, Numbered, Recorder, identifies_person};
 use serde_json::{Value, json};
+use sojourn_engine::clock;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
@@ -28,11 +29,12 @@ pub(super) fn true_since(record: &Record, name: &str) -> Option<i64> {
     (*value == Kind::Bool(true)).then_some(time)
 }
 
-/// Whether the customer gave explicit consent after this opt-out.
+/// Whether the customer gave explicit consent after this opt-out. Consent that is dated in the future does not count.
 fn is_superseded(record: &Record, opt_out: &OptOut) -> bool {
     opt_out.reason == Reason::Unsubscribed
         && opt_out.channel == Some(EMAIL)
-        && attribute(record, RESUBSCRIBED_AT).is_some_and(|(_, at)| Some(at) > opt_out.time)
+        && attribute(record, RESUBSCRIBED_AT)
+            .is_some_and(|(_, at)| Some(at) > opt_out.time && !clock::is_future(at))
 }
 
 /// The addresses of a record that an opt-out covers.

@@ -472,6 +472,7 @@ fn frame(item: &Item) -> v1::StreamRequest {
         | Input::Release { .. }
         | Input::Link(_)
         | Input::RepairTime
+        | Input::BackdateConsent
         | Input::Evict => bytes::Bytes::new(),
     };
     v1::StreamRequest {

@@ -1,0 +1,156 @@
+//! Keeps consent that a wrong clock dated in the future from overriding the opt-outs that follow it.
+//!
+//! The true time of such consent is lost, so it is backdated to the earliest time at which it can have been given. That is
+//! an ordinary change of an attribute, which replicas of every release apply alike.
+
+use super::AwakeCustomer;
+use super::draft::Draft;
+use super::time_unit::Reading;
+use crate::request::{Input, Reply};
+use crate::shard::customer::CustomerState;
+use crate::shard::decision::{BACKDATED_CONSENT, Decision};
+use crate::shard::read::{self, ReadError};
+use sojourn_journey::contact::consent::{self, RESUBSCRIBED_AT, UNKNOWN_TIME, UNSUBSCRIBED};
+use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
+use sojourn_journey::decide::Moment;
+use sojourn_journey::signal::Signal;
+use sojourn_journey::time::Time;
+use sojourn_journey::value::Value;
+use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
+use sojourn_proto::v1;
+use std::sync::Arc;
+
+impl AwakeCustomer {
+    /// The time of a customer's consent, if that is in the future.
+    fn future_consent(&self, customer: &Customer) -> Option<Time> {
+        consent::resubscribed_at(customer).filter(|at| self.context.env.clock.is_future(*at))
+    }
+
+    /// Gives an opt-out the time of future consent that has not been backdated yet, because it wins a tie.
+    pub(super) fn after_future_consent(&self, signal: &Signal) -> Option<Reading> {
+        if signal.history || signal.time.is_none() || !consent::opts_out(signal) {
+            return None;
+        }
+        let time = self.future_consent(&self.known.as_ref()?.customer)?;
+        let note = format!(
+            "the opt-out overrides consent that is dated in the future, and takes its time, {time}"
+        );
+        Some(Reading { time, note })
+    }
+
+    /// Gives new consent the node's time if the shard is ahead.
+    pub(super) fn date_new_consent(
+        &self,
+        customer: &mut Arc<Customer>,
+        change: &mut CustomerChange,
+    ) {
+        if change.attributes.contains_key(RESUBSCRIBED_AT)
+            && self.future_consent(customer).is_some()
+        {
+            let now = self.context.env.clock.now();
+            let dated = consent::given_between(now, now);
+            change
+                .attributes
+                .insert(RESUBSCRIBED_AT.to_owned(), dated.clone());
+            let attributes = &mut Arc::make_mut(customer).attributes;
+            attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
+        }
+    }
+
+    /// Backdates future consent in the result of a merge. The history that could date it may be on another shard.
+    pub(super) fn backdate_merged_consent(&self, customer: &mut Customer) {
+        if self.future_consent(customer).is_some() {
+            let dated = consent::given_between(UNKNOWN_TIME, self.context.env.clock.now());
+            customer
+                .attributes
+                .insert(RESUBSCRIBED_AT.to_owned(), dated);
+        }
+    }
+
+    /// The change that backdates a record's consent if it is later than `now`, and applies any opt-out that was ignored
+    /// because of the wrong date.
+    pub(super) fn backdating(
+        &self,
+        known: &CustomerState,
+        now: Time,
+    ) -> Result<CustomerChange, ReadError> {
+        let mut change = CustomerChange::default();
+        if consent::resubscribed_at(&known.customer) <= Some(now) {
+            return Ok(change);
+        }
+        let (mut earliest, mut opt_out) = (UNKNOWN_TIME, None);
+        read::records_while(&*self.context, self.me.hash, known.first_index, |record| {
+            let decision = Decision::decode(&record.bytes)?;
+            if decision.customer != self.me.key || decision.workspace != known.workspace {
+                return Ok(true);
+            }
+            match decision.cause {
+                _ if decision.at <= now => (earliest, opt_out) = (decision.at, None),
+                // The consent may be the other record's, and older than this one's decisions.
+                Cause::Link(stored::LinkStep {
+                    step: Some(Step::Adopt(_)),
+                    ..
+                }) => earliest = UNKNOWN_TIME,
+                Cause::Signal(sent)
+                    if sent.r#type == consent::SUBSCRIBED_SIGNAL
+                        && !opts_out(&decision.workspace, &sent) =>
+                {
+                    opt_out = opt_out.filter(|at| *at > decision.occurred);
+                }
+                Cause::Signal(sent) if opts_out(&decision.workspace, &sent) => {
+                    opt_out = opt_out.max(Some(decision.occurred));
+                }
+                _ => {}
+            }
+            Ok(true)
+        })?;
+        let dated = consent::given_between(earliest, now);
+        change.attributes.insert(RESUBSCRIBED_AT.to_owned(), dated);
+        if let Some(occurred) = opt_out.filter(|at| *at >= earliest)
+            && consent::unsubscribed_at(&known.customer).is_none()
+        {
+            let value = Value::Bool(true);
+            change
+                .attributes
+                .insert(UNSUBSCRIBED.to_owned(), Attribute { value, occurred });
+        }
+        Ok(change)
+    }
+
+    /// Drafts the decision that backdates the record's consent, and leaves its other times to a repair.
+    pub(super) fn backdate_consent(&mut self, moment: Moment) -> Result<Draft, Reply> {
+        let known = self.known.as_ref().filter(|_| !self.is_vacant);
+        let Some(known) = known.filter(|known| self.future_consent(&known.customer).is_some())
+        else {
+            return Err(Reply::Receipt(v1::Receipt::default()));
+        };
+        if known.linking.is_frozen() {
+            return Err(Reply::Refused("the customer is being merged".into()));
+        }
+        let change = self.backdating(known, self.context.env.clock.now());
+        let change = change.map_err(|error| Reply::Refused(error.to_string()))?;
+        let mut customer = known.customer.clone();
+        Arc::make_mut(&mut customer).apply(&change);
+        Ok(Draft {
+            cause: Cause::Sweep(stored::SweepCause {
+                execution: String::new(),
+                why: BACKDATED_CONSENT.into(),
+            }),
+            moment,
+            customer,
+            change,
+            parts: Vec::new(),
+            afters: Vec::new(),
+            content: 0,
+            time_ahead: false,
+            notes: Vec::new(),
+            engagement: None,
+            catalog: self.context.view().position,
+        })
+    }
+}
+
+fn opts_out(workspace: &str, sent: &v1::Signal) -> bool {
+    let input = Input::signal(workspace, sent.clone());
+    matches!(&input, Ok((_, Input::Signal { signal, .. })) if consent::opts_out(signal))
+}

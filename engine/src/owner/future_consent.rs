@@ -1,0 +1,57 @@
+//! Backdates the consent that a wrong clock left in the future, as soon as the shard is found to be ahead.
+//!
+//! This does not wait for a repair. Once the wrong date has passed, the consent would look newer than the opt-outs that
+//! followed it. Backdating can only stop messages, so it is safe even if the shard's time was right after all.
+
+use super::Shard;
+use super::time_repair::decide_all;
+use crate::actors::session::Session;
+use crate::request::Input;
+use crate::shard::customer::CustomerState;
+use sojourn_journey::contact::consent::resubscribed_at;
+use sojourn_journey::time::Time;
+use std::time::Duration;
+
+/// The pause after a pass that could not finish.
+const RETRY_AFTER: Duration = Duration::from_secs(2);
+
+impl Shard {
+    /// Starts to backdate future consent, if this node owns the shard and it is ahead. Call this regularly.
+    pub fn check_time(&self) {
+        if let Some(session) = self.customers.session()
+            && self.time_ahead().is_some()
+        {
+            session.found_ahead.notify_one();
+        }
+    }
+}
+
+/// Runs while this node owns the shard.
+pub(super) async fn run(shard: &Shard, session: &Session) {
+    // A shard's time stands still while it is ahead, and new consent gets the node's time, so one pass is enough.
+    let mut checked = None;
+    loop {
+        session.found_ahead.notified().await;
+        let time = session.at().max(shard.context.state.lock().last_at);
+        if checked == Some(time) || shard.time_ahead().is_none() {
+            continue;
+        }
+        let is_ahead =
+            |record: &CustomerState, now: Time| resubscribed_at(&record.customer) > Some(now);
+        match decide_all(shard, Input::BackdateConsent, is_ahead).await {
+            Ok(pass) if pass.refused == 0 => {
+                checked = Some(time);
+                continue;
+            }
+            Ok(_) => {}
+            Err(error) => {
+                tracing::warn!(
+                    shard = shard.number,
+                    error,
+                    "the search for consent that is dated in the future will be retried"
+                );
+            }
+        }
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
