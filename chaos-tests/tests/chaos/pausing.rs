@@ -257,3 +257,36 @@ async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() 
     ensure!(shop.relay.got().len() == 4);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn test_messages_and_invitations_are_not_sent_during_a_pause() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    let cli = shop.server.commands();
+    let template = shop.server.scratch().join("hello.md");
+    std::fs::write(&template, "Subject: Hello\n\nHello\n")?;
+    let test_email = format!(
+        "template test --file {} --to ann@example.org",
+        template.display()
+    );
+    run(&cli, 0, "alert recipient add --email ops@example.org").await?;
+    for scope in ["", " --cluster"] {
+        run(&cli, 0, &format!("sending pause{scope}")).await?;
+        for line in [&test_email, "alert test"] {
+            says(
+                &run(&cli, 1, line).await?,
+                "was not sent because sending is paused",
+            )?;
+        }
+        if !scope.is_empty() {
+            let invited = run(&cli, 0, "user invite bob@example.org --profile standard").await?;
+            says(&invited, "sending is paused for the cluster")?;
+        }
+        run(&cli, 0, &format!("sending resume{scope}")).await?;
+    }
+    ensure!(shop.relay.asked().is_empty());
+    for line in [&test_email, "alert test"] {
+        run(&cli, 0, line).await?;
+    }
+    ensure!(shop.relay.got().len() == 2);
+    Ok(())
+}

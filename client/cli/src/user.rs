@@ -207,7 +207,7 @@ fn report_link(response: InviteResponse, output: &mut Output) -> Result<Exit, Cl
         let text = format!("the email was not sent: {email_error}");
         if link.is_empty() {
             return Err(CliError::no(format!(
-                "{text}; run the command again when the relay works"
+                "{text}; run the command again when email can be sent"
             )));
         }
         output.talk(format_args!("warning: {text}"));

@@ -69,6 +69,24 @@ pub struct ApiContext {
 }
 
 impl ApiContext {
+    /// Checks that a workspace may send a message that someone has asked for directly, such as "the test email".
+    ///
+    /// # Errors
+    /// Sending is paused.
+    pub fn require_sending(&self, workspace: &str, message: &str) -> Result<(), Status> {
+        if !self.catalog.state().sending.is_paused(workspace) {
+            return Ok(());
+        }
+        let why = format!(
+            "{message} was not sent because sending is paused; see `sojourn sending status`"
+        );
+        Err(errors::with_reason(
+            Code::FailedPrecondition,
+            "refused",
+            why,
+        ))
+    }
+
     /// Checks that the cluster may use a feature.
     ///
     /// # Errors

@@ -82,7 +82,13 @@ impl<'a> Link<'a> {
             from: relay.from().to_string(),
             ..self.email(record)
         };
-        let sending = Box::pin(preview::send_test(relay, "", email));
+        let sending = Box::pin(async {
+            // An account belongs to no workspace, so only the cluster's pause applies.
+            if api.catalog.state().sending.is_paused(EVERYWHERE) {
+                return Err("sending is paused for the cluster".to_owned());
+            }
+            preview::send_test(relay, "", email).await
+        });
         // Half of the time is kept for falling back to a link.
         match tokio::time::timeout(call.left() / 2, sending).await {
             Ok(Ok(_)) => response.emailed = true,

@@ -87,6 +87,7 @@ impl AlertsService {
             let why = "there are no recipients; add one with `sojourn alert recipient add`";
             return Err(with_reason(Code::FailedPrecondition, "refused", why));
         }
+        api.require_sending(space, "the test notification")?;
         let (content, now) = (&Content::test(api, space), clock::wall().0);
         let send = |(place, to): (usize, v1::AlertRecipient)| async move {
             let id = format!("alert-test-{now}-{place}");

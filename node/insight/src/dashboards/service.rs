@@ -17,7 +17,7 @@ use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
-use tonic::{Code, Status};
+use tonic::Status;
 
 service!(DashboardsService {
     /// Computes the cards.
@@ -195,14 +195,7 @@ impl DashboardsService {
             dashboards::now(),
         ))
         .await?;
-        if api.catalog.state().sending.is_paused(space) {
-            let why = "the dashboard was not sent because sending is paused; see `sojourn sending status`";
-            return Err(errors::with_reason(
-                Code::FailedPrecondition,
-                "refused",
-                why.to_owned(),
-            ));
-        }
+        api.require_sending(space, "the dashboard")?;
         let (message, now) = (&rendered.message, dashboards::now());
         let send = |to: String| async move {
             let id = format!("dashboard {space} {name} {now} {to}");

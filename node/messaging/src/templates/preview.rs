@@ -109,7 +109,8 @@ pub(super) async fn render(
 /// Sends a preview to one address, through this node's relay.
 ///
 /// # Errors
-/// As [`render`]; or there is no relay, the template cannot be rendered, or the relay did not accept the message.
+/// As [`render`]; or there is no relay, the template cannot be rendered, sending is paused, or the relay did not
+/// accept the message.
 pub(super) async fn send_test(
     api: &Arc<ApiContext>,
     call: &CallContext,
@@ -135,6 +136,7 @@ pub(super) async fn send_test(
     let Some(email) = rendered.email.filter(|_| rendered.error.is_empty()) else {
         return Err(not_sent("not_rendered", &rendered.error));
     };
+    api.require_sending(space, "the test email")?;
     let email = v1::Email { to, ..email };
     let sending = preview::send_test(relay, space, email);
     match tokio::time::timeout_at(call.until, Box::pin(sending)).await {
