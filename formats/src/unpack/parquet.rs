@@ -2,6 +2,7 @@
 //! as `device.category`, and lists and maps become JSON.
 
 mod checked;
+mod schema;
 
 use super::pipe::{self, Pipe};
 use super::{Source, damaged, table};

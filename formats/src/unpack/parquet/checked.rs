@@ -12,8 +12,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const PAGE_BYTES: u64 = 128 << 20;
 /// The most values in a page. Each entry of a dictionary takes 32 bytes of memory.
 const PAGE_VALUES: u64 = 8 << 20;
-/// The most columns and groups in a schema, which also bounds its depth.
-const SCHEMA_ELEMENTS: u64 = 4_096;
 /// The footer's length and the magic number.
 const TRAILER: u64 = 8;
 
@@ -38,16 +36,9 @@ impl Checked {
         let [a, b, c, d, b'P', b'A', b'R', b'1'] = file.peek(end)?[..] else {
             return Err(refused("its footer is missing or encrypted"));
         };
-        let footer = file.peek(end.saturating_sub(u32::from_le_bytes([a, b, c, d]).into()))?;
-        // The version comes first, then the schema: a list whose length is in its header or follows it.
-        let elements = match &footer[..] {
-            [0x15, _, 0x19, 0xfc, rest @ ..] => varint(&mut rest.iter().copied()),
-            [0x15, _, 0x19, header, ..] => u64::from(header >> 4),
-            _ => return Err(refused("its footer is not valid")),
-        };
-        if elements > SCHEMA_ELEMENTS {
-            return Err(refused("it has more than 4,096 columns"));
-        }
+        let length = u64::from(u32::from_le_bytes([a, b, c, d]));
+        let footer = file.source.uncounted().at(end.saturating_sub(length));
+        super::schema::check(BufReader::new(footer.take(length))).map_err(refused)?;
         Ok(file)
     }
 
