@@ -229,8 +229,8 @@ impl Cluster {
         let status = node.ended(LEAVE).await?;
         let says = format!("node {} was removed from the cluster", node.node());
         ensure!(
-            node.stderr().contains(&says),
-            "it ended with {status} and did not say that {says}; its output:\n{}",
+            node.stderr().contains(&says) && status.code() == Some(1),
+            "it ended with {status}, but should exit with code 1 and say that {says}; its output:\n{}",
             node.stderr()
         );
         Ok(())

@@ -104,6 +104,9 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
 
     let (old, aside) = (pods[3].node(), pods[3].data().join("removed-node"));
     pods[3].launch()?;
+    ensure!(pods[3].ended(LEAVE).await?.code() == Some(1) && !aside.exists());
+    pods[3].set_env("SOJOURN_CLUSTER__REMOVED_EXIT_CODE", "5");
+    pods[3].launch()?;
     ensure!(pods[3].ended(LEAVE).await?.code() == Some(5) && !aside.exists());
     let own = fs::read_dir(pods[3].data())?.collect::<Result<Vec<_>, _>>()?;
     let foreign = pods[3].data().join("peers.pem");

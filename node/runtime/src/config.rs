@@ -145,6 +145,9 @@ pub struct Cluster {
     pub replace_after_seconds: u64,
     /// If the cluster has removed this node, set its data aside and join under a new ID. Default: false.
     pub rejoin: bool,
+    /// The exit code of a node that the cluster has removed: 1, or 5 for a service manager that restarts it after 1.
+    /// Default: 1.
+    pub removed_exit_code: u8,
 }
 
 /// Limits.
@@ -259,6 +262,7 @@ impl Default for Config {
                 rebalance: true,
                 replace_after_seconds: 300,
                 rejoin: false,
+                removed_exit_code: 1,
             },
             limits: Limits {
                 disk_free_min: crate::limits::DISK_FREE_MIN,
@@ -390,6 +394,12 @@ impl Config {
         if !shards.is_power_of_two() || shards > 1_024 {
             return Err(format!(
                 "cluster.shards is {shards}: expected a power of two, 1 to 1024"
+            ));
+        }
+        if !matches!(self.cluster.removed_exit_code, 1 | 5) {
+            return Err(format!(
+                "cluster.removed_exit_code is {}: expected 1 or 5",
+                self.cluster.removed_exit_code
             ));
         }
         self.audit.check()?;

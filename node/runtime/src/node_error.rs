@@ -58,7 +58,7 @@ impl NodeError {
     /// Whether data is damaged or unsafe (exit 5).
     pub fn is_data(&self) -> bool {
         match self {
-            _ if self.is_removal() => true,
+            _ if self.is_removal() => false,
             NodeError::Folder(folder) => folder.data,
             NodeError::Open(OpenError::Locked { .. } | OpenError::Config { .. }) => false,
             NodeError::Open(_)

@@ -334,14 +334,17 @@ async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
     started.map_err(|error| {
         super::rejoin::if_removed(config, &error);
         eprintln!("error: {}", chain(&error));
-        exit_of(&error)
+        exit_of(&error, Some(config))
     })
 }
 
-fn exit_of(error: &NodeError) -> ServerExit {
+fn exit_of(error: &NodeError, config: Option<&Config>) -> ServerExit {
+    let removed_code = config.map(|config| config.cluster.removed_exit_code);
     if matches!(error, NodeError::Usage(_)) {
         ServerExit::Usage
-    } else if error.is_data() {
+    } else if error.is_data()
+        || (error.is_removal() && removed_code == Some(ServerExit::Data as u8))
+    {
         ServerExit::Data
     } else {
         ServerExit::No
@@ -362,7 +365,7 @@ async fn until_stopped(
             }
             eprintln!("error: {}", chain(&error));
             // nothing more may be written or acknowledged
-            return exit_of(&error);
+            return exit_of(&error, config);
         }
         () = stop.asked() => {}
         () = end_of_stdin(), if end_with_stdin => {}

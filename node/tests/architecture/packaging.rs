@@ -62,6 +62,11 @@ fn the_unit_waits_for_a_clean_stop_and_does_not_restart_in_vain() {
     assert!(Duration::from_secs(timeout) > longest_stop(&config));
     let permanent = format!("{} {}", ServerExit::Usage as u8, ServerExit::Data as u8);
     assert_eq!(setting("RestartPreventExitStatus"), permanent);
+    let if_removed = format!(
+        "SOJOURN_CLUSTER__REMOVED_EXIT_CODE={}",
+        ServerExit::Data as u8
+    );
+    assert_eq!(setting("Environment"), if_removed);
     let state = format!("/var/lib/{}", setting("StateDirectory"));
     assert_eq!(config.data.dir.to_str(), Some(state.as_str()));
 }
