@@ -316,7 +316,7 @@ fn a_signal_is_asked_for_where_there_is_none() {
             &["6:stages[0].transitions[0].when no signal triggers"],
         ),
         (
-            way("absent: c.d, within: 1d, when: 'signal.data.x in [1, 2]'"),
+            way("absent: c.d, within: 1d, when: 'signal.data.x in [1, 2]' }, { to: y, on: c.d"),
             &["error 6:stages[0].transitions[0].when this transition is triggered by time"],
         ),
         // Where a signal opens it there is one.
