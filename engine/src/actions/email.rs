@@ -138,7 +138,10 @@ async fn deliver(
     action: EmailAction,
 ) -> Result<Result<String, AttemptResult>, SendError> {
     let prepare = async {
-        let audience = gate::admit(context, attempt).await?;
+        let audience = match relay.inbox() {
+            Some(_) => gate::admit(context, attempt).await?,
+            None => gate::admit_provisionally(context, attempt).await?,
+        };
         compose(context, attempt, relay, action, audience)
     };
     if let Some(inbox) = relay.inbox() {

@@ -119,8 +119,41 @@ pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<
 /// # Errors
 /// The result to record instead of sending.
 pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audience, AttemptResult> {
+    admit_with(context, attempt, |_| true).await
+}
+
+/// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is the costliest part of the
+/// check, so that is left to `confirm` unless this node knows of a possible objection.
+///
+/// # Errors
+/// The result to record instead of sending.
+pub(super) async fn admit_provisionally(
+    context: &ActionContext,
+    attempt: &Attempt,
+) -> Result<Audience, AttemptResult> {
+    let is_doubtful = |customer: &Customer| is_clear(context, attempt, customer) != Some(true);
+    admit_with(context, attempt, is_doubtful).await
+}
+
+/// Whether a message has no topic, and this node's copy of the suppression list has none of its recipients.
+fn is_clear(context: &ActionContext, attempt: &Attempt, customer: &Customer) -> Option<bool> {
+    let (view, workspace) = (attempt.shard.as_ref()?.view(), &*attempt.customer.workspace);
+    let addresses = recipients::addresses(&view, workspace, customer, &attempt.action).ok()?;
+    let catalog = context.endpoints.catalog_state();
+    let is_listed = |address: &String| !catalog.suppressions_of(workspace, address).is_empty();
+    let has_topic = attempt.with_definition(|action, _| {
+        action.options.topic.is_some() || action.options.call_topic.is_some()
+    })?;
+    Some(!has_topic && !addresses.iter().any(is_listed))
+}
+
+async fn admit_with(
+    context: &ActionContext,
+    attempt: &Attempt,
+    must_confirm: impl FnOnce(&Customer) -> bool,
+) -> Result<Audience, AttemptResult> {
     attempt.start().await;
-    let (audience, _) = screen_attempt(context, attempt)?;
+    let (audience, customer) = screen_attempt(context, attempt)?;
     if audience == Audience::System {
         return Ok(audience);
     }
@@ -134,7 +167,9 @@ pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audienc
             .map_err(|why| postpone(&why))?,
         false => Default::default(),
     };
-    confirm(context, attempt).await?;
+    if must_confirm(&customer) {
+        confirm(context, attempt).await?;
+    }
     if limited {
         context.contacts.reserve(context, attempt, sent)?;
     }

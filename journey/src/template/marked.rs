@@ -56,7 +56,8 @@ impl Marked {
     }
 
     pub(super) fn push_text(&mut self, text: &str) {
-        self.text.push_str(&text.replace([OPEN, CLOSE], ""));
+        self.text
+            .extend(text.split(OPEN).flat_map(|piece| piece.split(CLOSE)));
     }
 
     pub(super) fn push_value(&mut self, value: impl Into<Printed>) {
@@ -82,8 +83,18 @@ impl Marked {
     /// Fills in HTML that has this text's markers: the text itself, or HTML that was generated from it.
     pub fn fill_html(&self, marked: &str) -> Filled {
         let mut filled = Filled::default();
+        filled.html.reserve(marked.len());
         let mut in_style = false;
         for token in html::tokens(marked) {
+            if let Token::Tag(tag) = &token {
+                in_style = tag.name == "style";
+            }
+            let source = token.source();
+            let has_bracket = matches!(token, Token::Text(text) if text.contains('<'));
+            if !has_bracket && !source.contains(OPEN) {
+                filled.html.push_str(source);
+                continue;
+            }
             let piece = match &token {
                 Token::Text(text) => self.fill_text(&text.replace('<', "&lt;"), |value| {
                     let value = value.in_html().replace("\r\n", "\n");
@@ -93,10 +104,7 @@ impl Marked {
                 Token::RawText(text) | Token::Comment(text) => {
                     self.fill(text, |_, (value, _)| value.in_html())
                 }
-                Token::Tag(tag) => {
-                    in_style = tag.name == "style";
-                    self.tag(tag, &mut filled.warnings)
-                }
+                Token::Tag(tag) => self.tag(tag, &mut filled.warnings),
             };
             filled.html.push_str(&piece);
         }

@@ -4,6 +4,8 @@ use pulldown_cmark::{Event, Parser};
 
 /// What the numbers 128 to 159 mean: HTML reads them as Windows-1252.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+/// The references that escaping produces, which are too common to start a parser for.
+const ESCAPES: [(&str, char); 4] = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"')];
 
 /// Decodes a text or an attribute's value. As in browsers, `&copy=1` in a URL is not a reference.
 pub(super) fn decode(text: &str) -> String {
@@ -50,6 +52,9 @@ fn named(text: &str) -> Option<(String, &str)> {
     let (name, rest) = text.split_at(end.unwrap_or(text.len()));
     if name.is_empty() || rest.starts_with('=') {
         return None;
+    }
+    if let Some((_, character)) = ESCAPES.iter().find(|(escape, _)| *escape == name) {
+        return Some((character.to_string(), rest));
     }
     // The Markdown parser has the table of HTML's names.
     let reference = format!("&{name};");

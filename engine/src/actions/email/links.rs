@@ -224,6 +224,10 @@ pub(super) fn finish_html(html: &str, unsubscribe: &str, tracking: Option<&Links
         if tag.closing && tag.name == "body" {
             body_end = Some(finished.len());
         }
+        if tag.attribute("href").is_none() {
+            finished.push_str(tag.source);
+            continue;
+        }
         finished.push_str(&tag.rewrite(|attribute| {
             let href = (attribute.name == "href").then_some(attribute.value)?;
             let href = replacement(&tag.name, href)?;

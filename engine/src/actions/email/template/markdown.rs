@@ -146,11 +146,13 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> String {
             other => events.push(other),
         }
     }
-    let mut body = String::new();
+    let mut body = String::with_capacity(marked.text.len());
     html::push_html(&mut body, events.into_iter());
     // The writer percent-encodes the markers in a link's destination.
-    for marker in [OPEN, CLOSE].map(String::from) {
-        body = body.replace(&url::normalize(&marker), &marker);
+    if body.contains('%') {
+        for marker in [OPEN, CLOSE].map(String::from) {
+            body = body.replace(&url::normalize(&marker), &marker);
+        }
     }
     body
 }
