@@ -3,6 +3,7 @@
 pub mod broken_links;
 pub mod consent;
 pub mod message;
+pub mod queue;
 pub mod reader;
 pub mod screen;
 pub mod topic;
@@ -15,6 +16,7 @@ use crate::wait;
 use jiff::Timestamp;
 use jiff::civil;
 use jiff::tz::TimeZone;
+use queue::Position;
 use serde::{Deserialize, Deserializer, de::Error as _};
 use std::collections::BTreeSet;
 
@@ -22,6 +24,8 @@ use std::collections::BTreeSet;
 pub const EMAIL: &str = "email";
 /// The attribute that names a customer's time zone.
 pub const TIME_ZONE: &str = "time_zone";
+/// How long a message waits for a postponed one that is being sent.
+const RECHECK: Span = Span::from_seconds(1);
 
 /// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the sender expects.
 pub fn remarks(customer: Option<&Customer>, signal: &Signal, occurred: Time) -> Vec<String> {
@@ -76,6 +80,16 @@ pub struct Cap {
     pub within: Span,
     /// Whether a message over the cap waits for it to clear, instead of being skipped.
     pub postpone: Option<bool>,
+    /// How long such a message may wait; by default [`limits::POSTPONED_FOR`].
+    #[serde(default, deserialize_with = "optional_span")]
+    pub max_delay: Option<Span>,
+}
+
+impl Cap {
+    /// How long the cap may postpone a message; `None` if it does not postpone.
+    fn delay_limit(&self) -> Option<Span> {
+        (self.postpone == Some(true)).then(|| self.max_delay.unwrap_or(limits::POSTPONED_FOR))
+    }
 }
 
 /// Hours of the customer's day in which nothing is sent.
@@ -108,6 +122,13 @@ pub enum Verdict {
         /// Why.
         why: String,
     },
+    /// Not before then, and the actions after it need not wait.
+    Postpone {
+        /// When.
+        until: Time,
+        /// Why.
+        why: String,
+    },
     /// Not at all.
     Skip {
         /// Why.
@@ -135,6 +156,10 @@ fn span<'de, D: Deserializer<'de>>(from: D) -> Result<Span, D::Error> {
         1.. => Ok(span),
         _ => Err(D::Error::custom("expected a duration such as 7d")),
     }
+}
+
+fn optional_span<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Span>, D::Error> {
+    span(from).map(Some)
 }
 
 fn time_of_day<'de, D: Deserializer<'de>>(from: D) -> Result<civil::Time, D::Error> {
@@ -192,6 +217,10 @@ impl ContactPolicy {
                 "a cap with `at_most: 0` never clears, so it cannot postpone messages".to_owned(),
             );
         }
+        let is_unused = |cap: &Cap| cap.max_delay.is_some() && cap.delay_limit().is_none();
+        if self.caps.iter().any(is_unused) {
+            return Err("`max_delay` has no effect without `postpone: true`".to_owned());
+        }
         self.check_topics()
     }
 
@@ -236,33 +265,54 @@ impl ContactPolicy {
         caps.map(|cap| cap.within).max()
     }
 
-    /// Whether a cap postpones messages on a channel.
-    pub fn postpones(&self, channel: &str) -> bool {
-        let mut caps = self.caps.iter().filter(|cap| cap.postpone == Some(true));
-        caps.any(|cap| cap.of.iter().any(|name| name == channel))
-    }
-
-    /// Whether a customer may get another message now. `sent` has their earlier messages, `newer` is the number
-    /// [waiting behind this one](message::count_newer), and `own` is their time zone.
+    /// Whether a customer may get another message now. `sent` has their earlier messages, and `own` is their time zone.
     pub fn judge(
         &self,
         what: &str,
         sent: &[(String, Time)],
-        newer: usize,
+        position: Position,
         now: Time,
         own: Option<&TimeZone>,
     ) -> Verdict {
-        let is = |of: &[String], what: &str| of.iter().any(|one| one == what);
         // Caps are judged when the message could leave, which is after quiet hours.
-        let waits = self.quiet.iter().filter(|quiet| is(&quiet.of, what));
+        let waits = self.quiet.iter().filter(|quiet| has(&quiet.of, what));
         let ends = waits.filter_map(|quiet| quiet.ends(now, own));
-        if let Some((until, why)) = ends.max_by_key(|(until, _)| *until) {
-            return Verdict::Wait { until, why };
+        let verdict = match ends.max_by_key(|(until, _)| *until) {
+            Some((until, why)) => Verdict::Wait { until, why },
+            None => self.judge_caps(what, sent, position, now),
+        };
+        // Quiet hours, a hold or a pause can also take a postponed message past its limit.
+        let (leaves, since) = match &verdict {
+            Verdict::Skip { .. } => return verdict,
+            Verdict::Send => (now, position.since),
+            Verdict::Wait { until, .. } => (*until, position.since),
+            Verdict::Postpone { until, .. } => (*until, position.since.or(Some(now))),
+        };
+        let caps = self.caps.iter().filter(|cap| has(&cap.of, what));
+        match since.zip(caps.filter_map(Cap::delay_limit).max()) {
+            Some((since, limit)) if leaves > since.plus(limit) => Verdict::Skip {
+                why: format!(
+                    "a cap postponed the message, and it could not be sent within {limit}"
+                ),
+            },
+            _ => verdict,
         }
-        let mut wait: Option<(Time, String)> = None;
-        let (mut skip, mut is_postponed) = (None, false);
-        for cap in self.caps.iter().filter(|cap| is(&cap.of, what)) {
-            let counted = sent.iter().filter(|(kind, _)| is(&cap.of, kind));
+    }
+
+    fn judge_caps(
+        &self,
+        what: &str,
+        sent: &[(String, Time)],
+        position: Position,
+        now: Time,
+    ) -> Verdict {
+        let mut wait = position.ahead.map(|due| {
+            let until = if due > now { due } else { now.plus(RECHECK) };
+            (until, "an earlier message has been postponed".to_owned())
+        });
+        let (mut skip, mut is_postponed) = (None, wait.is_some());
+        for cap in self.caps.iter().filter(|cap| has(&cap.of, what)) {
+            let counted = sent.iter().filter(|(kind, _)| has(&cap.of, kind));
             let mut expiries: Vec<Time> = counted.map(|(_, at)| at.plus(cap.within)).collect();
             expiries.retain(|expires| *expires > now);
             expiries.sort_unstable();
@@ -277,28 +327,37 @@ impl ContactPolicy {
                 cap.at_most
             );
             let patience = limits::CAP_WAIT.min(Span(cap.within.0 / 4));
-            let postpones = cap.postpone == Some(true);
-            match expiries.get(excess) {
-                _ if postpones && newer >= limits::POSTPONED_MESSAGES => {
-                    let why = format!("{why}, and {newer} newer messages are waiting");
+            match (expiries.get(excess), cap.delay_limit()) {
+                (_, Some(_)) if position.newer >= limits::POSTPONED_MESSAGES => {
+                    let why = format!("{why}, and {} newer messages are waiting", position.newer);
                     return Verdict::Skip { why };
                 }
-                Some(clears) if postpones || clears.since(now) <= patience => {
-                    is_postponed |= postpones;
+                (Some(clears), Some(limit))
+                    if *clears > position.since.unwrap_or(now).plus(limit) =>
+                {
+                    let why = format!("{why}, and a message is postponed for at most {limit}");
+                    return Verdict::Skip { why };
+                }
+                (Some(clears), limit) if limit.is_some() || clears.since(now) <= patience => {
+                    is_postponed |= limit.is_some();
                     wait = wait.max(Some((*clears, why)));
                 }
                 _ => skip = skip.or(Some(why)),
             }
         }
-        // The other caps may have cleared by the time that a postponed message can leave.
-        if let Some(why) = skip.filter(|_| !is_postponed) {
-            return Verdict::Skip { why };
+        let wait = wait.map(|(until, why)| (until, format!("waiting for a cap to clear: {why}")));
+        match (wait, skip) {
+            // The other caps may have cleared by the time that a postponed message can leave.
+            (Some((until, why)), _) if is_postponed => Verdict::Postpone { until, why },
+            (_, Some(why)) => Verdict::Skip { why },
+            (Some((until, why)), None) => Verdict::Wait { until, why },
+            (None, None) => Verdict::Send,
         }
-        wait.map_or(Verdict::Send, |(until, why)| Verdict::Wait {
-            until,
-            why: format!("waiting for a cap to clear: {why}"),
-        })
     }
+}
+
+fn has(channels: &[String], channel: &str) -> bool {
+    channels.iter().any(|name| name == channel)
 }
 
 impl Quiet {
@@ -354,7 +413,7 @@ quiet:
             .map(|(what, when)| ((*what).to_owned(), at(when)))
             .collect();
         let zone = zone.map(|zone| wait::zone(zone).expect("a zone"));
-        policy.judge(what, &sent, 0, at(now), zone.as_ref())
+        policy.judge(what, &sent, Position::default(), at(now), zone.as_ref())
     }
 
     #[test]
@@ -395,14 +454,23 @@ quiet:
 
     #[test]
     fn a_cap_postpones_only_the_newest_messages() {
-        let text = "caps: [{ of: email, at_most: 1, within: 7d, postpone: true }]";
+        let text = "caps: [{ of: email, at_most: 1, within: 2d, postpone: true }]";
         let policy = ContactPolicy::read(text).expect("a policy");
         let (now, most) = (at("2026-01-10T12:00:00Z"), limits::POSTPONED_MESSAGES);
         let sent = [(EMAIL.to_owned(), now)];
-        let with = |newer| policy.judge(EMAIL, &sent, newer, now, None);
-        assert!(matches!(with(most - 1), Verdict::Wait { .. }));
-        assert!(matches!(with(most), Verdict::Skip { .. }));
-        assert_eq!(policy.judge(EMAIL, &[], most, now, None), Verdict::Send);
+        let with = |sent, newer| {
+            let position = Position {
+                newer,
+                ..Position::default()
+            };
+            policy.judge(EMAIL, sent, position, now, None)
+        };
+        assert!(matches!(
+            with(&sent[..], most - 1),
+            Verdict::Postpone { .. }
+        ));
+        assert!(matches!(with(&sent[..], most), Verdict::Skip { .. }));
+        assert_eq!(with(&[], most), Verdict::Send);
     }
 
     #[test]
@@ -410,7 +478,7 @@ quiet:
         let until = |now: &str, zone: Option<&str>| match judge("email", &[], now, zone) {
             Verdict::Wait { until, .. } => Some(until),
             Verdict::Send => None,
-            Verdict::Skip { why } => panic!("{why}"),
+            Verdict::Skip { why } | Verdict::Postpone { why, .. } => panic!("{why}"),
         };
         // Amsterdam is an hour ahead in winter
         assert_eq!(until("2026-01-10T19:59:59Z", None), None);
@@ -444,6 +512,7 @@ quiet:
             "quiet: [{ of: email, from: \"8:00\", to: \"9:00\", zone: Mars }]",
             "capz: []",
             "caps: [{ of: email, at_most: 0, within: 1d, postpone: true }]",
+            "caps: [{ of: email, at_most: 1, within: 1d, max_delay: 2d }]",
             "topics: [{ topic: Big News }]",
             "topics: [{ topic: news }, { topic: news }]",
             "topics: [{ topic: news, default: maybe }]",

@@ -107,6 +107,13 @@ pub enum AttemptResult {
         /// When the next attempt is due.
         next: Time,
     },
+    /// A frequency cap has set it aside. As with `Deferred`, the attempt is not counted.
+    Postponed {
+        /// Why.
+        reason: String,
+        /// When the next attempt is due.
+        next: Time,
+    },
     /// It failed, and none follows.
     Failed {
         /// What went wrong.

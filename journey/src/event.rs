@@ -131,6 +131,8 @@ pub enum EventKind {
         error: String,
         /// When the next attempt is due.
         next: Time,
+        /// Whether a frequency cap postponed it.
+        postponed: bool,
     },
     /// An action is no longer owed.
     Settled {

@@ -191,11 +191,13 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             action,
             attempt,
             next,
+            postponed,
             ..
         } => {
             for owed in state.owed.iter_mut().filter(|o| o.number == *action) {
                 owed.attempts = *attempt;
                 owed.next = Some(*next);
+                owed.postponed = owed.postponed.or(postponed.then_some(event.at));
             }
         }
         EventKind::Settled {
@@ -363,6 +365,7 @@ fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
         before: 0,
         next: None,
         decided: is_ordered.then_some(at),
+        postponed: None,
         claimed: None,
         carried: None,
     });
@@ -401,6 +404,7 @@ fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
             before: failed.attempts,
             next: None,
             decided: None,
+            postponed: None,
             claimed: None,
             carried: failed.carried,
         };

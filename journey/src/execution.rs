@@ -250,6 +250,8 @@ pub struct Owed {
     /// When an action for an endpoint was decided, which orders changes to one record across executions. `None` for other
     /// kinds, after a manual retry, and below feature level 8.
     pub decided: Option<Time>,
+    /// When a frequency cap first postponed it.
+    pub postponed: Option<Time>,
     /// Whose task it is.
     pub claimed: Option<String>,
     /// Where it was created, if the execution has been migrated since.

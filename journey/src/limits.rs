@@ -54,6 +54,8 @@ pub const ORDER_PATIENCE: Span = Span::from_seconds(60);
 /// The longest that a message waits for a cap to clear. It also never waits more than a quarter of the cap's period.
 pub const CAP_WAIT: Span = Span::from_seconds(2 * 3_600);
 
+/// How long a cap may postpone a message, unless it has its own `max_delay`.
+pub const POSTPONED_FOR: Span = Span::from_seconds(3 * 86_400);
 /// The most messages that caps keep postponing for one customer on one channel. Beyond that, the oldest are skipped.
 pub const POSTPONED_MESSAGES: usize = 50;
 /// The most topics in a contact policy.

@@ -101,6 +101,10 @@ fn is_behind(before: &Owed, owed: &Owed, list: &str, place: u64) -> bool {
     if before.action.kind.goes_to(Destination::Person) {
         return false;
     }
+    // A cap can postpone a message for days. Later messages on its channel still keep their order: see `Screen`.
+    if before.postponed.is_some() && before.action.kind.can_be_message() {
+        return false;
+    }
     let after = owed.number.saturating_sub(before.number);
     // most are of other decisions, and their numbers say so
     after <= place

@@ -23,6 +23,7 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
     }
     for owed in &mut state.owed {
         owed.next.iter_mut().chain(&mut owed.decided).for_each(cap);
+        owed.postponed.iter_mut().for_each(cap);
     }
     for failed in &mut state.failed {
         cap(&mut failed.at);

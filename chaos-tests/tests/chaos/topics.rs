@@ -386,11 +386,10 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
         &cap("at_most: 1, within: 1s, postpone: true"),
     )
     .await?;
-    let receipt_last = WEEKLY
+    let without_topics = WEEKLY
         .replace("topic: promotions\n", "")
         .replace("topic: beta", "required: true");
-    let warnings = with_file(&shop, 0, "journey publish", &receipt_last).await?;
-    says(&warnings, "waits for an earlier message")?;
+    let warnings = with_file(&shop, 0, "journey publish", &without_topics).await?;
     says(&warnings, "`topic` has no effect yet")?;
     for _ in 0..3 {
         shop.start("shop.offer", "ann").await?;
@@ -425,5 +424,41 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
         says(&shop.settled(who, "offer").await?, "has unsubscribed")?;
     }
     ensure!(shop.relay.got().len() == 5);
+    Ok(())
+}
+
+const FOLLOWED: &str = r#"
+journey: followed
+entry: [{ on: shop.followed }]
+stages:
+  - stage: told
+    enter:
+      - email: { to: "{{ customer.email }}", subject: One, text: "Stop (unsubscribe:)" }
+      - email: { to: "{{ customer.email }}", subject: Two, text: "Stop (unsubscribe:)" }
+      - email: { to: "{{ customer.email }}", subject: Three, text: "Stop (unsubscribe:)" }
+      - email: { to: team@example.org, subject: Staff, text: Call them }
+    end: done
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn postponed_messages_hold_up_no_other_action_and_expire() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, FOLLOWED).await?;
+    let subjects = |from: usize| -> Vec<String> {
+        let got = shop.relay.got();
+        let mails = got.iter().skip(from);
+        mails.map(|mail| mail.header("Subject")).collect()
+    };
+    for (from, who, within, why) in [
+        (0, "ann", "1d", "postponed: waiting for a cap to clear"),
+        (2, "bo", "7d", "postponed for at most 3d"),
+    ] {
+        let cap = format!("caps: [{{ of: email, at_most: 1, within: {within}, postpone: true }}]");
+        with_file(&shop, 0, "contact put", &cap).await?;
+        shop.start("shop.followed", who).await?;
+        eventually("staff are told", || subjects(from).len() >= 2).await?;
+        ensure!(subjects(from) == ["One", "Staff"], "{:?}", subjects(from));
+        says(&shop.timeline(who, "followed").await?, why)?;
+    }
     Ok(())
 }

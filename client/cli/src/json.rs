@@ -343,7 +343,8 @@ fn event(e: &v1::Event) -> Value {
         Some(W::Action(a)) => ("action", action(a)),
         Some(W::Attempted(a)) => (
             "attempted",
-            json!({ "action": a.action, "attempt": a.attempt, "error": a.error, "next": time(Some(a.next)) }),
+            json!({ "action": a.action, "attempt": a.attempt, "error": a.error, "next": time(Some(a.next)),
+                "postponed": a.postponed }),
         ),
         Some(W::Settled(s)) => {
             use v1::event::action_outcome::Outcome as O;

@@ -215,6 +215,12 @@ pub(super) fn event(event: &v1::Event) -> String {
             };
             format!("action {} owed: {}{to}, {}", event.number, e.kind, e.place)
         }
+        Some(W::Attempted(e)) if e.postponed => format!(
+            "action {} postponed: {}; next {}",
+            e.action,
+            e.error,
+            time(Some(e.next))
+        ),
         Some(W::Attempted(e)) => {
             // 0: none was used up so far
             let which = match e.attempt {

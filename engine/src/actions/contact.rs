@@ -12,7 +12,7 @@ use crate::shard::read::{self, ReadError};
 use crate::shard::send_log::{self, Sent, capped_channel};
 use parking_lot::Mutex;
 use sojourn_journey::compiled::Compiled;
-use sojourn_journey::contact::message::count_newer;
+use sojourn_journey::contact::queue::Position;
 use sojourn_journey::contact::screen::channel;
 use sojourn_journey::contact::{ContactPolicy, TIME_ZONE, Verdict};
 use sojourn_journey::decide::AttemptResult;
@@ -124,11 +124,15 @@ impl Contacts {
         attempt: &Attempt,
         mut sent: Sent,
     ) -> Result<(), AttemptResult> {
-        let policy = self.policy(context, &attempt.customer.workspace);
-        let (Some(policy), Some(name), Some(shard)) =
-            (policy, channel(&attempt.action), &attempt.shard)
-        else {
+        let (Some(name), Some(shard)) = (channel(&attempt.action), &attempt.shard) else {
             return Ok(());
+        };
+        let position = position(shard, attempt).unwrap_or_default();
+        let policy = match self.policy(context, &attempt.customer.workspace) {
+            Some(policy) => policy,
+            // Postponed messages keep their order even if the policy has been removed.
+            None if position.ahead.is_some() => Arc::default(),
+            None => return Ok(()),
         };
         let now = shard.env.clock.now();
         let known = attempt.snapshot();
@@ -140,10 +144,6 @@ impl Contacts {
             .filter(|name| !name.is_empty());
         let zone = zone.map(|name| wait::zone(&name));
         let ours = message_id(attempt);
-        let newer = match policy.postpones(name) {
-            true => newer_messages(shard, attempt, name).unwrap_or(0),
-            false => 0,
-        };
 
         let mut reservations = self.reservations.lock();
         if now.since(reservations.pruned).0.abs() > PRUNE_EVERY.0 {
@@ -171,7 +171,7 @@ impl Contacts {
         match policy.judge(
             name,
             &sent,
-            newer,
+            position,
             now,
             zone.as_ref().and_then(|zone| zone.as_ref().ok()),
         ) {
@@ -185,6 +185,10 @@ impl Contacts {
                 Ok(())
             }
             Verdict::Skip { why } => Err(AttemptResult::Skipped { reason: why }),
+            Verdict::Postpone { until, why } => Err(AttemptResult::Postponed {
+                reason: why,
+                next: until,
+            }),
             Verdict::Wait { until, why } => Err(AttemptResult::Deferred {
                 error: match zone {
                     Some(Err(_)) => format!(
@@ -210,8 +214,8 @@ impl Contacts {
     }
 }
 
-/// The number of messages that wait behind this one on its channel.
-fn newer_messages(shard: &ShardContext, attempt: &Attempt, name: &str) -> Option<usize> {
+/// A message's position among the customer's pending messages.
+fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
     let (who, key) = (&attempt.customer, &attempt.key);
     let found = shard
         .state
@@ -220,7 +224,8 @@ fn newer_messages(shard: &ShardContext, attempt: &Attempt, name: &str) -> Option
     let record = found.ok()??;
     let own = record.execution(&key.journey, key.instance.as_deref(), key.run)?;
     let all = record.executions.iter().map(|execution| &**execution);
-    Some(count_newer(all, name, own, attempt.number))
+    let owed = own.owed.iter().find(|owed| owed.number == attempt.number)?;
+    Some(Position::of(all, own, owed))
 }
 
 /// The messages in a customer's record, if it has all that are needed.

@@ -132,11 +132,13 @@ fn what_to(what: &EventKind) -> wire::What {
             attempt,
             error,
             next,
+            postponed,
         } => wire::What::Attempted(wire::Attempted {
             action: *action,
             attempt: *attempt,
             error: error.clone(),
             next: next.0,
+            postponed: *postponed,
         }),
         EventKind::Settled {
             action,
@@ -304,6 +306,7 @@ fn what_from(what: wire::What) -> Result<EventKind, Unreadable> {
             attempt: a.attempt,
             error: a.error,
             next: Time(a.next),
+            postponed: a.postponed,
         },
         wire::What::Settled(s) => EventKind::Settled {
             action: s.action,

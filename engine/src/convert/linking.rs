@@ -348,6 +348,7 @@ pub fn result_to(
         }
         AttemptResult::Retry { error, next } => (Kind::Retry, error, next.0),
         AttemptResult::Deferred { error, next } => (Kind::Deferred, error, next.0),
+        AttemptResult::Postponed { reason, next } => (Kind::Postponed, reason, next.0),
         AttemptResult::Failed { error } => (Kind::Failed, error, 0),
         AttemptResult::Skipped { reason } => (Kind::Skipped, reason, 0),
     };
@@ -379,6 +380,7 @@ pub fn result_from(result: &stored::ForwardedResult) -> AttemptResult {
         },
         Kind::Retry => AttemptResult::Retry { error: text, next },
         Kind::Deferred => AttemptResult::Deferred { error: text, next },
+        Kind::Postponed => AttemptResult::Postponed { reason: text, next },
         Kind::Failed => AttemptResult::Failed { error: text },
         Kind::Skipped => AttemptResult::Skipped { reason: text },
     }

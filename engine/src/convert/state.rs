@@ -206,6 +206,7 @@ fn owed_to(o: &Owed) -> stored::Owed {
         key: (o.key != o.number).then_some(o.key),
         before: o.before,
         decided: o.decided.map(|t| t.0),
+        postponed: o.postponed.map(|t| t.0),
         claimed: o.claimed.clone().unwrap_or_default(),
         carried: o.carried.as_deref().map(carried_to),
     }
@@ -220,6 +221,7 @@ fn owed_from(o: stored::Owed) -> Result<Owed, Unreadable> {
         before: o.before,
         next: o.next.map(Time),
         decided: o.decided.map(Time),
+        postponed: o.postponed.map(Time),
         claimed: Some(o.claimed).filter(|who| !who.is_empty()),
         carried: o.carried.map(carried_from),
     })
@@ -235,6 +237,7 @@ fn failed_to(f: &Failed) -> stored::Failed {
             key: (f.key != f.number).then_some(f.key),
             before: 0,
             decided: None,
+            postponed: None,
             claimed: String::new(),
             carried: f.carried.as_deref().map(carried_to),
         }),

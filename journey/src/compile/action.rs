@@ -40,9 +40,7 @@ impl Builder<'_> {
                 Some(compiled)
             })
             .collect();
-        let actions = actions.into_iter().collect::<Option<Vec<_>>>()?;
-        self.warn_about_postponing(&actions, list);
-        Some(actions)
+        actions.into_iter().collect()
     }
 
     fn check_operation(&mut self, action: &Action, at: &Location) {

@@ -2,10 +2,8 @@
 
 use super::Builder;
 use crate::action_kind::{ActionKind, Destination};
-use crate::compiled::Action;
-use crate::contact::EMAIL;
 use crate::contact::message::MessageOptions;
-use crate::definition::{self, Location};
+use crate::definition::Location;
 use crate::document::{Kind, Node};
 use crate::feature::Feature;
 use std::collections::BTreeMap;
@@ -71,44 +69,5 @@ impl Builder<'_> {
             );
         }
         options
-    }
-
-    /// Warns if a message that a cap can postpone would hold up a receipt, a task or a similar action in its list.
-    pub(super) fn warn_about_postponing(
-        &mut self,
-        actions: &[Action],
-        written: &[definition::Action],
-    ) {
-        let Some(policy) = self.known.contact.clone() else {
-            return;
-        };
-        let mut is_behind = false;
-        for (action, written) in actions.iter().zip(written) {
-            match limited_channel(action).filter(|name| *name == EMAIL || policy.concerns(name)) {
-                Some(name) => is_behind |= policy.postpones(name),
-                None if is_behind => {
-                    self.problems.warning(
-                        &written.place,
-                        "this action waits for an earlier message, which a frequency cap can postpone for a long time",
-                        "move it before that message if it must not wait",
-                    );
-                    return;
-                }
-                None => {}
-            }
-        }
-    }
-}
-
-/// The name under which caps would limit an action, unless it is exempt from them.
-fn limited_channel(action: &Action) -> Option<&str> {
-    let to = action.to.as_ref()?;
-    if !action.kind.can_be_message() || action.options.required {
-        None
-    } else if action.kind.goes_to(Destination::Relay) {
-        let is_internal = action.options.internal.unwrap_or_else(|| to.is_plain());
-        (!is_internal).then_some(EMAIL)
-    } else {
-        Some(to.source.as_str())
     }
 }

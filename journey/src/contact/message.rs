@@ -3,7 +3,6 @@
 //! Both follow from the execution's state and its journey, so they need no stored mark and any owner reaches the same answer.
 
 use super::reader::is_own_address;
-use super::screen::channel;
 use crate::action_kind::Destination;
 use crate::compiled::{Action, Compiled, Stage};
 use crate::customer::Customer;
@@ -74,23 +73,6 @@ fn stage_of<'a, 'p>(compiled: &'a Compiled, place: &'p str) -> Option<(&'a Stage
 /// The action at a place.
 pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
     compiled.actions().find(|action| action.place == place)
-}
-
-/// Counts a customer's pending actions on a channel that are newer than the action `number` of the execution `own`.
-/// Actions have no time of their own, so those of different executions are ordered by when the executions started.
-pub fn count_newer<'a>(
-    executions: impl Iterator<Item = &'a Execution>,
-    name: &str,
-    own: &'a Execution,
-    number: u64,
-) -> usize {
-    let order =
-        |e: &'a Execution, number: u64| (e.started.at, &e.journey, &e.instance, e.run, number);
-    executions
-        .flat_map(|e| e.owed.iter().map(move |owed| (e, owed)))
-        .filter(|(_, owed)| channel(&owed.action) == Some(name))
-        .filter(|&(e, owed)| order(e, owed.number) > order(own, number))
-        .count()
 }
 
 /// Whether an email goes to staff rather than to the customer.

@@ -1,6 +1,7 @@
 //! Decides whether a pending message may go out, and to which address. The server and the simulator both use it.
 
 use super::message::{self, Standing};
+use super::queue::postponed_until;
 use super::{EMAIL, consent};
 use crate::action_kind::Destination;
 use crate::address::{ADDRESSES, is_blank};
@@ -207,11 +208,13 @@ impl Screen<'_> {
                 .and_then(|v| message::action_at(v, &earlier.action.place));
             defined.is_none_or(|defined| message::is_internal(defined, self.customer))
         };
+        // A message behind a postponed one is postponed too, which starts its time limit and frees the rest of its list.
         let mut earlier = self
             .execution
             .owed
             .iter()
-            .take_while(|o| o.number < owed.number);
+            .take_while(|o| o.number < owed.number)
+            .filter(|o| postponed_until(self.execution, o).is_none_or(|due| due <= self.now));
         owed.attempts == 0
             && earlier.any(|o| o.attempts == 0 && on_channel(o) && !is_stuck(o) && !is_internal(o))
     }

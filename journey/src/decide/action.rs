@@ -20,6 +20,7 @@ impl Deciding<'_> {
             return;
         };
         let is_outdated = self.state.is_outdated(number);
+        let postponed = matches!(result, AttemptResult::Postponed { .. });
         let mut given = None;
         let (outcome, status) = match result {
             AttemptResult::Retry { error, next } => {
@@ -28,17 +29,23 @@ impl Deciding<'_> {
                     attempt,
                     error: error.clone(),
                     next,
+                    postponed,
                 });
                 self.still_failing(&owed, attempt, &error);
                 return;
             }
-            AttemptResult::Deferred { error, next } => {
+            AttemptResult::Deferred { error, next }
+            | AttemptResult::Postponed {
+                reason: error,
+                next,
+            } => {
                 self.emit(EventKind::Attempted {
                     action: number,
                     // the number of attempts stays: the next one has the number of this one
                     attempt: owed.attempts,
                     error,
                     next,
+                    postponed,
                 });
                 return;
             }

@@ -2,7 +2,8 @@
 
 use super::{FIRED_AT_ONCE, Key, SIMULATED, Simulation};
 use crate::action_kind::Destination;
-use crate::contact::message::{Standing, count_newer};
+use crate::contact::message::Standing;
+use crate::contact::queue::Position;
 use crate::contact::screen::{Audience, Screen, Screened, channel};
 use crate::contact::topic::{Topic, skip_reason};
 use crate::contact::{ContactPolicy, TIME_ZONE, Verdict};
@@ -64,19 +65,20 @@ impl Outbox {
         })
     }
 
-    fn judge(&self, customer: &Customer, channel: &str, newer: usize, now: Time) -> Verdict {
+    fn judge(&self, customer: &Customer, channel: &str, position: Position, now: Time) -> Verdict {
         let sent = customer.owned().filter_map(|key| self.sent.get(key));
         let sent: Vec<(String, Time)> = sent.flatten().cloned().collect();
         let zone = customer.attributes.get(TIME_ZONE);
         let zone = zone.and_then(|zone| wait::zone(&zone.value.to_text()).ok());
-        self.policy.judge(channel, &sent, newer, now, zone.as_ref())
+        self.policy
+            .judge(channel, &sent, position, now, zone.as_ref())
     }
 }
 
 /// The next thing to do about a customer's messages.
 enum Delivery {
     Finish(Key, Box<Message>),
-    Postpone(Key, u64, Time, String),
+    Defer(Key, u64, Time, AttemptResult),
 }
 
 impl Simulation<'_> {
@@ -166,9 +168,9 @@ impl Simulation<'_> {
                 return;
             };
             let (key, number, result) = match delivery {
-                Delivery::Postpone(key, number, next, error) => {
+                Delivery::Defer(key, number, next, result) => {
                     outbox.checks.insert((next, customer.clone()));
-                    (key, number, AttemptResult::Deferred { error, next })
+                    (key, number, result)
                 }
                 Delivery::Finish(key, message) => {
                     outbox.messages.push((*message).clone());
@@ -238,23 +240,25 @@ impl Simulation<'_> {
                         .and_then(|topic| outbox.check_topic(&record.customer, &topic))
                         .unwrap_or_else(|| {
                             let name = channel(&owed.action).unwrap_or_default();
-                            let newer = count_newer(
-                                record.executions.values(),
-                                name,
-                                execution,
-                                owed.number,
-                            );
-                            outbox.judge(&record.customer, name, newer, now)
+                            let all = record.executions.values();
+                            let position = Position::of(all, execution, owed);
+                            outbox.judge(&record.customer, name, position, now)
                         }),
                 };
+                let defer =
+                    |next, result| Delivery::Defer(Key::of(execution), owed.number, next, result);
                 let withdrawn = match verdict {
-                    Verdict::Wait { until, why } => {
-                        return Some(Delivery::Postpone(
-                            Key::of(execution),
-                            owed.number,
-                            until,
-                            why,
-                        ));
+                    Verdict::Wait {
+                        until: next,
+                        why: error,
+                    } => {
+                        return Some(defer(next, AttemptResult::Deferred { error, next }));
+                    }
+                    Verdict::Postpone {
+                        until: next,
+                        why: reason,
+                    } => {
+                        return Some(defer(next, AttemptResult::Postponed { reason, next }));
                     }
                     Verdict::Skip { why } => Some(why),
                     Verdict::Send => None,

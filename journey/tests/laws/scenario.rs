@@ -3,10 +3,11 @@
 use crate::journeys::{Allowed, Disguise, Journey, KINDS, START};
 use crate::random::Random;
 
-const POLICIES: [&str; 3] = [
+const POLICIES: [&str; 4] = [
     "{}",
     r#"{ quiet: [{ of: email, from: "18:00", to: "9:00" }] }"#,
     r#"{ quiet: [{ of: email, from: "21:00", to: "7:00" }], caps: [{ of: email, at_most: 3, within: 8h }] }"#,
+    r#"{ quiet: [{ of: email, from: "23:00", to: "5:00" }], caps: [{ of: email, at_most: 2, within: 8h, postpone: true, max_delay: 1d }] }"#,
 ];
 
 #[derive(Clone)]

@@ -28,6 +28,15 @@ import { Topics } from "./topics";
 import shared from "./access.module.css";
 import style from "./settings.module.css";
 
+/** The choices for how long a cap may postpone a message. The empty one is the server's default. */
+const delays = new Map([
+  ["12h", "12 hours"],
+  ["1d", "1 day"],
+  ["", "3 days"],
+  ["7d", "1 week"],
+  ["14d", "2 weeks"],
+]);
+
 interface NamesProps {
   legend: string;
   names: readonly string[];
@@ -181,7 +190,7 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
             noun="Cap"
             rules={policy.caps}
             names={names}
-            blank={{ of: ["email"], atMost: "3", amount: "7", unit: "d", postpone: false }}
+            blank={{ of: ["email"], atMost: "3", amount: "7", unit: "d", postpone: false, maxDelay: "" }}
             set={(caps) => edit({ caps })}
           >
             {(cap, change) => (
@@ -221,6 +230,20 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
                   <option value="false">Skip</option>
                   <option value="true">Postpone</option>
                 </SelectField>
+                {cap.postpone && (
+                  <SelectField
+                    label="Maximum delay"
+                    value={cap.maxDelay}
+                    onChange={({ target }) => change({ maxDelay: target.value })}
+                  >
+                    {[...delays].map(([delay, label]) => (
+                      <option key={delay} value={delay}>
+                        {label}
+                      </option>
+                    ))}
+                    {!delays.has(cap.maxDelay) && <option>{cap.maxDelay}</option>}
+                  </SelectField>
+                )}
               </>
             )}
           </Rules>

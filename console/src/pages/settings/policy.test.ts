@@ -12,7 +12,7 @@ test("a policy written by hand fills the form", () => {
   expect(readPolicy(text)).toEqual({
     country: "",
     channels: [],
-    caps: [{ of: ["email"], atMost: "3", amount: "36", unit: "h", postpone: false }],
+    caps: [{ of: ["email"], atMost: "3", amount: "36", unit: "h", postpone: false, maxDelay: "" }],
     topics: [],
     quiet: [{ of: ["email", "sms"], from: "21:00", to: "08:00", zone: "UTC" }],
   });
@@ -32,7 +32,7 @@ test("a policy can be created from nothing and removed again", () => {
 
 test("topics, their translations and postponing survive the form", () => {
   const policy = {
-    caps: [{ of: ["email"], at_most: 1, within: "1d", postpone: true }],
+    caps: [{ of: ["email"], at_most: 1, within: "1d", postpone: true, max_delay: "36h" }],
     topics: [{ topic: "beta", default: "unsubscribed", translations: { de: { title: "Vorschau" } } }],
   };
   expect(parse(writePolicy("", readPolicy(JSON.stringify(policy))))).toEqual(policy);

@@ -8,6 +8,8 @@ export interface Cap {
   amount: string;
   unit: Unit;
   postpone: boolean;
+  /** A duration such as 12h, or empty for the default. */
+  maxDelay: string;
 }
 
 export interface TopicText {
@@ -70,7 +72,7 @@ const writeText = ({ title, description }: TopicText) => ({
 interface Stored {
   country?: string | null;
   channels?: Names;
-  caps?: { of: Names; at_most: number; within: string; postpone?: boolean | string }[];
+  caps?: { of: Names; at_most: number; within: string; postpone?: boolean | string; max_delay?: string }[];
   topics?: (Partial<TopicText> & {
     topic: string;
     default?: string;
@@ -90,6 +92,7 @@ export function readPolicy(text: string): Policy {
       atMost: String(cap.at_most),
       ...periodOf(String(cap.within)),
       postpone: /^(true|yes|y|on)$/i.test(String(cap.postpone)),
+      maxDelay: String(cap.max_delay ?? ""),
     })),
     topics: (stored.topics ?? []).map((topic) => ({
       topic: String(topic.topic),
@@ -116,11 +119,12 @@ export function writePolicy(text: string, policy: Policy): string {
   const sections = {
     country: policy.country,
     channels: policy.channels,
-    caps: policy.caps.map(({ of, atMost, amount, unit, postpone }) => ({
+    caps: policy.caps.map(({ of, atMost, amount, unit, postpone, maxDelay }) => ({
       of,
       at_most: Number(atMost),
       within: `${Number(amount)}${unit}`,
       ...(postpone && { postpone }),
+      ...(postpone && maxDelay && { max_delay: maxDelay }),
     })),
     topics: policy.topics.map((topic) => ({
       topic: topic.topic,

@@ -121,7 +121,9 @@ impl Scheduler {
         };
         let again = matches!(
             result,
-            AttemptResult::Retry { .. } | AttemptResult::Deferred { .. }
+            AttemptResult::Retry { .. }
+                | AttemptResult::Deferred { .. }
+                | AttemptResult::Postponed { .. }
         );
         if again && attempt.action.kind.can_be_message() {
             self.postponed.insert(attempt.customer.hash);

@@ -1,0 +1,56 @@
+//! A message's position among those that caps have postponed.
+
+use super::screen::channel;
+use crate::execution::{Execution, Owed};
+use crate::owed::predecessors;
+use crate::time::Time;
+
+/// What a cap needs to know about a message before it postpones it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Position {
+    /// When the message was first postponed.
+    pub since: Option<Time>,
+    /// When the postponed messages that it must not overtake are next due.
+    pub ahead: Option<Time>,
+    /// The number of the customer's newer pending actions on its channel.
+    pub newer: usize,
+}
+
+impl Position {
+    /// The position of a pending action of `own`, which is one of the customer's `executions`.
+    pub fn of<'a>(
+        executions: impl Iterator<Item = &'a Execution>,
+        own: &'a Execution,
+        owed: &Owed,
+    ) -> Position {
+        let on_channel = |other: &Owed| channel(&other.action) == channel(&owed.action);
+        // Actions have no time of their own, so those of different executions are ordered by when the executions started.
+        let order =
+            |e: &'a Execution, number: u64| (e.started.at, &e.journey, &e.instance, e.run, number);
+        let newer = executions
+            .flat_map(|e| e.owed.iter().map(move |other| (e, other)))
+            .filter(|&(e, other)| {
+                on_channel(other) && order(e, other.number) > order(own, owed.number)
+            });
+        let keeps_order = owed.attempts == 0 && owed.action.kind.can_be_message();
+        let earlier = own.owed.iter().take_while(|o| o.number < owed.number);
+        Position {
+            since: owed.postponed,
+            ahead: earlier
+                .filter(|other| keeps_order && on_channel(other))
+                .filter_map(|other| postponed_until(own, other))
+                .max(),
+            newer: newer.count(),
+        }
+    }
+}
+
+/// When a postponed message makes its first attempt, if it waits for nothing else.
+pub(super) fn postponed_until(execution: &Execution, owed: &Owed) -> Option<Time> {
+    owed.next.filter(|_| {
+        owed.postponed.is_some()
+            && owed.attempts == 0
+            && owed.action.kind.can_be_message()
+            && predecessors(execution, owed).next().is_none()
+    })
+}
