@@ -32,7 +32,7 @@ const MAX_LOOKBACK: usize = 16 * 1024 * 1024;
 pub struct Template {
     /// The text, as the author wrote it.
     pub source: String,
-    /// Another product's merge tag in a text that is otherwise valid without Liquid.
+    /// Another product's merge tag, or a quoted name, in a text that is otherwise valid without Liquid.
     pub(crate) merge_tag: Option<Box<Refused>>,
     syntax: Syntax,
     needs_liquid: bool,
@@ -147,6 +147,15 @@ impl Template {
             Content::Liquid(program) => {
                 let rendered = program.render(base, scope, slots)?;
                 check_sizes(&rendered.fragments)?;
+                if let Some(cause) = rendered
+                    .flattened_by
+                    .filter(|_| rendered.missing.is_empty())
+                {
+                    return Err(format!(
+                        "the values in a link cannot be encoded after `{}`: apply it before building the link, or use `url_encode` on each value",
+                        crate::problem::short(&cause)
+                    ));
+                }
                 let mut marked = Marked::of(rendered.fragments);
                 marked.missing = rendered.missing;
                 marked.empty = rendered.empty.into_iter().map(str::to_owned).collect();

@@ -75,7 +75,14 @@ impl Template {
         };
         // A text that earlier releases could run stays valid, on clusters of any level.
         let merge_tag = spans(source).find_map(|span| {
-            foreign::find(span.text).map(|(at, why)| Box::new(placed(source, (span.at + at, why))))
+            let quoted = || {
+                let inner = span.braces?.trim();
+                let why = liquid::quoted_name(inner)?;
+                let inner = crate::problem::short(inner);
+                Some((span.text.len(), format!("`{{{{ {inner} }}}}` {why}")))
+            };
+            let (at, why) = foreign::find(span.text).or_else(quoted)?;
+            Some(Box::new(placed(source, (span.at + at, why))))
         });
         let has_liquid_path = |piece: &Piece| matches!(piece, Piece::Value(value) if value.expressions().any(liquid::is_liquid_path));
         let content = match pieces.iter().any(has_liquid_path).then(|| as_liquid(true)) {

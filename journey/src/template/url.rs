@@ -86,6 +86,12 @@ pub(super) fn encode(before: &str, value: &str, after: &str) -> String {
     component()
 }
 
+/// Whether a text has a URL or a query in it.
+pub(super) fn occurs_in(text: &str) -> bool {
+    let is_query = |word: &str| word.contains('=') && word.contains(['?', '&']);
+    text.contains("://") || text.starts_with("mailto:") || text.split_whitespace().any(is_query)
+}
+
 fn continues_host(after: &str) -> bool {
     let rest = after.strip_prefix(['.', '-', ':', '@']).unwrap_or(after);
     rest.starts_with(char::is_alphanumeric)

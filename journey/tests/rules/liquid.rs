@@ -3,6 +3,7 @@
 mod formats;
 mod golden;
 mod journeys;
+mod links;
 mod random;
 
 use crate::helper::{key, map, signal};
@@ -128,6 +129,7 @@ fn filters_mean_what_they_mean_in_liquid() {
         {{ customer.typed | strip_html | url_encode }} => a+%26+b
         {{ "1_000" | plus: "2__0" }} {{ 0.0 | divided_by: -1 }} {{ "ნინო" | capitalize }} => 1002 0.0 ნინო
         {% for i in (1..3000) %}{% assign a = a | append: "x" %}{% endfor %}{{ a | size }} => 3000
+        {{ "ﬁNE" | capitalize }} {{ ["a"] | json }} => Fine ["a"]
         {{ "größe" | base64_encode | base64_decode }} => größe
         {{ 19.9 | times: 3 }} {{ 0.1 | plus: "0.2" }} {{ 1.005 | round: 2 }} {{ -2.5 | round }} => 59.7 0.3 1.01 -3
         {{ -7 | divided_by: 2 }} {{ -7 | modulo: 2 }} {{ 8 | divided_by: 2.0 }} {{ 9 | at_most: 4 }} => -4 1 4.0 4
@@ -227,6 +229,9 @@ fn a_refusal_has_the_line_and_an_alternative() {
         {% if not a %}{% endif %} => unless
         {% for a in b limt: 2 %}{% endfor %} => limit: 3
         {% include "footer" %} => layout
+        {{ ['first name'] }} => customer[…]
+        {{ ['first name'] }}{% assign a = 1 %} => customer[…]
+        {% for a in items? %}{% endfor %} => vars["items?"]
         {% unsubscribe_url %} => `unsubscribe:`
         {{ a | upcas }} => `| upcase`
         {{ a | replace }} => `| replace: OLD, [NEW]`

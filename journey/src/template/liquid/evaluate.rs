@@ -30,13 +30,16 @@ impl Fragment {
     }
 
     pub(super) fn edit(&mut self, edit: impl Fn(&str) -> String) {
-        let (Fragment::Text(text) | Fragment::Value(Printed { text, .. })) = self;
-        *text = edit(text);
-        if let Fragment::Value(Printed {
-            link: Some(link), ..
-        }) = self
-        {
-            *link = edit(link);
+        match self {
+            Fragment::Text(text) => *text = edit(text),
+            Fragment::Value(value) => {
+                let text = edit(&value.text);
+                if text != value.text {
+                    value.parts = None;
+                }
+                value.text = text;
+                value.link = value.link.as_deref().map(edit);
+            }
         }
     }
 }
@@ -48,6 +51,8 @@ pub(super) struct Origin {
     /// Indexes of the program's expressions.
     pub read: BTreeSet<usize>,
     pub encoded: Encoded,
+    /// The filter or expression that mixed a link's values with its structure, so that they can no longer be encoded.
+    pub flattened_by: Option<Rc<str>>,
 }
 
 impl Origin {
@@ -57,6 +62,9 @@ impl Origin {
         self.encoded.html |= other.encoded.html;
         self.encoded.url |= other.encoded.url;
         self.encoded.breaks |= other.encoded.breaks;
+        if self.flattened_by.is_none() {
+            self.flattened_by.clone_from(&other.flattened_by);
+        }
     }
 
     pub fn weight(&self) -> usize {
@@ -112,6 +120,11 @@ impl Datum {
         }
     }
 
+    /// The text as a URL, if it has values that need encoding there.
+    pub fn link(&self) -> Option<String> {
+        Printed::join(self.fragments.as_ref()?, self.origin.encoded).link
+    }
+
     fn weight(&self) -> usize {
         values::weight(&self.value)
             + self.origin.weight()
@@ -163,7 +176,13 @@ impl Renderer<'_> {
             }
         };
         filters::note_encoding(name, &mut origin.encoded);
-        let (fragments, is_joined) = filters::keep_parts(name, &arguments).unzip();
+        let (fragments, is_joined) = filters::keep_parts(name, &arguments, &value).unzip();
+        let mut inputs = std::iter::once(&input).chain(&rest);
+        let has_their_text =
+            matches!(value, Value::String(_) | Value::List(_)) && !name.ends_with("_encode");
+        if fragments.is_none() && has_their_text && inputs.any(|datum| datum.link().is_some()) {
+            origin.flattened_by = Some(name.into());
+        }
         let datum = Datum {
             value,
             origin,
@@ -221,12 +240,20 @@ impl Renderer<'_> {
 
     fn expression(&mut self, index: usize, names: &[String]) -> Result<Datum, String> {
         let mut datum = Datum::from(Value::Null);
+        let read = names.iter().filter_map(|name| self.variables.get(name));
+        let joined = read.filter(|variable| variable.fragments.is_some());
+        let cost = joined.map(Datum::weight).sum();
+        self.charge(cost)?;
         let mut variables = Vec::new();
         for name in names {
             if let Some(variable) = self.variables.get(name)
                 && (variable.value != Value::Null || variable.origin.missing.is_empty())
             {
                 datum.origin.add(&variable.origin);
+                if variable.link().is_some() {
+                    let source = &self.program.expressions[index].source;
+                    datum.origin.flattened_by = Some(source.as_str().into());
+                }
                 variables.push((name.as_str(), &variable.value));
             }
         }

@@ -2,6 +2,7 @@
 
 mod amount;
 mod date;
+mod edits;
 mod list;
 mod locale;
 mod math;

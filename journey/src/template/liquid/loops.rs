@@ -17,7 +17,7 @@ impl<'a> Renderer<'a> {
         };
         let offset = offset.unwrap_or(0);
         let limit = self.option("limit", each.limit.as_ref(), values::integer)?;
-        let Datum { value, origin, .. } = self.operand(&each.collection)?;
+        let Datum { value, origin, .. } = self.collection(each)?;
         let mut items = segment(value, offset, limit);
         let length = items.len() as i64;
         self.offsets
@@ -46,7 +46,7 @@ impl<'a> Renderer<'a> {
     }
 
     pub fn table_rows(&mut self, each: &'a Loop) -> Result<(), String> {
-        let Datum { value, origin, .. } = self.operand(&each.collection)?;
+        let Datum { value, origin, .. } = self.collection(each)?;
         if !values::is_truthy(&value) {
             return Ok(());
         }
@@ -83,6 +83,15 @@ impl<'a> Renderer<'a> {
             }
         }
         self.write("</tr>\n")
+    }
+
+    /// A loop visits a text once, as a plain value.
+    fn collection(&mut self, each: &Loop) -> Result<Datum, String> {
+        let mut datum = self.operand(&each.collection)?;
+        if datum.link().is_some() {
+            datum.origin.flattened_by = Some("for".into());
+        }
+        Ok(datum)
     }
 
     fn option(

@@ -71,6 +71,9 @@ impl Operands<'_> {
         if source.is_empty() {
             return Err("is empty; name a value, as in `{{ customer.name }}`".to_owned());
         }
+        if let Some(why) = quoted_name(source) {
+            return Err(why.to_owned());
+        }
         let starts_with_variable =
             scan::name(source).is_some_and(|(name, _)| self.is_variable(name));
         let has_liquid_filter = scan::split(source, &["|"]).iter().skip(1).any(|call| {
@@ -251,6 +254,11 @@ impl Operands<'_> {
         if written.len() > MAX_DEPTH {
             return Err(format!("nests deeper than {MAX_DEPTH} levels"));
         }
+        if root.ends_with('?') && !self.is_variable(root) {
+            return Err(format!(
+                "has `{root}`, which cannot be a variable; write `vars[\"{root}\"]` or `customer[\"{root}\"]`"
+            ));
+        }
         let steps = written.iter().map(|segment| match *segment {
             Segment::Member(name) => Ok(Step::Member(name.to_owned())),
             Segment::Index(index) => self.operand(index).map(Step::Index),
@@ -310,6 +318,15 @@ pub fn is_liquid_path(expression: &Expression) -> bool {
     segments(&expression.source).is_some_and(|(_, steps)| {
         has_unknown_name || (steps.iter().any(is_liquid) && !steps.iter().any(subtracts))
     })
+}
+
+/// Why an output such as `{{ ["first name"] }}` is refused. Liquid would look up that name, and an expression would print a list.
+pub fn quoted_name(source: &str) -> Option<&'static str> {
+    let (inner, rest) = scan::bracketed(source, '[', ']')?;
+    let is_name = matches!(literal(inner), Some(Operand::Literal(Value::String(_))));
+    (is_name && rest.is_empty()).then_some(
+        "starts a name with `[`; write `vars[…]` or `customer[…]`, or add `| json` to print a list",
+    )
 }
 
 enum Segment<'s> {

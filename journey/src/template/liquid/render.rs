@@ -4,10 +4,12 @@ use super::evaluate::{Datum, Fragment, Origin};
 use super::tree::{Node, Operand, Pipeline, Program};
 use super::{BYTES_PER_STEP, MAX_STEPS};
 use crate::expr::{Base, Miss, Scope};
-use crate::template::Reading;
 use crate::template::placeholder::is_bare_name;
+use crate::template::printed::mark_components;
+use crate::template::{Reading, url};
 use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 /// The output of a text.
 pub(in crate::template) struct Rendered<'p> {
@@ -17,6 +19,8 @@ pub(in crate::template) struct Rendered<'p> {
     /// The names that were printed with a blank value.
     pub empty: BTreeSet<&'p str>,
     pub readings: Vec<Reading<'p>>,
+    /// The filter or expression that left a printed link with values that cannot be encoded.
+    pub flattened_by: Option<Rc<str>>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -114,6 +118,7 @@ impl Program {
                 .collect(),
             empty: renderer.empty,
             readings: renderer.readings,
+            flattened_by: renderer.blocking.flattened_by,
         })
     }
 }
@@ -193,8 +198,15 @@ impl<'a> Renderer<'a> {
     }
 
     fn print(&mut self, datum: &Datum) {
+        let printed = datum.printed();
         self.output.origin.add(&datum.origin);
-        self.output.fragments.extend(datum.printed());
+        // Whatever else is made from a link, such as its length or its Base64 form, is an ordinary value.
+        if let Some(cause) = self.output.origin.flattened_by.take()
+            && printed.iter().any(|part| url::occurs_in(part.text()))
+        {
+            self.blocking.flattened_by = Some(cause);
+        }
+        self.output.fragments.extend(printed);
     }
 
     fn output(&mut self, pipeline: &'a Pipeline) -> Result<(), String> {
@@ -247,8 +259,11 @@ impl<'a> Renderer<'a> {
         self.output.is_captured = true;
         let flow = self.nodes(body)?;
         let Output {
-            fragments, origin, ..
+            mut fragments,
+            origin,
+            ..
         } = std::mem::replace(&mut self.output, outer);
+        mark_components(&mut fragments);
         let value = Value::String(fragments.iter().map(Fragment::text).collect());
         Ok((Datum::new(value, origin, Some(fragments)), flow))
     }

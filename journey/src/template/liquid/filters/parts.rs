@@ -1,11 +1,12 @@
 //! Tracks which parts of a filter's result are the author's text and which are values, so that values stay text.
 
-use super::Arguments;
 use super::text::replace_newlines;
+use super::{Arguments, edits};
 use crate::template::escape_html;
 use crate::template::liquid::evaluate::{Datum, Fragment};
 use crate::template::liquid::values::is_space;
 use crate::template::printed::{Encoded, Printed, escape_once};
+use crate::value::Value;
 
 /// A joined text with more parts is compacted, which keeps `append` cheap in a loop.
 const MAX_PARTS: usize = 32;
@@ -22,10 +23,11 @@ pub(in crate::template::liquid) fn note_encoding(filter: &str, encoded: &mut Enc
     }
 }
 
-/// The parts of a filter's result, if it only trims, extends or escapes a text, and whether they print as one value.
+/// The parts of a filter's result, if they can be traced, and whether they print as one value.
 pub(in crate::template::liquid) fn keep_parts(
     filter: &str,
     a: &Arguments<'_>,
+    result: &Value,
 ) -> Option<(Vec<Fragment>, bool)> {
     match (filter, a.rest) {
         ("append", [other]) => Some(concatenate([a.input, other])),
@@ -51,7 +53,7 @@ pub(in crate::template::liquid) fn keep_parts(
             }
             Some((parts, a.input.is_joined))
         }
-        _ => None,
+        _ => Some((edits::trace(filter, a, result)?, true)),
     }
 }
 
@@ -74,7 +76,11 @@ fn concatenate(sides: [&Datum; 2]) -> (Vec<Fragment>, bool) {
             side.origin.encoded,
         ))],
     });
-    (parts.concat(), is_joined)
+    let mut all = Vec::new();
+    for part in parts.into_iter().flatten() {
+        edits::push(&mut all, part);
+    }
+    (all, is_joined)
 }
 
 /// Merges the parts of a long text, up to its last URL parameter.

@@ -11,7 +11,7 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("prepend", &["TEXT"], |a| string(a.text(0) + a.input.text())),
     filter("upcase", &[], |a| string(a.input.text().to_uppercase())),
     filter("downcase", &[], |a| string(a.input.text().to_lowercase())),
-    filter("capitalize", &[], capitalize),
+    filter("capitalize", &[], |a| string(capitalize(&a.input.text()))),
     filter("strip", &[], |a| {
         string(a.input.text().trim_matches(is_space))
     }),
@@ -53,7 +53,10 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
     filter("escape_once", &[], |a| string(escape_once(&a.input.text()))),
     filter("url_encode", &[], |a| {
-        unless_nil(a, |text| string(url::escape(text, " ").replace(' ', "+")))
+        let link = a.input.link().filter(|link| url::is_link(link));
+        unless_nil(a, |text| {
+            string(url::escape(link.as_deref().unwrap_or(text), " ").replace(' ', "+"))
+        })
     }),
     filter("url_decode", &[], |a| {
         unless_nil(a, |text| {
@@ -93,15 +96,16 @@ pub(super) fn replace_newlines(text: &str, with: &str) -> String {
     text.replace("\r\n", "\n").replace('\n', with)
 }
 
-fn capitalize(a: &Arguments<'_>) -> Filtered {
-    let text = a.input.text();
+pub(super) fn capitalize(text: &str) -> String {
     let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
     // Georgian has capitals only for words that are written entirely in them.
     let first = match first.starts_with(|c: char| ('ა'..='ჿ').contains(&c)) {
         true => first.to_owned(),
         false => first.to_uppercase(),
     };
-    string(first + &rest.to_lowercase())
+    // The capital of a ligature such as `ﬁ` is several letters.
+    let (capital, more) = first.split_at(first.chars().next().map_or(0, char::len_utf8));
+    [capital, &more.to_lowercase(), &rest.to_lowercase()].concat()
 }
 
 /// In Liquid, `\0` and the like stand for parts of the input.

@@ -1,0 +1,174 @@
+//! Repeats a text filter's edit on the parts of its input, so that the values in a link are still encoded afterwards.
+
+use super::Arguments;
+use super::text::capitalize;
+use crate::template::liquid::evaluate::Fragment;
+use crate::template::liquid::values::is_space;
+use crate::template::printed::{Printed, leaves};
+use crate::value::Value;
+use std::ops::Range;
+
+/// The most replacements that are traced in one call of a filter.
+const MAX_EDITS: usize = 10_000;
+
+/// A range of the input, and what replaces it.
+type Edit = (Range<usize>, Fragment);
+
+/// The parts of a filter's result; `None` if it is a plain value, or its parts are unknown.
+pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<Vec<Fragment>> {
+    let Value::String(result) = result else {
+        return None;
+    };
+    let inserts_value =
+        filter.starts_with("replace") && matches!(argument(a, 1), Fragment::Value(_));
+    let mut parts = match &a.input.fragments {
+        Some(parts) => leaves(parts),
+        None if !inserts_value => return None,
+        None if a.input.origin.read.is_empty() => vec![Fragment::Text(a.input.text().into_owned())],
+        None => {
+            let text = a.input.text().into_owned();
+            vec![Fragment::Value(Printed::new(text, a.input.origin.encoded))]
+        }
+    };
+    let has_unknown_parts = |part: &Fragment| matches!(part, Fragment::Value(value) if value.link.as_ref().is_some_and(|link| *link != value.text));
+    if parts.iter().any(has_unknown_parts) {
+        return None;
+    }
+    match filter {
+        "upcase" => parts.iter_mut().for_each(|p| p.edit(str::to_uppercase)),
+        "downcase" => parts.iter_mut().for_each(|p| p.edit(str::to_lowercase)),
+        "capitalize" => {
+            let mut parts = parts.iter_mut().filter(|part| !part.text().is_empty());
+            parts.next()?.edit(capitalize);
+            parts.for_each(|part| part.edit(str::to_lowercase));
+        }
+        _ => parts = splice(parts, edits(filter, a, result)?),
+    }
+    let text: String = parts.iter().map(Fragment::text).collect();
+    (text == *result).then_some(parts)
+}
+
+/// Adds a part to a list that has neither empty parts nor two of the author's texts in a row.
+pub(super) fn push(parts: &mut Vec<Fragment>, part: Fragment) {
+    match (parts.last_mut(), part) {
+        (_, part) if part.text().is_empty() => {}
+        (Some(Fragment::Text(last)), Fragment::Text(text)) => last.push_str(&text),
+        (_, part) => parts.push(part),
+    }
+}
+
+fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
+    let text = a.text(at).into_owned();
+    match a.rest.get(at).filter(|datum| !datum.origin.read.is_empty()) {
+        Some(datum) => Fragment::Value(Printed::new(text, datum.origin.encoded)),
+        None => Fragment::Text(text),
+    }
+}
+
+/// What a filter replaces in its input, in order.
+fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
+    let (text, old) = (a.input.text(), a.text(0));
+    let written = |text: &str| Fragment::Text(text.to_owned());
+    let replace = |(at, _): (usize, &str)| (at..at + old.len(), argument(a, 1));
+    let edits: Vec<Edit> = match filter {
+        "replace" | "remove" => {
+            let found = text.match_indices(&*old).take(MAX_EDITS + 1);
+            found.map(replace).collect()
+        }
+        "replace_first" | "remove_first" => {
+            text.match_indices(&*old).take(1).map(replace).collect()
+        }
+        "replace_last" | "remove_last" => text.rmatch_indices(&*old).take(1).map(replace).collect(),
+        "newline_to_br" => {
+            let found = text.match_indices('\n').take(MAX_EDITS + 1);
+            let line_end = |at: usize| at - usize::from(text[..at].ends_with('\r'))..at + 1;
+            found
+                .map(|(at, _)| (line_end(at), written("<br />\n")))
+                .collect()
+        }
+        "squish" => {
+            let mut edits: Vec<Edit> = Vec::new();
+            for (at, _) in text.match_indices(is_space).take(MAX_EDITS + 1) {
+                match edits.last_mut() {
+                    Some((range, _)) if range.end == at => range.end += 1,
+                    _ => edits.push((at..at + 1, written(" "))),
+                }
+            }
+            for (range, new) in &mut edits {
+                if range.start == 0 || range.end == text.len() {
+                    *new = written("");
+                }
+            }
+            edits
+        }
+        "truncate" | "truncatewords" => {
+            let same = text.chars().zip(result.chars()).take_while(|(a, b)| a == b);
+            let kept: usize = same.map(|(c, _)| c.len_utf8()).sum();
+            let ending = a.text_or(1, "...");
+            match &result[kept..] {
+                "" if kept == text.len() => Vec::new(),
+                rest if ending.ends_with(rest) => {
+                    vec![(kept..text.len(), Fragment::Value(rest.to_owned().into()))]
+                }
+                _ => return None,
+            }
+        }
+        _ => return None,
+    };
+    (edits.len() <= MAX_EDITS).then_some(edits)
+}
+
+fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
+    let (mut spliced, mut edits) = (Vec::new(), edits.into_iter().peekable());
+    // Offsets in the whole text: where the part starts, and how far the text has been copied or replaced.
+    let (mut start, mut done) = (0, 0);
+    for mut part in parts {
+        let text = part.text().to_owned();
+        let end = start + text.len();
+        part.edit(|_| String::new());
+        let mut piece = String::new();
+        while let Some((range, new)) =
+            edits.next_if(|(range, _)| range.start < end || range.end == end)
+        {
+            piece.push_str(&text[done - start..range.start - start]);
+            done = range.end;
+            if range.end <= end && becomes_part_of(&new, &part) {
+                piece.push_str(new.text());
+                continue;
+            }
+            push(&mut spliced, with_text(&part, &std::mem::take(&mut piece)));
+            push(&mut spliced, new);
+            // The rest of a URL that came as a value keeps its structure, although it now follows a parameter.
+            if let Fragment::Value(value) = &mut part
+                && !value.is_component
+            {
+                value.link = Some(String::new());
+            }
+        }
+        piece.push_str(text.get(done - start..).unwrap_or_default());
+        push(&mut spliced, with_text(&part, &piece));
+        (start, done) = (end, done.max(end));
+    }
+    spliced
+}
+
+/// Whether a replacement within a part belongs to that part. An author who replaces a character of a component by `+` or
+/// `%20` is encoding it.
+fn becomes_part_of(new: &Fragment, part: &Fragment) -> bool {
+    match (new, part) {
+        _ if new.text().is_empty() => true,
+        (Fragment::Text(text), Fragment::Value(value)) => {
+            let is_escape = matches!(text.as_bytes(), [b'+'] | [b'%', _, _]);
+            !(value.is_component && is_escape)
+        }
+        (Fragment::Text(_), Fragment::Text(_)) => true,
+        (Fragment::Value(_), Fragment::Value(value)) => value.is_component,
+        (Fragment::Value(_), Fragment::Text(_)) => false,
+    }
+}
+
+fn with_text(part: &Fragment, text: &str) -> Fragment {
+    let mut piece = part.clone();
+    piece.edit(|_| text.to_owned());
+    piece
+}
