@@ -24,7 +24,7 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     let setup = Setup::default()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "shop@example.org");
-    let server = Server::start(setup).await?;
+    let mut server = Server::start(setup).await?;
     let (client, cli) = (server.client()?, server.commands());
     let versions = async |name: &str| -> Result<Vec<u32>> {
         let template = client.template(name).await?.context("the template")?;
@@ -54,6 +54,19 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
     send(&client, signal("cart.paid", &customer("ann"), "2")).await?;
     ensure!(versions("old").await?.is_empty());
 
+    says(
+        &cli.ends(1, &["template", "delete", "old"]).await?,
+        "needed by 1 waiting email",
+    )?;
+    // Some of these deadlines end during the search for waiting emails.
+    for millis in 1..=40 {
+        let hurried = client.with_deadline(Duration::from_millis(millis));
+        ensure!(hurried.delete_template("old", "test").await.is_err());
+    }
+    // A customer who is loaded from a checkpoint is searched without being unpacked.
+    server.stop().await?;
+    server.again().await?;
+    let (client, cli) = (server.client()?, server.commands());
     says(
         &cli.ends(1, &["template", "delete", "old"]).await?,
         "needed by 1 waiting email",

@@ -242,6 +242,7 @@ pub(super) async fn run(
         TemplateCommand::Delete(args) => {
             let client = global.client().await?;
             if !client
+                .with_deadline(sojourn_sdk::DEADLINE_MAX)
                 .delete_template(&args.name, args.actor.name())
                 .await?
             {

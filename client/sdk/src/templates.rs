@@ -108,7 +108,8 @@ impl Client {
     /// Deletes a template and its history. Returns false if it did not exist.
     ///
     /// # Errors
-    /// Fails if a journey or another template uses it, or if it has language variants.
+    /// Fails if a journey, a waiting email or another template uses it, or if it has language variants. It also fails if the
+    /// search for waiting emails does not finish in time; a large workspace may need [`Client::with_deadline`].
     pub async fn delete_template(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteTemplateRequest {
             workspace: self.workspace.to_string(),

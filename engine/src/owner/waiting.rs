@@ -29,10 +29,12 @@ const RETRY: Duration = Duration::from_millis(200);
 const DISCARDED: &str = "discarded while sending was paused";
 
 impl Shard {
-    /// Visits the pending outgoing actions of a scope. Returns false if some could not be read in time. This blocks.
+    /// Visits the pending outgoing actions of a scope, in the buckets that are `wanted`. Returns false if some could not be
+    /// read in time. This blocks.
     fn each_message(
         &self,
         scope: &str,
+        wanted: impl Fn(&Slot) -> bool,
         until: Option<Instant>,
         mut visit: impl FnMut(WorkItem, &Action),
     ) -> bool {
@@ -47,7 +49,10 @@ impl Shard {
                 return is_complete;
             };
             from = Bound::Excluded(*last);
-            for (_, slot) in slots.iter().filter(|(_, slot)| slot.next_due().is_some()) {
+            for (_, slot) in slots
+                .iter()
+                .filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
+            {
                 let Ok(Some(bucket)) = slot.open() else {
                     is_complete = false;
                     continue;
@@ -81,7 +86,8 @@ impl Shard {
     ) -> v1::SendingStatus {
         let mut status = v1::SendingStatus::default();
         let mut counts = BTreeMap::<_, u64>::new();
-        let is_complete = self.each_message(scope, Some(until), |message, action| {
+        let wanted = |slot: &Slot| template.is_none_or(|name| may_name_template(slot, name));
+        let is_complete = self.each_message(scope, wanted, Some(until), |message, action| {
             if template.is_some_and(|name| !email::uses_template(action, name)) {
                 return;
             }
@@ -145,11 +151,16 @@ impl Shard {
         // Listing them first spares the messages that journeys create in response to the discard.
         let listing = self.context.env.executor.blocking(move || {
             let mut messages = Vec::new();
-            shard.each_message(&scope, None, |message, _| {
-                if journey.is_empty() || message.key.journey == journey {
-                    messages.push(message);
-                }
-            });
+            shard.each_message(
+                &scope,
+                |_| true,
+                None,
+                |message, _| {
+                    if journey.is_empty() || message.key.journey == journey {
+                        messages.push(message);
+                    }
+                },
+            );
             messages
         });
         let messages = listing.await?;
@@ -210,4 +221,18 @@ impl Shard {
         let owed = execution.owed.iter().find(|o| o.number == listed.number)?;
         Some(WorkItem::new(who.clone(), execution, owed))
     }
+}
+
+/// Whether a bucket may have an email with this template. Searching its bytes is much faster than unpacking them.
+fn may_name_template(slot: &Slot, name: &str) -> bool {
+    let Slot::Packed(bytes) = slot else {
+        return true;
+    };
+    // An action may spell the language differently, and its body may have the name as a number.
+    let (default, _) = email::template::split_name(name);
+    let contains = |part: &[u8]| {
+        let mut windows = bytes.windows(part.len().max(1));
+        windows.any(|window| window.first() == part.first() && window == part)
+    };
+    contains(b"\"template\"") && contains(default.as_bytes())
 }

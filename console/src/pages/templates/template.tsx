@@ -65,7 +65,8 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
       needs={who.needs}
       close={close}
       act={async () => {
-        await change(Templates.method.delete, { workspace, name, actor: who.actor() });
+        // The server first searches every customer for emails that are waiting for this template.
+        await change(Templates.method.delete, { workspace, name, actor: who.actor() }, 60_000);
         void refreshAll();
         storeDraft(workspace, name, undefined);
         go(saved.language ? { page: "template", name: splitName(name)[0] } : { page: "templates" });

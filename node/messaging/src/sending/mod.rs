@@ -7,7 +7,7 @@ mod register;
 mod status;
 
 pub(crate) use register::register;
-pub(crate) use status::emails_with_template;
+pub(crate) use status::{WaitingEmails, emails_with_template};
 
 use sojourn_engine::access::EVERYWHERE;
 use sojourn_node_runtime::fields::workspace;

@@ -95,24 +95,37 @@ pub(super) async fn ask_shards(
     ask_all(api, request, call.left() * 3 / 4).await
 }
 
-/// The number of unsent emails that name a template. Counting stops after half of the call's remaining time.
+/// The unsent emails that name a template.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct WaitingEmails {
+    pub found: u64,
+    /// Whether some customers could not be checked in time.
+    pub is_partial: bool,
+}
+
+/// Looks for the emails that name a template, for up to three quarters of the call's remaining time.
 pub(crate) async fn emails_with_template(
     api: &SendingService,
     call: &CallContext,
     workspace: &str,
     template: &str,
-) -> u64 {
+) -> WaitingEmails {
     let request = v1::GetShardSendingRequest {
         scope: workspace.to_owned(),
         catalog: 0,
         count: true,
         template: template.to_owned(),
     };
-    let shards = ask_all(api, &request, call.left() / 2).await;
-    let parts = shards.into_iter().filter_map(|shard| shard?.status);
-    parts
-        .map(|part| part.in_flight + part.waiting.iter().map(|row| row.count).sum::<u64>())
-        .sum()
+    let mut emails = WaitingEmails::default();
+    for shard in ask_all(api, &request, call.left() * 3 / 4).await {
+        let Some(part) = shard.and_then(|shard| shard.status) else {
+            emails.is_partial = true;
+            continue;
+        };
+        emails.found += part.in_flight + part.waiting.iter().map(|row| row.count).sum::<u64>();
+        emails.is_partial |= part.partial;
+    }
+    emails
 }
 
 async fn ask_all(

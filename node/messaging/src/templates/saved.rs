@@ -105,9 +105,10 @@ impl TemplatesService {
     ) -> Result<v1::DeleteTemplateResponse, Status> {
         let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
         let name = stored_name(&request.name);
+        let call = &call.for_upload();
         let (counters, _) = figures::exact(&self.api, call, space, "").await?;
         let library = self.api.actions.templates(space);
-        let mut waiting = 0;
+        let mut waiting = sending::WaitingEmails::default();
         // Nodes of earlier levels cannot count messages.
         if self.api.require(Feature::SendingPause).is_ok() {
             waiting = sending::emails_with_template(&self.sending, call, space, &name).await;

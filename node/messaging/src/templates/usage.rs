@@ -1,5 +1,6 @@
 //! Finds what depends on each template, which then cannot be deleted.
 
+use crate::sending::WaitingEmails;
 use sojourn_engine::actions::email::template::{Library, layout_name, split_name};
 use sojourn_engine::catalog::{JourneyView, Texts};
 use sojourn_journey::plan::JourneyState;
@@ -62,7 +63,7 @@ pub(super) fn check_delete(
     all: &Texts,
     text: &CatalogDraft,
     uses: &[TemplateUse],
-    waiting: u64,
+    waiting: WaitingEmails,
 ) -> Result<(), String> {
     let name = text.journey.as_str();
     let others = || all.of(&text.workspace).filter(|t| t.journey != name);
@@ -72,10 +73,12 @@ pub(super) fn check_delete(
             "template `{name}` is used by journey{plural} {journeys}: publish a version without it or deactivate the journey, then let its customers finish or migrate them"
         ));
     }
-    if waiting > 0 {
-        let plural = if waiting == 1 { "" } else { "s" };
+    if waiting.found > 0 {
+        let count = waiting.found;
+        let at_least = if waiting.is_partial { "at least " } else { "" };
+        let plural = if count == 1 { "" } else { "s" };
         return Err(format!(
-            "template `{name}` is needed by {waiting} waiting email{plural}: try again once sending has finished"
+            "template `{name}` is needed by {at_least}{count} waiting email{plural}: try again once sending has finished"
         ));
     }
     let users = others().filter(|t| layout_name(t) == Some(name));
@@ -88,6 +91,9 @@ pub(super) fn check_delete(
     match listed(variants.map(|t| &t.journey)) {
         Some(variants) => Err(format!(
             "`{name}` is the default for {variants}: delete its language variants first"
+        )),
+        None if waiting.is_partial => Err(format!(
+            "template `{name}` was not deleted, because the search for waiting emails did not finish in time: try again with `sojourn template delete {name}`, which allows a minute"
         )),
         None => Ok(()),
     }
