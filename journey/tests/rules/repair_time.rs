@@ -3,10 +3,9 @@
 use crate::helper::{World, at, key, signal};
 use sojourn_journey::contact::consent::unsubscribed_at;
 use sojourn_journey::customer::{Customer, CustomerChange};
-use sojourn_journey::decide::repair_time;
+use sojourn_journey::decide::{Input, Moment, decide_and_evolve, repair_time};
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
-use sojourn_journey::value::Value;
 
 const JOURNEY: &str = "journey: j
 entry: [{ on: a.start }]
@@ -121,15 +120,18 @@ stages:
         let customer = world.simulation.customer(&key()).expect("the customer");
         let repair = |state: &Execution| repair_time(compiled, state, customer, at("1d"));
 
-        let (_, mut repaired) = repair(world.execution()).expect("a repair");
+        let (_, repaired) = repair(world.execution()).expect("a repair");
         assert_eq!(timers(&repaired), [""; 0], "{journey}");
-        // Every decision arms timers as a repair does.
         assert_eq!(repair(&repaired), None, "{journey}");
 
-        let moved = Value::Timestamp(at("70d"));
-        repaired.vars.insert("date".to_owned(), moved);
-        let (_, rearmed) = repair(&repaired).expect("a new timer");
-        let due: Vec<_> = rearmed.timers.iter().map(|timer| timer.due).collect();
-        assert_eq!(due, [at("70d")], "{journey}");
+        for (date, expected) in [("2026-03-01", vec![]), ("2026-03-16", vec![at("70d")])] {
+            let text = format!(r#"a.changed {{"date":"{date}T08:00:00Z"}}"#);
+            let (signal, moment) = (signal(&text, date, at("2d")), Moment::now(at("2d")));
+            let input = Input::Signal(&signal);
+            let decided = decide_and_evolve(compiled, &repaired, customer, input, moment);
+            let (_, state) = decided.expect("no refusal");
+            let due: Vec<_> = state.timers.iter().map(|timer| timer.due).collect();
+            assert_eq!(due, expected, "{journey}");
+        }
     }
 }
