@@ -3,12 +3,16 @@
 use super::screen::channel;
 use crate::execution::{Execution, Owed};
 use crate::owed::predecessors;
-use crate::time::Time;
+use crate::time::{Span, Time};
+
+/// How far a postponed message may overrun its limit. An attempt always starts a little after it is due, so a cap that clears
+/// just in time would otherwise make the message wait in vain.
+const GRACE: Span = Span::from_seconds(15 * 60);
 
 /// What a cap needs to know about a message before it postpones it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
-    /// When the message was first postponed.
+    /// When its time limit starts, which is shortly after it was first postponed.
     pub since: Option<Time>,
     /// When the postponed messages that it must not overtake are next due.
     pub ahead: Option<Time>,
@@ -35,7 +39,7 @@ impl Position {
         let keeps_order = owed.attempts == 0 && owed.action.kind.can_be_message();
         let earlier = own.owed.iter().take_while(|o| o.number < owed.number);
         Position {
-            since: owed.postponed,
+            since: owed.postponed.map(|at| at.plus(GRACE)),
             ahead: earlier
                 .filter(|other| keeps_order && on_channel(other))
                 .filter_map(|other| postponed_until(own, other))

@@ -10,6 +10,14 @@ tests:
       - { after: 1d, expect: { sent: [Three], withdrawn: [Four] } }
       - { after: 9d, expect: { sent: [] } }
 
+  - test: an attempt that starts a little late still sends the message
+    customer: { email: ann@example.org }
+    steps:
+      - signal: shop.offer
+      - hold: checking
+      - { after: 3001m, expect: { sent: [] } }
+      - { resume: checked, expect: { sent: [Two], withdrawn: [] } }
+
   - test: a hold does not extend the limit
     customer: { email: ann@example.org }
     steps:
