@@ -170,9 +170,11 @@ pub async fn leave(membership: &Arc<ClusterContext>, within: Duration) -> usize 
                 return;
             };
             hand_over(&membership, &group, until).await;
+            linger(&membership, Arc::new(hold));
         });
     }
     while leaving.join_next().await.is_some() {}
+    let _notices = membership.handover.hold_notices(until - within / 2).await;
     hand_over(membership, membership.catalog.group(), until).await;
     let owned = |group: &Group| {
         matches!(&*group.role().borrow(), Role::Owner { .. })
