@@ -1,6 +1,7 @@
 //! Commands against a server that fails, and offline: what they say and how they end.
 
 mod files;
+mod offline_audiences;
 mod paths;
 
 use crate::world::{Fault, Server, World};

@@ -8,6 +8,7 @@
 pub mod coordinator;
 pub mod list;
 pub mod mark;
+pub mod members;
 pub mod owner;
 pub mod restore;
 pub(crate) mod runner;

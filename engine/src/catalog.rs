@@ -5,6 +5,7 @@ pub mod address;
 pub mod alerts;
 pub mod batcher;
 pub mod batches;
+pub mod broadcasts;
 pub mod change;
 pub mod cluster;
 pub mod consent;

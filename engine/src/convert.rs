@@ -8,6 +8,7 @@ mod fate;
 pub mod hourly;
 mod inherited;
 pub mod linking;
+mod memberships;
 pub mod migration;
 pub mod signal;
 pub mod split;

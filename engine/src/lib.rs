@@ -8,6 +8,7 @@
 pub mod access;
 pub mod actions;
 pub mod actors;
+pub mod audience;
 pub mod audit;
 pub mod backup;
 pub mod batch;

@@ -1,6 +1,7 @@
 //! A shard's replica on this node and its leadership, which starts when the group grants ownership and ends as soon as
 //! ownership is lost.
 
+mod audiences;
 mod future_consent;
 mod handover;
 mod inner_wakes;
@@ -323,6 +324,7 @@ impl Shard {
         parts.push(Box::pin(crate::batch::runner::run(&self)));
         parts.push(Box::pin(self.clone().run_discards()));
         parts.push(Box::pin(time_repair::run(&self, &session)));
+        parts.push(Box::pin(audiences::run(&self)));
         parts.push(Box::pin(future_consent::run(&self, &session)));
         parts.push(Box::pin(restart));
         parts.push(Box::pin(actor_ended.map(drop)));

@@ -145,6 +145,8 @@ pub enum Input {
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
+    /// The record's audiences are due, or their definitions have changed.
+    Audiences,
     /// Backdates consent that a wrong clock left in the future, and changes no other time.
     BackdateConsent,
 }
@@ -188,6 +190,7 @@ impl Input {
             | Input::ActionResult { .. }
             | Input::Release { .. }
             | Input::RepairTime
+            | Input::Audiences
             | Input::BackdateConsent
             | Input::Evict => false,
         }
@@ -202,6 +205,7 @@ impl Input {
             | Input::Release { .. }
             | Input::Link(_)
             | Input::RepairTime
+            | Input::Audiences
             | Input::BackdateConsent
             | Input::Evict => 0,
         }

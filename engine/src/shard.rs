@@ -6,6 +6,7 @@
 // `--bug sequence-number` removes both.
 
 pub mod apply;
+pub mod audiences;
 pub mod buckets;
 pub mod census;
 pub mod checkpoint;

@@ -2,6 +2,8 @@
 //! catalog's contents as [`Known`].
 
 mod action;
+mod audience;
+mod date;
 mod entry;
 mod idle;
 mod message;
@@ -63,6 +65,8 @@ pub struct Known {
     pub without_unsubscribe: BTreeSet<String>,
     /// As `endpoints`, of templates of e-mails.
     pub templates: Option<BTreeSet<String>>,
+    /// The names of the workspace's audiences; `None` if the check is offline.
+    pub audiences: Option<BTreeSet<String>>,
     /// The workspace's contact policy; `None` if the check is offline.
     pub contact: Option<std::sync::Arc<crate::contact::ContactPolicy>>,
     /// The workspace's identity settings; `None` if linking is off or the check is offline.
@@ -312,6 +316,7 @@ impl<'k> Builder<'k> {
             variables: variables?,
             listens: std::mem::take(&mut self.listens),
             happened: std::mem::take(&mut self.texts.happened),
+            audiences: std::mem::take(&mut self.texts.audiences),
             results: std::mem::take(&mut self.texts.results),
             facts: Facts {
                 paths: std::mem::take(&mut self.texts.facts),

@@ -2,6 +2,7 @@
 //! through `Arc`, and has no source text or line numbers.
 
 use crate::action_kind::ActionKind;
+use crate::date_rule::DateRule;
 use crate::expr::Expression;
 use crate::feature::Feature;
 use crate::reminder::Reminder;
@@ -12,6 +13,7 @@ use crate::wait::{DateOptions, Wait};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 /// One version of one journey, ready to decide with.
 #[derive(Debug)]
@@ -48,10 +50,12 @@ pub struct Compiled {
     pub lookback: Span,
     /// Variables, in order.
     pub variables: Vec<Variable>,
-    /// Signal types that a rule names (entry, exit, transitions).
+    /// Signal types that a rule names (entry, exit, transitions), including those of notices.
     pub listens: BTreeSet<String>,
     /// Signal types whose times customer records keep: those of `happened`, and of `idle` triggers without `where`.
     pub happened: BTreeSet<String>,
+    /// See [`Compiled::audiences`].
+    pub(crate) audiences: BTreeSet<String>,
     /// The names of the awaited actions whose results an expression reads.
     pub results: BTreeSet<String>,
     /// The paths of facts that any expression mentions.
@@ -314,20 +318,39 @@ pub struct CompiledEntry {
     pub until: Option<EntryDate>,
     /// The limit on its entries.
     pub cap: Option<EntryCap>,
+    /// The limit on its entries in a day. [`Compiled::daily_cap`] gives that of a particular day.
+    pub per_day: Option<EntryCap>,
+    /// Its schedule, if it has `date`. `on` then has the schedule's signal type.
+    pub date: Option<Arc<DateRule>>,
 }
 
 impl CompiledEntry {
     /// Whether dates or a cap can keep the rule from admitting a signal that it matches.
     pub fn can_close(&self) -> bool {
-        self.from.is_some() || self.until.is_some() || self.cap.is_some()
+        self.from.is_some() || self.until.is_some() || self.is_capped()
     }
 
-    /// Describes `from`, `until` and `at_most`, each with an empty string if the rule does not have it.
-    pub(crate) fn limits(&self) -> [String; 3] {
+    /// Whether it has `at_most` or `per_day`.
+    pub fn is_capped(&self) -> bool {
+        self.cap.is_some() || self.per_day.is_some()
+    }
+
+    /// Describes what triggers it.
+    pub fn trigger(&self) -> String {
+        match &self.date {
+            Some(date) => date.describe(),
+            None => crate::notice::describe_any(&self.on),
+        }
+    }
+
+    /// Describes `from`, `until`, `at_most` and `per_day`, each with an empty string if the rule does not have it.
+    pub(crate) fn limits(&self) -> [String; 4] {
+        let per_day = self.per_day.as_ref();
         [
             self.from.as_ref().map(|d| format!("from {}", d.source)),
             self.until.as_ref().map(|d| format!("until {}", d.source)),
             self.cap.as_ref().map(|c| format!("at most {}", c.at_most)),
+            per_day.map(|c| format!("at most {} a day", c.at_most)),
         ]
         .map(Option::unwrap_or_default)
     }

@@ -1,7 +1,9 @@
 //! The order in which a journey expects signals, for comparison with customers' paths. Only signal types are used,
-//! because paths do not contain the data that conditions test.
+//! because paths do not contain the data that conditions test. Nor do they contain notices or dates, so those can move a
+//! customer between any two signals.
 
 use crate::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
+use crate::notice::is_internal;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which signals may begin a path, and which may follow one another.
@@ -28,14 +30,13 @@ enum JourneyPosition {
 
 /// The order in which a journey expects signals.
 pub fn order(journey: &Compiled) -> Order {
-    let kinds = &journey.listens;
-    let starts = kinds.iter().filter(|kind| enters(journey, kind));
+    let kinds = Vec::from_iter(journey.listens.iter().filter(|kind| !is_internal(kind)));
     let stages = (0..journey.stages.len()).map(JourneyPosition::Stage);
     // for each place what concerns it, and where that leads
     let mut concerns: BTreeMap<JourneyPosition, BTreeSet<&String>> = BTreeMap::new();
     let mut led: BTreeMap<&String, BTreeSet<JourneyPosition>> = BTreeMap::new();
     for place in stages.chain([JourneyPosition::Before, JourneyPosition::After]) {
-        for kind in kinds {
+        for &kind in &kinds {
             let to = leads(journey, place, kind);
             if !to.is_empty() {
                 concerns.entry(place).or_default().insert(kind);
@@ -53,10 +54,13 @@ pub fn order(journey: &Compiled) -> Order {
                 .map(|second| (first.clone(), second.clone())),
         );
     }
+    let first = by_itself(journey, BTreeSet::from([JourneyPosition::Before]));
+    let starts = first.iter().filter_map(|place| concerns.get(place));
+    let starts: BTreeSet<&String> = starts.flatten().copied().collect();
     Order {
-        starts: starts.cloned().collect(),
+        starts: starts.into_iter().cloned().collect(),
         follows,
-        kinds: kinds.iter().cloned().collect(),
+        kinds: kinds.into_iter().cloned().collect(),
     }
 }
 
@@ -114,11 +118,15 @@ fn has(kinds: &[String], kind: &str) -> bool {
 fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<JourneyPosition> {
     let mut open: Vec<JourneyPosition> = from.iter().copied().collect();
     let mut found = from;
+    let entries = journey.entry.iter().flat_map(|rule| &rule.on);
+    let mut untraced: BTreeSet<&String> = entries.chain(&journey.listens).collect();
+    untraced.retain(|kind| is_internal(kind));
     while let Some(place) = open.pop() {
-        let JourneyPosition::Stage(number) = place else {
-            continue;
-        };
-        for to in without_signal(journey, &journey.stages[number]) {
+        let mut next = Vec::from_iter(untraced.iter().flat_map(|kind| leads(journey, place, kind)));
+        if let JourneyPosition::Stage(number) = place {
+            next.extend(without_signal(journey, &journey.stages[number]));
+        }
+        for to in next {
             if found.insert(to) {
                 open.push(to);
             }

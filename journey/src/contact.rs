@@ -2,6 +2,7 @@
 
 pub mod broken_links;
 pub mod consent;
+mod membership;
 pub mod message;
 pub mod queue;
 pub mod reader;

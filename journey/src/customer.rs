@@ -3,6 +3,7 @@
 
 use crate::activity::Activity;
 use crate::adoption::Past;
+use crate::audience::Memberships;
 use crate::contact::consent;
 use crate::early::EarlyFact;
 use crate::event::{Event, EventKind};
@@ -39,6 +40,8 @@ pub struct Customer {
     pub links: Links,
     /// The customer's group in each split that they have passed.
     pub assignments: Assignments,
+    /// The audiences that the customer is in, and what their conditions need.
+    pub audiences: Memberships,
 }
 
 /// One attribute of a customer.
@@ -94,6 +97,8 @@ pub struct CustomerChange {
     pub conflicts: Vec<Conflict>,
     /// Moves the record's later timestamps back to this time.
     pub rewind_to: Option<Time>,
+    /// Replaces [`Customer::audiences`].
+    pub audiences: Option<Memberships>,
 }
 
 impl CustomerChange {
@@ -109,6 +114,7 @@ impl CustomerChange {
             || self.rewind_to.is_some()
             || !self.activity.is_empty()
             || !self.conflicts.is_empty()
+            || self.audiences.is_some()
     }
 
     /// Whether it makes anything known of the customer another, or known at all; `before`: without it.
@@ -149,6 +155,7 @@ impl Customer {
             activity: Activity::default(),
             links: Links::default(),
             assignments: Assignments::new(),
+            audiences: Memberships::default(),
         }
     }
 
@@ -222,6 +229,9 @@ impl Customer {
         }
         self.activity.merge(&change.activity);
         self.links.apply(change);
+        if let Some(audiences) = &change.audiences {
+            self.audiences = audiences.clone();
+        }
         if let Some(now) = change.rewind_to {
             crate::rewind::customer(self, now);
         }
@@ -309,11 +319,16 @@ impl Customer {
     }
 
     /// Forgets the runs that ended first while there are too many. Of two that ended at one time, the one that is
-    /// first in the record, which has one order on every replica.
+    /// first in the record, which has one order on every replica. Broadcasts never displace other runs: their ended runs
+    /// go first, and their active ones do not count.
     pub(crate) fn forget_beyond(&mut self) {
-        while self.runs.len() > limits::RUNS {
+        let is_broadcast = |r: &Run| crate::broadcast::of_journey(&r.journey).is_some();
+        let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));
+        while self.runs.iter().filter(counts).count() > limits::RUNS {
             let ended = self.runs.iter().enumerate().filter(|(_, r)| !r.is_active());
-            let Some((first, _)) = ended.min_by_key(|(place, r)| (r.ended, *place)) else {
+            let Some((first, _)) =
+                ended.min_by_key(|(place, r)| (!is_broadcast(r), r.ended, *place))
+            else {
                 return;
             };
             let run = self.runs.remove(first);

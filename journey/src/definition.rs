@@ -16,12 +16,13 @@ use split::Percent;
 
 /// Makes a type of a map: its fields, its JSON Schema and its reader.
 macro_rules! document {
-    ($(#[doc = $about:literal])* $name:ident, $what:literal {
+    ($(#[doc = $about:literal])* $name:ident, $what:literal $(, needs $($needed:literal)or+)? {
         $( $(#[doc = $doc:literal])* $key:literal $field:ident: $type:ty, )*
     }) => {
         $(#[doc = $about])*
         #[derive(Debug, JsonSchema)]
         #[schemars(deny_unknown_fields)]
+        $(#[schemars(extend("allOf" = [{ "anyOf": [$({ "required": [$needed] }),+] }]))])?
         pub(crate) struct $name {
             $( $(#[doc = $doc])* #[schemars(rename = $key)] pub(crate) $field: $type, )*
             #[schemars(skip)]
@@ -127,9 +128,23 @@ document! {
 
 document! {
     /// A rule that starts an execution.
-    Entry, "an entry rule" {
+    Entry, "an entry rule", needs "on" or "joins" or "leaves" or "date" {
         /// Any of these signal types.
-        "on" on: Several<SignalType>,
+        "on" on: Option<Several<SignalType>>,
+        /// The customer joins any of these audiences.
+        "joins" joins: Option<Several<Slug>>,
+        /// The customer leaves any of these audiences.
+        "leaves" leaves: Option<Several<Slug>>,
+        /// A date of the customer, such as `customer.birthday`.
+        "date" date: Option<Condition>,
+        /// Repeats the date: `year` or `month`.
+        "every" every: Option<Prose>,
+        /// How long after the date the journey starts; `-3d` is three days before it.
+        "offset" offset: Option<Prose>,
+        /// The local time of day, such as `09:00`. Default: the date's own time.
+        "at" at: Option<Prose>,
+        /// The date's time zone, or a field that has one, such as `customer.time_zone`. Default: the journey's.
+        "zone" zone: Option<Prose>,
         /// Tests the signal.
         "where" where_: Option<Condition>,
         /// Tests what is known.
@@ -142,6 +157,8 @@ document! {
         "until" until: Option<Prose>,
         /// The most entries through this rule, for all customers together; up to 100,000.
         "at_most" at_most: Option<Count>,
+        /// The most entries through this rule each day; up to 100,000. Required with `joins`, `leaves` and `date`.
+        "per_day" per_day: Option<Count>,
     }
 }
 
@@ -150,6 +167,10 @@ document! {
     Exit, "an exit rule" {
         /// Any of these signal types; without it the rule is tried after every signal that changes a fact.
         "on" on: Option<Several<SignalType>>,
+        /// The customer joins any of these audiences.
+        "joins" joins: Option<Several<Slug>>,
+        /// The customer leaves any of these audiences.
+        "leaves" leaves: Option<Several<Slug>>,
         /// Tests the signal.
         "where" where_: Option<Condition>,
         /// Tests what is known.
@@ -261,9 +282,13 @@ document! {
 
 document! {
     /// One signal that `all` or `sequence` waits for.
-    Step, "a signal with a condition" {
+    Step, "a signal with a condition", needs "on" or "joins" or "leaves" {
         /// The signal type.
-        "on" on: SignalType,
+        "on" on: Option<SignalType>,
+        /// The customer joins this audience.
+        "joins" joins: Option<Slug>,
+        /// The customer leaves this audience.
+        "leaves" leaves: Option<Slug>,
         /// A condition on the signal.
         "where" where_: Option<Condition>,
     }
@@ -276,6 +301,10 @@ document! {
         "to" to: Option<Slug>,
         /// Any of these signal types.
         "on" on: Option<Several<SignalType>>,
+        /// The customer joins any of these audiences.
+        "joins" joins: Option<Several<Slug>>,
+        /// The customer leaves any of these audiences.
+        "leaves" leaves: Option<Several<Slug>>,
         /// All of these signals, in any order. One signal satisfies one entry.
         "all" all: Option<Vec<Shorthand<SignalType, Step>>>,
         /// These signals, in this order.

@@ -343,6 +343,11 @@ impl Written {
     pub(crate) fn value(&self, text: &str) -> Result<Value, String> {
         located(self.0.clone(), text).value()
     }
+
+    /// The value's line and column.
+    pub(crate) fn position(&self) -> (u64, u64) {
+        (self.0.referenced.line(), self.0.referenced.column())
+    }
 }
 
 /// What the YAML reader returns.

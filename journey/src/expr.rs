@@ -17,7 +17,8 @@
 //!
 //! Functions: `size contains startsWith endsWith matches int double string bool timestamp duration dyn`, the parts of
 //! times (`getFullYear` … `getMilliseconds`, in the time zone given, else in that of the journey), and `lowerAscii
-//! upperAscii trim replace split join substring indexOf`. `happened` asks about the customer's earlier signals.
+//! upperAscii trim replace split join substring indexOf`. `happened` asks about the customer's earlier signals, and
+//! `in_audience` about their memberships. Only an audience's own condition can use `count` and `sum`.
 
 use crate::compiled::FactPath;
 use crate::customer::Customer;
@@ -30,6 +31,7 @@ use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 use tree::Node;
 
+mod audience;
 mod bindings;
 mod compared;
 mod division;
@@ -115,7 +117,7 @@ pub struct Expression {
     /// The text, as the author wrote it.
     pub source: String,
     node: Node,
-    found: lower::Found,
+    found: Box<lower::Found>,
     joined: split::Joined,
     /// The author's words for each operand of the outermost `&&` or `||`; empty where there is none.
     parts: Vec<String>,
@@ -174,7 +176,11 @@ impl Expression {
 
     /// As [`Expression::parse`], for a caller that is on a large stack already.
     pub(crate) fn read(source: &str) -> Result<Expression, Refused> {
-        let (node, found) = lowered(source)?;
+        Expression::read_with(source, lower::Lowering::new())
+    }
+
+    fn read_with(source: &str, lowering: lower::Lowering) -> Result<Expression, Refused> {
+        let (node, found) = lowered_by(source, lowering)?;
         let (joined, texts) = split::parts(source);
         let mut operands = Vec::new();
         outermost(&node, joined, &mut operands);
@@ -187,7 +193,7 @@ impl Expression {
         Ok(Expression {
             source: source.to_owned(),
             node,
-            found,
+            found: Box::new(found),
             joined,
             parts,
         })
@@ -268,11 +274,12 @@ impl Expression {
         &self.found.builtins
     }
 
-    /// Whether it reads the built-in name. `happened` reads `customer`.
+    /// Whether it reads the built-in name. `happened` and `in_audience` read `customer`.
     pub fn uses(&self, root: &str) -> bool {
         let mut paths = self.found.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
             || (root == "customer" && !self.found.happened.is_empty())
+            || (root == "customer" && !self.found.audiences.is_empty())
     }
 
     /// The signal types that it asks about with `happened`.
@@ -352,7 +359,10 @@ fn refused(message: impl Into<String>) -> Refused {
     }
 }
 
-fn lowered(source: &str) -> Result<(Node, lower::Found), Refused> {
+fn lowered_by(
+    source: &str,
+    mut lowering: lower::Lowering,
+) -> Result<(Node, lower::Found), Refused> {
     if source.len() > MAX_SOURCE {
         return Err(refused(format!(
             "has {} bytes; the limit for an expression is {MAX_SOURCE}",
@@ -368,9 +378,10 @@ fn lowered(source: &str) -> Result<(Node, lower::Found), Refused> {
         .parser()
         .error_recovery_limit(4);
     let tree = parser
-        .parse(&happened::quote_arguments(source))
+        .parse(&happened::quote_arguments(&audience::quote_arguments(
+            source,
+        )))
         .map_err(|errors| parse_error(source, &errors))?;
-    let mut lowering = lower::Lowering::new();
     let node = lowering.lower(&tree, 1).map_err(refused)?;
     Ok((node, lowering.found))
 }

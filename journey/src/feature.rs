@@ -147,6 +147,8 @@ pub enum Feature {
     Liquid,
     /// The repair of shards whose time is ahead.
     TimeRepair,
+    /// Audiences, their notices, broadcasts and date entries.
+    Audiences,
     /// Pauses of outgoing messages.
     SendingPause,
     /// Catalog entries that reserve many places under entry caps.
@@ -267,6 +269,7 @@ impl Feature {
             Feature::HtmlTemplates => (9, "an HTML document as a template"),
             Feature::TemplateHistory => (9, "template history"),
             Feature::ReservationBatches => (9, "batched entry reservations"),
+            Feature::Audiences => (9, "audiences, broadcasts or date entries"),
             Feature::SendingPause => (9, "a pause of outgoing messages"),
             Feature::TimeRepair => (9, "the repair of a shard's time"),
             Feature::Liquid => (9, "Liquid tags and filters, `language` or `currency`"),

@@ -2,6 +2,7 @@
 
 use crate::compiled::{Compiled, Transition, Trigger};
 use crate::expr::Expression;
+use crate::notice;
 use crate::problem::short;
 use crate::wait::Wait;
 use std::fmt::Write;
@@ -96,13 +97,13 @@ pub(crate) fn trigger(way: &Transition) -> String {
     };
     let entries = |kinds: &[String]| -> Vec<String> {
         let entry = |(n, kind): (usize, &String)| match way.trigger.filter(n) {
-            Some(filter) => format!("{kind} (where {})", filter.source),
-            None => kind.clone(),
+            Some(filter) => format!("{} (where {})", notice::describe(kind), filter.source),
+            None => notice::describe(kind),
         };
         kinds.iter().enumerate().map(entry).collect()
     };
     match &way.trigger {
-        Trigger::Any(kinds) => kinds.join(" or "),
+        Trigger::Any(kinds) => notice::describe_any(kinds),
         Trigger::All {
             kinds, within: w, ..
         } => format!("all of {}{}", entries(kinds).join(", "), within(w)),
@@ -161,7 +162,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
     for entry in &journey.entry {
         let mut label = format!(
             "{}{}",
-            entry.on.join(" or "),
+            entry.trigger(),
             tests(entry.where_.as_ref(), entry.when.as_ref())
         );
         for limit in entry.limits().iter().filter(|limit| !limit.is_empty()) {
@@ -219,7 +220,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
     for (number, exit) in journey.exit.iter().enumerate() {
         let label = format!(
             "{}{}",
-            exit.on.join(" or "),
+            notice::describe_any(&exit.on),
             tests(exit.where_.as_ref(), exit.when.as_ref())
         );
         edges.push(Edge {

@@ -105,9 +105,15 @@ pub mod address;
 #[cfg(feature = "rules")]
 pub mod adoption;
 #[cfg(feature = "rules")]
+pub mod audience;
+#[cfg(feature = "rules")]
+pub mod broadcast;
+#[cfg(feature = "rules")]
 pub mod changes;
 #[cfg(feature = "rules")]
 pub mod compile;
+#[cfg(feature = "rules")]
+pub mod date_rule;
 #[cfg(feature = "rules")]
 mod definition;
 #[cfg(feature = "rules")]
@@ -164,6 +170,8 @@ pub mod marks;
 pub mod migration;
 #[cfg(feature = "rules")]
 mod notes;
+#[cfg(feature = "rules")]
+pub mod notice;
 #[cfg(feature = "rules")]
 pub mod outline;
 #[cfg(feature = "rules")]

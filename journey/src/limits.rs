@@ -89,8 +89,14 @@ pub const ENGAGEMENTS: usize = 128;
 /// Splits in which a customer's record remembers their group. Beyond this, the oldest assignment is forgotten.
 pub const ASSIGNMENTS: usize = 200;
 
-/// The highest `at_most` of an entry rule. The catalog stores eight bytes for each place taken.
+/// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each place taken.
 pub const ENTRY_CAP: u32 = 100_000;
+
+/// How long the catalog keeps a day's places under `per_day`, from the first entry of that day.
+pub const DAILY_PLACES_KEPT: Span = Span::from_seconds(2 * 86_400);
+
+/// How long after a customer has entered a journey a notice cannot start it again.
+pub const NOTICE_REENTRY: Span = Span::from_seconds(86_400);
 
 /// Identifiers kept of one customer.
 pub const CUSTOMER_IDENTIFIERS: usize = 64;

@@ -4,6 +4,7 @@
 //! loop that never waits, a condition that can never be true or an action that can never run.
 
 mod action;
+mod audience;
 mod branches;
 pub(crate) mod dates;
 pub(crate) mod email;
@@ -36,6 +37,7 @@ pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     order::lint(definition, compiled, problems);
     names::lint(definition, compiled, problems);
     happened::lint(definition, compiled, problems);
+    audience::lint(definition, compiled, problems);
     stranded::lint(definition, compiled, problems);
     signal::lint(definition, compiled, problems);
     action::lint(definition, compiled, problems);

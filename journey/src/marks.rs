@@ -105,7 +105,7 @@ fn of_signal(text: &str) -> Result<Expression, String> {
     let read = Expression::parse(text).map_err(|refused| refused.message)?;
     let mut roots = read.builtins().iter().map(|path| path.0.first());
     if !read.mentions().is_empty()
-        || !read.happened().is_empty()
+        || read.uses("customer")
         || roots.any(|root| root.is_none_or(|r| r != "signal"))
     {
         return Err("only `signal` is available there, as in signal.data.amount > 0".to_owned());

@@ -2,22 +2,27 @@
 //! journeys whose entry rules use the signal's type, and those in which the customer has a run.
 
 use crate::activity::Occurrences;
+use crate::audience::Audiences;
 use crate::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
 use crate::customer::{Customer, CustomerChange, Run};
+use crate::decide::Moment;
 use crate::execution::Status;
 use crate::expr::{Miss, Scope};
-use crate::feature::{Feature, NEWEST_LEVEL};
+use crate::feature::Feature;
 use crate::limits;
 use crate::linking::Settings;
+use crate::notice;
 use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use crate::value::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+mod enrol;
 mod entry;
 mod sender;
 
+pub use enrol::{Enrolment, Obstacle};
 use entry::{Admission, admission};
 
 /// Tells whether all places are taken under a cap of the named journey.
@@ -50,6 +55,16 @@ pub trait Catalog {
     /// Whether any version of a journey asks about this signal type with `happened`.
     fn remembers(&self, _kind: &str) -> bool {
         false
+    }
+
+    /// The workspace's audiences and date entries.
+    fn audiences(&self) -> &Audiences {
+        Audiences::none()
+    }
+
+    /// Whether a signal of this type may create a customer's record, even if it has no attributes.
+    fn may_record(&self, _kind: &str) -> bool {
+        true
     }
 
     /// The workspace's identity settings; `None` if linking is off.
@@ -125,6 +140,8 @@ pub enum PlanPart {
         stage: usize,
         /// The cap of the entry rule. The caller must take a place under it before starting the execution.
         cap: Option<EntryCap>,
+        /// The rule's `per_day` for today. The caller must take a place under it too, before the one under `cap`.
+        daily: Option<EntryCap>,
     },
     /// It would start one, or go to one, and may not.
     Refused {
@@ -154,25 +171,21 @@ pub fn plan(
     signal: &Signal,
     at: Time,
 ) -> Plan {
-    plan_capped(
-        catalog,
-        customer,
-        key,
-        signal,
-        (at, NEWEST_LEVEL),
-        &|_, _| false,
-    )
+    plan_capped(catalog, customer, key, signal, Moment::now(at), &|_, _| {
+        false
+    })
 }
 
-/// Like [`plan`], but at a given feature level, and skipping the entry rules whose caps are full.
+/// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps are full.
 pub fn plan_capped(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
     key: &Identifier,
     signal: &Signal,
-    (at, level): (Time, u32),
+    moment: Moment,
     is_full: IsFull<'_>,
 ) -> Plan {
+    let (at, level, is_new) = (moment.clock(), moment.level, customer.is_none());
     let mut customer = customer
         .cloned()
         .unwrap_or_else(|| Arc::new(Customer::new(key.clone())));
@@ -192,10 +205,25 @@ pub fn plan_capped(
         Arc::make_mut(&mut customer).early.clone_from(&early);
         change.early = Some(early);
     }
+    let audiences = catalog.audiences();
+    if !audiences.is_empty() {
+        let is_asked = audiences.asks_about(&signal.kind);
+        if is_new && (is_asked || change.is_remembered() || catalog.may_record(&signal.kind)) {
+            audiences.begin(Arc::make_mut(&mut customer));
+        }
+        let had_record = customer.audiences.record().known_since.is_some();
+        // Memberships alone are no reason to create a record.
+        if audiences.observe(&mut customer, signal, &change, moment.at) && (had_record || is_asked)
+        {
+            change.audiences = Some(customer.audiences.clone());
+        }
+    }
     let mut journeys: Vec<String> = Vec::new();
     let mut known = BTreeSet::new();
     for run in &customer.runs {
-        if known.insert(run.journey.as_str()) {
+        // Otherwise every receipt would list all the broadcasts that the customer has had.
+        let is_sent = !run.is_active() && crate::broadcast::of_journey(&run.journey).is_some();
+        if !is_sent && known.insert(run.journey.as_str()) {
             journeys.push(run.journey.clone());
         }
     }
@@ -329,6 +357,10 @@ impl Planning<'_> {
         let instance = compiled
             .as_ref()
             .map(|c| instance_of(c, customer, self.signal, self.at));
+        let kind = &self.signal.kind;
+        if notice::is_internal(kind) && !compiled.as_ref().is_some_and(|c| c.awaits_notice(kind)) {
+            return false;
+        }
         // Concurrent runs share an instance, and only one of them sent the email.
         if compiled
             .as_ref()
@@ -409,6 +441,9 @@ impl Planning<'_> {
         {
             return self.refuse(journey, instance, reason);
         }
+        if let Some(reason) = entry::too_soon(self.signal, runs, self.at) {
+            return self.refuse(journey, instance, reason);
+        }
         if self.active >= limits::ACTIVE_EXECUTIONS {
             let reason = format!(
                 "capped: the customer has {} active executions, at most {} are allowed",
@@ -427,11 +462,15 @@ impl Planning<'_> {
             run,
             stage: rule.stage,
             cap: rule.cap.clone(),
+            daily: entry::daily_cap(compiled, rule, self.signal, self.at),
         });
     }
 
     /// Only ended ones are left: the last of them answers.
     fn ended(&mut self, runs: &[&Run], instance: &Instance) {
+        if notice::is_internal(&self.signal.kind) {
+            return;
+        }
         let mine = |r: &&&Run| match instance {
             Instance::Known(instance) => r.instance == *instance,
             Instance::Unknown | Instance::Wrong(_) => true,

@@ -1,5 +1,6 @@
 //! Replays customers' recorded inputs through a definition, one customer at a time and by event time.
 
+use crate::audience::Audience;
 use crate::compiled::Compiled;
 use crate::decide::AttemptResult;
 use crate::event::EventKind;
@@ -68,6 +69,7 @@ pub struct Replayed {
 /// A text with the figures of all customers that were run through it.
 pub struct Replay {
     compiled: Arc<Compiled>,
+    audiences: Vec<Arc<Audience>>,
     tally: Tally,
 }
 
@@ -76,8 +78,17 @@ impl Replay {
     pub fn new(compiled: Arc<Compiled>) -> Replay {
         Replay {
             compiled,
+            audiences: Vec::new(),
             tally: Tally::default(),
         }
+    }
+
+    /// Uses those of a workspace's audiences that the journey names, as if they had always had these definitions.
+    pub fn with_audiences(mut self, all: &[Arc<Audience>]) -> Replay {
+        let named = self.compiled.audiences();
+        let used = all.iter().filter(|a| named.contains(a.name.as_str()));
+        self.audiences = used.cloned().collect();
+        self
     }
 
     /// The text.
@@ -94,7 +105,7 @@ impl Replay {
     /// whenever a timer is to fire.
     ///
     /// # Errors
-    /// It was stopped, or never rests: the customer is not counted then.
+    /// It was stopped, never rests, or lacks an audience: the customer is not counted then.
     pub fn customer(
         &mut self,
         steps: &[Step],
@@ -103,6 +114,12 @@ impl Replay {
     ) -> Result<Replayed, String> {
         let counted: RefCell<Tally> = RefCell::default();
         let mut simulation = Simulation::new([Arc::clone(&self.compiled)], WORKSPACE);
+        for audience in &self.audiences {
+            simulation.put_audience(Arc::clone(audience))?;
+        }
+        simulation.check_audiences()?;
+        // These signals were recorded, so the customer had a record, even if another journey created it.
+        simulation.remember_everyone();
         simulation.stop_when(stop);
         simulation.watch(|happened| {
             let events = std::slice::from_ref(happened.event);

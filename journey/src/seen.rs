@@ -41,5 +41,5 @@ pub struct Fields {
 
 /// Whether Sojourn sends signals of this type itself.
 pub fn is_built_in(kind: &str) -> bool {
-    BUILT_IN.contains(&kind)
+    BUILT_IN.contains(&kind) || crate::notice::is_internal(kind)
 }

@@ -10,6 +10,7 @@ use crate::event::{Action, Event, EventKind};
 use crate::evolve::evolve;
 use crate::execution::Execution;
 use crate::feature::NEWEST_LEVEL;
+use crate::linking::Conflict;
 use crate::plan::{Catalog, plan_capped};
 use crate::signal::{Identifier, Signal};
 use crate::split::Assigned;
@@ -18,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
+mod audiences;
 mod groups;
 mod history;
 mod journeys;
@@ -32,7 +34,7 @@ mod watch;
 use journeys::Journeys;
 pub use outbox::Message;
 use outbox::Outbox;
-pub use outcome::{Key, PartOutcome, Recorded, SignalOutcome};
+pub use outcome::{Key, Notice, PartOutcome, Recorded, SignalOutcome};
 use versions::Timelines;
 pub use watch::{ActionCheck, Happened, Stop, Watcher};
 
@@ -51,6 +53,10 @@ pub struct Simulation<'w> {
     /// The key that each merged customer's key leads to.
     pointers: BTreeMap<Identifier, Identifier>,
     queue: BTreeSet<Due>,
+    /// The records whose memberships, notices or dates will be due, and when.
+    wakes: BTreeSet<(Time, Identifier)>,
+    notices: Vec<Notice>,
+    remembers_everyone: bool,
     actions: Vec<Recorded>,
     watcher: Option<Watcher<'w>>,
     stop: Option<Stop<'w>>,
@@ -70,6 +76,10 @@ struct SimulatedCustomer {
     customer: Arc<Customer>,
     executions: BTreeMap<Slot, Execution>,
     answers: BTreeMap<u128, Vec<PartOutcome>>,
+    /// Its time in [`Simulation::wakes`].
+    wake: Option<Time>,
+    /// Its signals and when they occurred, if timelines are kept.
+    signals: Vec<(Time, Signal)>,
 }
 
 impl SimulatedCustomer {
@@ -78,6 +88,8 @@ impl SimulatedCustomer {
             customer: Arc::new(Customer::new(key.clone())),
             executions: BTreeMap::new(),
             answers: BTreeMap::new(),
+            wake: None,
+            signals: Vec::new(),
         }
     }
 }
@@ -109,6 +121,9 @@ impl<'w> Simulation<'w> {
             customers: BTreeMap::new(),
             pointers: BTreeMap::new(),
             queue: BTreeSet::new(),
+            wakes: BTreeSet::new(),
+            notices: Vec::new(),
+            remembers_everyone: false,
             actions: Vec::new(),
             watcher: None,
             stop: None,
@@ -144,12 +159,14 @@ impl<'w> Simulation<'w> {
         self.check = Some(check);
     }
 
-    /// Begins again, as before anything has happened: with the same journeys and the same watcher.
+    /// Begins again, as before anything has happened: with the same journeys, audiences and watcher.
     pub fn restart(&mut self) {
         self.clock = None;
         self.customers.clear();
         self.pointers.clear();
         self.queue.clear();
+        self.wakes.clear();
+        self.notices.clear();
         self.actions.clear();
         self.fired.clear();
         self.troubles.clear();
@@ -202,6 +219,29 @@ impl<'w> Simulation<'w> {
             Some((key, conflicts)) => (key, conflicts.as_slice()),
             None => (start, &[][..]),
         };
+        self.catch_up(key);
+        let parts = self.decide_signal(key, signal, moment, conflicts);
+        // A count must not include a repeated signal, even one that concerned no execution.
+        let is_counted = self.audiences().asks_about(&signal.kind) || self.timelines.is_some();
+        if let Some(simulated) = self.customers.get_mut(key)
+            && (is_counted || !parts.is_empty())
+        {
+            simulated.answers.insert(id, parts.clone());
+        }
+        SignalOutcome {
+            duplicate: false,
+            parts,
+        }
+    }
+
+    /// Plans a signal for a record that has caught up, and decides its parts.
+    fn decide_signal(
+        &mut self,
+        key: &Identifier,
+        signal: &Signal,
+        moment: Moment,
+        conflicts: &[Conflict],
+    ) -> Vec<PartOutcome> {
         let known = self.customers.get(key).map(|p| &p.customer);
         let is_full = |journey: &str, cap: &EntryCap| {
             let taken = self.entries.get(&(journey.to_owned(), cap.counter.clone()));
@@ -212,18 +252,19 @@ impl<'w> Simulation<'w> {
             known,
             key,
             signal,
-            (moment.clock(), self.level),
+            Moment {
+                level: self.level,
+                ..moment
+            },
             &is_full,
         );
         if !conflicts.is_empty() {
             planned.change.conflicts = planned.customer.links.new_conflicts(conflicts);
             Arc::make_mut(&mut planned.customer).apply(&planned.change);
         }
-        if planned.parts.is_empty() && known.is_none() && !planned.change.is_remembered() {
-            return SignalOutcome {
-                duplicate: false,
-                parts: Vec::new(),
-            };
+        let is_remembered = self.remembers_everyone || planned.change.is_remembered();
+        if planned.parts.is_empty() && known.is_none() && !is_remembered {
+            return Vec::new();
         }
         let simulated = self
             .customers
@@ -231,7 +272,9 @@ impl<'w> Simulation<'w> {
             .or_insert_with(|| SimulatedCustomer::new(key));
         // Every part is decided on the customer as the signal leaves it.
         simulated.customer = planned.customer;
-        self.assign_chosen(key, at);
+        self.keep_signal(key, signal, moment.occurred);
+        self.schedule(key);
+        self.assign_chosen(key, moment.at);
         self.check_messages(key);
         let mut parts: Vec<PartOutcome> = planned
             .parts
@@ -247,28 +290,29 @@ impl<'w> Simulation<'w> {
             });
             parts.push(part);
         }
-        if let Some(simulated) = self.customers.get_mut(key).filter(|_| !parts.is_empty()) {
-            simulated.answers.insert(id, parts.clone());
-        }
-        SignalOutcome {
-            duplicate: false,
-            parts,
-        }
+        parts
     }
 
     /// Lets time pass: every timer due by then fires, at its own due time, in the order of due time, execution, arming.
+    /// Changes of membership, notices and dates come before the timers of the same instant.
     pub fn advance(&mut self, to: Time) {
         loop {
             self.deliver_until(to);
-            let Some(first) = self.queue.first().filter(|d| d.due <= to) else {
+            let Some(next) = self.next_due().filter(|next| *next <= to) else {
                 break;
             };
             if let Some(why) = self.stop.as_ref().and_then(|stop| stop()) {
                 self.troubles.push(why);
                 return;
             }
-            let due = first.clone();
-            self.queue.remove(&due);
+            if let Some((_, key)) = self.wakes.first().filter(|(due, _)| *due == next).cloned() {
+                self.tick(next);
+                self.wake(&key);
+                continue;
+            }
+            let Some(due) = self.queue.pop_first() else {
+                break;
+            };
             let at = self.tick(due.due);
             let fired = self.fired.entry(due.key.clone()).or_default();
             *fired += 1;
@@ -391,9 +435,11 @@ impl<'w> Simulation<'w> {
         &self.troubles
     }
 
-    /// The time when the next timer is due.
+    /// The time when the next timer, change of membership, notice or date is due.
     pub fn next_due(&self) -> Option<Time> {
-        self.queue.first().map(|d| d.due)
+        let timer = self.queue.first().map(|d| d.due);
+        let wake = self.wakes.first().map(|(due, _)| *due);
+        timer.into_iter().chain(wake).min()
     }
 
     fn now(&self) -> Time {
@@ -447,6 +493,7 @@ impl<'w> Simulation<'w> {
     }
 
     fn input(&mut self, key: &Key, input: Input<'_>, moment: Moment) -> Result<(), Refusal> {
+        self.catch_up(&key.customer);
         let events = self.decide(key, input.clone(), moment)?;
         self.commit(key, events, &input);
         Ok(())

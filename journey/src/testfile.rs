@@ -22,8 +22,9 @@
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
 //! ```
 //!
-//! docs/journey-tests.md describes every key, including those for versions, merges, history and messages.
+//! docs/journey-tests.md describes every key, including those for versions, merges, history, messages and audiences.
 
+use crate::audience::Audience;
 use crate::compiled::Compiled;
 use crate::decide::{ByHand, Command};
 use crate::document::Written;
@@ -43,6 +44,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
+mod audiences;
 mod compare;
 mod form;
 mod found;
@@ -54,6 +56,7 @@ mod setting;
 mod trial;
 mod write;
 
+use audiences::Supply;
 use form::{Step, Test};
 pub use next::{Next, NextSignal};
 pub use setting::Load;
@@ -123,10 +126,10 @@ pub const TEST_FILE_BYTES: usize = 1024 * 1024;
 /// # Errors
 /// When the text is no test file: what is wrong and where. What is not as expected is no error but in the report.
 pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> {
-    run_with(text, compiled, &setting::no_files)
+    run_with(text, compiled, &setting::no_files, &[])
 }
 
-/// Like [`run`], with a way to read the journey files that `versions` names.
+/// Like [`run`], with a way to read the files that `versions` and `audiences` name, and with further audiences.
 ///
 /// # Errors
 /// As [`run`].
@@ -134,9 +137,10 @@ pub fn run_with(
     text: &str,
     compiled: &Arc<Compiled>,
     load: Load<'_>,
+    audiences: &[Arc<Audience>],
 ) -> Result<TestReport, Problem> {
     let file = read(text)?;
-    let setting = Setting::of(&file, compiled, load)?;
+    let setting = Setting::of((&file, text), compiled, Supply::Files(load, audiences))?;
     let mut tests = Vec::new();
     for test in &file.tests {
         tests.push(TestRun::run(test, text, &setting)?);
@@ -229,6 +233,10 @@ impl<'c> TestRun<'c> {
         let mut simulation = Simulation::new([Arc::clone(compiled)], "test");
         if let Some(settings) = identity {
             simulation.link_identifiers(settings.clone());
+        }
+        for audience in &setting.audiences {
+            let put = simulation.put_audience(Arc::clone(audience));
+            put.map_err(|why| here(format!("`audiences`: {why}")))?;
         }
         if let Some(policy) = setting.contact_policy(&test.value) {
             simulation.use_outbox(policy);

@@ -381,6 +381,7 @@ mod tests {
             forgotten: 0,
             links: Default::default(),
             assignments: Default::default(),
+            audiences: Default::default(),
             early: vec![],
             activity: Default::default(),
         };

@@ -47,6 +47,10 @@ pub enum Kind {
     Failures,
     /// Executions are often moved manually; the subject is the journey
     Overrides,
+    /// An entry rule has reached its `per_day` and refused someone; the subject is the journey
+    Ceiling,
+    /// Audience notices or date entries were dropped for being late
+    Late,
 }
 
 /// Selects a rule.
@@ -160,6 +164,8 @@ impl RuleArgs {
             Kind::Silence => AlertKind::Silence,
             Kind::Failures => AlertKind::Failures,
             Kind::Overrides => AlertKind::Overrides,
+            Kind::Ceiling => AlertKind::Ceiling,
+            Kind::Late => AlertKind::Late,
         };
         let subject = self.subject.clone().unwrap_or_default();
         let is_it = |rule: &AlertRule| rule.kind() == kind && rule.subject == subject;

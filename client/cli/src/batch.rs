@@ -260,18 +260,31 @@ pub(crate) async fn start(
             command.id
         )));
     }
-    output.talk(match started.duplicate {
+    self::started(client, &batch, started.duplicate, args.wait, output).await
+}
+
+/// Reports a batch that has just been started, optionally after waiting for it.
+pub(crate) async fn started(
+    client: &Client,
+    batch: &v1::Batch,
+    is_duplicate: bool,
+    should_wait: bool,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let number = batch.number;
+    output.talk(match is_duplicate {
         true => format!("batch {number} had already been started with this id"),
         false => format!("started batch {number}"),
     });
-    if args.wait {
+    if should_wait {
         return wait(client, number, output).await;
     }
-    print::batch(&batch, output);
+    print::batch(batch, output);
     Ok(Exit::Done)
 }
 
-async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit, CliError> {
+/// A progress bar, which is hidden unless the output is a terminal.
+pub(crate) fn progress_bar(output: &Output) -> ProgressBar {
     let bar = match output.terminal() {
         true => ProgressBar::new(0),
         false => ProgressBar::hidden(),
@@ -279,6 +292,11 @@ async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit,
     if let Ok(style) = ProgressStyle::with_template("[{bar:30}] {human_pos}/{human_len} {msg}") {
         bar.set_style(style);
     }
+    bar
+}
+
+async fn wait(client: &Client, number: u64, output: &mut Output) -> Result<Exit, CliError> {
+    let bar = progress_bar(output);
     let ended = client.follow_batch(number, |batch| {
         bar.set_length(batch.total());
         bar.set_position(print::processed(batch));

@@ -22,7 +22,7 @@ pub enum CustomerCommand {
     List(list::ListArgs),
     /// Find customers by the start of an identifier
     Find(FindArgs),
-    /// Show a customer's identifiers, consent, attributes and executions
+    /// Show a customer's identifiers, consent, attributes, audiences and executions
     Show(ShowArgs),
     /// Set a customer's attributes
     Set(set::SetArgs),
@@ -239,6 +239,13 @@ fn text(customer: &v1::GetCustomerResponse) -> String {
             "  {name}: {}, since {}",
             show::value(attribute.value.as_ref()),
             show::time(Some(attribute.occurred))
+        ));
+    }
+    for membership in customer.audiences.iter().filter(|m| m.member) {
+        let since = show::time(Some(membership.since));
+        lines.push(format!(
+            "  in audience {} since {since}",
+            membership.audience
         ));
     }
     for run in &customer.runs {

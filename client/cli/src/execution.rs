@@ -411,6 +411,7 @@ async fn list(
         visited: f.visited,
         moved: f.moved,
         batches: f.batch,
+        audiences: f.audience,
         started: f.started,
         entered: f.entered,
         ended: f.ended,

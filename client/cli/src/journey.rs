@@ -14,6 +14,7 @@ use sojourn_sdk::Deactivation;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub(super) mod audiences;
 mod copy;
 pub(super) mod draft;
 mod experiment;
@@ -289,7 +290,7 @@ pub(super) fn compile(path: &Path, output: &mut Output) -> Result<Option<Arc<Com
     Ok(checked.map(Arc::new))
 }
 
-fn read(path: &Path) -> Result<String, CliError> {
+pub(super) fn read(path: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(path)
         .map_err(|e| CliError::no(format!("{} cannot be read: {e}", path.display())))
 }
@@ -348,7 +349,7 @@ fn located(
 }
 
 /// What a server found in a text, as talk.
-fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
+pub(super) fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
     for p in problems {
         let severity = if p.warning { "warning" } else { "error" };
         output.talk(located(

@@ -157,7 +157,7 @@ fn action(action: &v1::Action) -> Value {
 }
 
 /// `CAUSE_KIND_SIGNAL` as `signal`.
-fn word(name: &str, prefix: &str) -> String {
+pub(super) fn word(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase()
 }
 
@@ -203,6 +203,7 @@ pub(super) fn customer(c: &v1::GetCustomerResponse) -> Value {
         "identifiers": identifiers(&c.identifiers),
         "attributes": attributes,
         "consent": c.consent.as_ref().map(consent),
+        "audiences": c.audiences.iter().map(super::audience::membership_json).collect::<Vec<_>>(),
         "runs": c.runs.iter().map(run).collect::<Vec<_>>(),
         "links": c.links.iter().map(super::customer::link_json).collect::<Vec<_>>(),
         "conflicts": c.conflicts.iter().map(super::identity::conflict_json).collect::<Vec<_>>(),
@@ -438,20 +439,18 @@ pub(super) fn why(why: &v1::WhyResponse) -> Value {
 }
 
 fn way(way: &v1::Way) -> Value {
-    let conditions: Vec<Value> = way
-        .conditions
-        .iter()
-        .map(|c| {
-            json!({
-                "source": c.source, "state": condition_state(c.state), "missing": c.missing, "error": c.error,
-                "actual": c.actual, "expected": c.expected, "detail": c.detail,
-            })
-        })
-        .collect();
+    let conditions: Vec<Value> = way.conditions.iter().map(condition).collect();
     present(json!({
         "place": way.place, "to": way.to, "text": way.text, "waits_for": way.waits_for, "conditions": conditions,
         "opens_at": time(way.opens_at), "missing": way.missing, "stays": way.stays.then_some(true),
     }))
+}
+
+pub(super) fn condition(c: &v1::Condition) -> Value {
+    json!({
+        "source": c.source, "state": condition_state(c.state), "missing": c.missing, "error": c.error,
+        "actual": c.actual, "expected": c.expected, "detail": c.detail,
+    })
 }
 
 /// A condition's state as a word.

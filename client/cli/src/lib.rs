@@ -21,9 +21,11 @@
 mod access;
 mod alert;
 mod args;
+mod audience;
 mod audit;
 mod batch;
 mod bench;
+mod broadcast;
 mod cluster;
 mod completions;
 mod contact;
@@ -180,6 +182,16 @@ pub enum Command {
     /// Find and inspect customers
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
+    /// Manage audiences, which are saved conditions that customers join and leave
+    ///
+    /// See docs/audiences.md for the file format.
+    #[command(subcommand)]
+    Audience(audience::AudienceCommand),
+    /// Send one email to each member of an audience
+    ///
+    /// See docs/broadcasts.md.
+    #[command(subcommand)]
+    Broadcast(broadcast::BroadcastCommand),
     /// Link the identifiers that different applications use for one person
     #[command(subcommand)]
     Identity(identity::IdentityCommand),
@@ -338,6 +350,8 @@ async fn dispatch(
     match command {
         Command::Journey(command) => journey::run(command, global, output).await,
         Command::Customer(command) => customer::run(command, global, output).await,
+        Command::Audience(command) => audience::run(command, global, output).await,
+        Command::Broadcast(command) => broadcast::run(command, global, output).await,
         Command::Identity(command) => identity::run(command, global, output).await,
         Command::Endpoint(command) => endpoint::run(command, global, output).await,
         Command::Signal(command) => signal::run(command, global, output).await,

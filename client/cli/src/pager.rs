@@ -23,13 +23,15 @@ macro_rules! pages {
 pages!(
     BackfillResponse,
     ExportCustomerResponse,
+    ListAudienceMembersResponse,
     ListAuditResponse,
     ListBatchResultsResponse,
     ListConflictsResponse,
     ListCustomersResponse,
     ListErasuresResponse,
     ListSuppressionsResponse,
-    ListUnmatchedResponse
+    ListUnmatchedResponse,
+    PreviewAudienceResponse
 );
 
 /// The position in a paged list.

@@ -35,6 +35,9 @@ pub struct SimulateArgs {
     /// File of signals, in any format that `signal import` reads; can be repeated
     #[arg(long, required = true, value_name = "FILE")]
     input: Vec<PathBuf>,
+    /// Audience file; can be repeated, and is required for each audience that a journey uses
+    #[arg(long, value_name = "FILE")]
+    audience: Vec<PathBuf>,
     #[command(flatten)]
     mapping: MappingArgs,
     #[command(flatten)]
@@ -78,9 +81,20 @@ pub(super) fn run(
             bad.join(", ")
         )));
     }
+    let audiences = journey::audiences::read_all(&args.audience, output)?;
+    let tally: RefCell<Tally<Durations>> = RefCell::default();
+    let incidents: RefCell<Incidents> = RefCell::default();
+    let mut simulation = Simulation::new(compiled.iter().cloned(), &global.workspace);
+    for audience in &audiences {
+        let put = simulation.put_audience(audience.clone());
+        put.map_err(|why| CliError::usage(format!("--audience: {why}")))?;
+    }
+    simulation
+        .check_audiences()
+        .map_err(|why| CliError::usage(format!("{why}; pass its file with --audience FILE")))?;
     // Customers compete for the places under a cap, so they cannot be simulated one after the other.
     let mut rules = compiled.iter().flat_map(|journey| &journey.entry);
-    let together = rules.any(|rule| rule.cap.is_some());
+    let together = rules.any(|rule| rule.is_capped());
     let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;
     let (mut rows, latest) = read(
         args,
@@ -97,9 +111,6 @@ pub(super) fn run(
         ));
     }
     let end = until.or(latest).map(Time);
-    let tally: RefCell<Tally<Durations>> = RefCell::default();
-    let incidents: RefCell<Incidents> = RefCell::default();
-    let mut simulation = Simulation::new(compiled.iter().cloned(), &global.workspace);
     if let Some(settings) = identity {
         simulation.link_identifiers(settings);
     }
@@ -113,7 +124,12 @@ pub(super) fn run(
     });
     let named = compiled
         .iter()
-        .flat_map(|journey| journey.listens.union(&journey.happened).cloned());
+        .flat_map(|journey| journey.listens.union(&journey.happened).cloned())
+        .filter(|kind| !sojourn_journey::notice::is_internal(kind));
+    let indexed = audiences
+        .iter()
+        .flat_map(|audience| audience.signal_types());
+    let named = named.chain(indexed.map(str::to_owned));
     let mut customers = Customers::new(simulation, Types::new(named.collect()), end);
     while let Some(next) = rows.next_row().map_err(|e| CliError::no(e.to_string()))? {
         customers.take(next);
@@ -123,7 +139,9 @@ pub(super) fn run(
         summary,
         actions,
         troubles,
+        members,
     } = customers.end();
+    let members_of = |name: &String| members.get(name).copied().unwrap_or(0);
     for trouble in &troubles {
         output.talk(format_args!("warning: {trouble}"));
     }
@@ -143,12 +161,19 @@ pub(super) fn run(
         let mut value = summary.json();
         value["reports"] = reports.iter().map(Report::json).collect();
         value["actions"] = actions.into();
+        for audience in &audiences {
+            value["audiences"][&audience.name]["members"] = members_of(&audience.name).into();
+        }
         value["incidents"] = incidents.json();
         value["clock"] = super::json::time(clock.map(|c| c.0));
         output.value(&value);
     } else {
         for report in &reports {
             output.data(format_args!("{}\n", report.text()));
+        }
+        for audience in &audiences {
+            let count = show::count(members_of(&audience.name));
+            output.data(format_args!("members of {}: {count}", audience.name));
         }
         output.data(summary.text());
         output.talk(format_args!(

@@ -1,4 +1,4 @@
-//! The `Audiences` service, which enrols lists of people in journeys.
+//! The part of the `Audiences` service that enrols lists of people in journeys.
 
 use crate::client::Client;
 use crate::error::Error;

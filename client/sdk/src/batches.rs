@@ -9,9 +9,9 @@ use sojourn_proto::v1::{self, batch_operation::Operation};
 use std::time::{Duration, Instant};
 
 /// How often [`Client::wait_for_batch`] asks.
-const POLL: Duration = Duration::from_millis(250);
+pub(crate) const POLL: Duration = Duration::from_millis(250);
 /// How long it keeps asking a cluster that does not respond.
-const OUTAGE: Duration = Duration::from_secs(120);
+pub(crate) const OUTAGE: Duration = Duration::from_secs(120);
 
 /// What a batch does, and to which executions.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,8 +51,12 @@ impl BatchSpec {
 }
 
 impl Client {
-    /// Checks that the cluster can filter by batch, if `filter` does. An earlier release would select everything instead.
+    /// Checks that the cluster can filter by batch or audience, if `filter` does. An earlier release would select everything instead.
     pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
+        if !filter.audiences.is_empty() {
+            self.require_feature(Feature::Audiences, "filter by audience")
+                .await?;
+        }
         if filter.batches.is_empty() {
             return Ok(());
         }

@@ -2,10 +2,12 @@
 
 mod access;
 mod alerts;
+mod audience_definitions;
 mod audiences;
 mod audit;
 mod backups;
 mod batches;
+mod broadcasts;
 mod client;
 mod cluster;
 pub mod credentials;

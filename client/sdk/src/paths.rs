@@ -2,6 +2,7 @@
 
 use crate::client::Client;
 use crate::error::{Code, Error};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, DefinitionChange};
 
@@ -37,6 +38,24 @@ impl Client {
         config: &str,
         paths: Paths<'_>,
     ) -> Result<v1::PathReportResponse, Error> {
+        self.path_report_within(report, config, paths, None).await
+    }
+
+    /// Like [`Client::path_report`], but with an audience it covers only that audience's members.
+    ///
+    /// # Errors
+    /// As for [`Client::path_report`]; [`crate::Code::NotFound`] if the audience does not exist.
+    pub async fn path_report_within(
+        &self,
+        report: &str,
+        config: &str,
+        paths: Paths<'_>,
+        audience: Option<&str>,
+    ) -> Result<v1::PathReportResponse, Error> {
+        if audience.is_some() {
+            self.require_feature(Feature::Audiences, "filter by audience")
+                .await?;
+        }
         let (definition, definition_text) = match paths {
             Paths::All => ("", ""),
             Paths::Of(name) => (name, ""),
@@ -55,6 +74,7 @@ impl Client {
             definition_text: definition_text.to_owned(),
             journey: journey.to_owned(),
             version,
+            audience: audience.unwrap_or_default().to_owned(),
             ..Default::default()
         };
         let answer = self.call_patiently(rpc::paths::Report, request);
@@ -76,6 +96,10 @@ impl Client {
         &self,
         reports: Vec<v1::PathReportRequest>,
     ) -> Result<Vec<v1::PathReportResult>, Error> {
+        if reports.iter().any(|report| !report.audience.is_empty()) {
+            self.require_feature(Feature::Audiences, "filter by audience")
+                .await?;
+        }
         let workspace = self.workspace.to_string();
         let request = v1::PathReportsRequest { workspace, reports };
         let response = self.call_patiently(rpc::paths::Reports, request).await?;

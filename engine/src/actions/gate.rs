@@ -8,11 +8,13 @@
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use super::recipients;
 use crate::catalog::View;
+use crate::catalog::broadcasts::withdrawal;
 use crate::catalog::consent::is_in_force;
 use crate::catalog::topics::Subscriber;
 use crate::clock;
 use futures::future::BoxFuture;
 use sojourn_journey::action_kind::Destination;
+use sojourn_journey::broadcast;
 use sojourn_journey::contact::message::Standing;
 use sojourn_journey::contact::reader::Reader;
 pub use sojourn_journey::contact::screen::Audience;
@@ -103,6 +105,11 @@ pub fn screen(
         now: clock::wall(),
         resumed,
     };
+    let broadcast =
+        broadcast::of_journey(&execution.journey).and_then(|b| catalog.broadcasts.get(b));
+    if let Some(why) = broadcast.and_then(|b| withdrawal(b, customer, execution, screen.now)) {
+        return Screened::new(Audience::Customer, Standing::Withdrawn(why.to_owned()));
+    }
     screen.of(owed)
 }
 

@@ -54,6 +54,8 @@ struct Inner {
     left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
     /// The turns that the loop has not started yet.
     ready: Vec<Turn>,
+    /// The customers whose current turn [`ActiveCustomers::finish_decisions`] is waiting for.
+    awaited: Vec<CustomerKey>,
     /// Set while the loop waits for turns.
     waker: Option<Waker>,
 }
@@ -269,6 +271,7 @@ impl ActiveCustomers {
     pub(super) fn end_turn(&self, mut customer: Box<AwakeCustomer>, failed: bool) {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;
+        inner.awaited.retain(|key| key != customer.key());
         let is_current = |row: &Row| matches!(row.state, State::Busy(_));
         if failed && inner.customers.get(customer.key()).is_some_and(is_current) {
             inner.discard(customer.key());
@@ -295,6 +298,34 @@ impl ActiveCustomers {
             None => row.state = State::Idle(customer),
         }
         unlock(guard);
+    }
+
+    /// Waits until the turns that are running now have ended, and the fate of their decisions is known.
+    pub async fn finish_decisions(&self) {
+        let is_busy = |row: &Row| !matches!(row.state, State::Idle(_));
+        {
+            let inner = &mut *self.inner.lock();
+            let busy = inner.customers.iter().filter(|(_, row)| is_busy(row));
+            inner.awaited = busy.map(|(key, _)| key.clone()).collect();
+        }
+        let is_finished = || {
+            let Inner {
+                awaited, customers, ..
+            } = &mut *self.inner.lock();
+            awaited.retain(|key| customers.get(key).is_some_and(is_busy));
+            awaited.is_empty()
+        };
+        while !is_finished() {
+            tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+        }
+        // Decisions are applied in the order of their IDs.
+        let last = self
+            .session()
+            .and_then(|s| s.context.pending.fate_of(s.last_id()));
+        if let Some(known) = last {
+            // The sender is dropped once the decision's fate is known.
+            let _ = known.await;
+        }
     }
 
     /// Discards the pending state of the customers that made a decision which was not applied. Those that have woken

@@ -1,8 +1,10 @@
 //! An awake customer on the owner. It detects duplicates, collects each execution's part, and passes the parts to the
 //! proposer as one decision. It decides the next input on the pending state, without waiting for apply.
 
+mod audiences;
 mod batch;
 mod draft;
+mod enrol;
 mod erasing;
 mod future_consent;
 mod history;
@@ -35,11 +37,13 @@ use crate::shard::send_log;
 use crate::shard::state::Look;
 use bytes::Bytes;
 use ractor::ActorRef;
+use sojourn_journey::audience::Memberships;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::enter::Start as StartExecution;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::notice::is_internal;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 
@@ -61,6 +65,8 @@ pub(super) struct AwakeCustomer {
     unread: Unread,
     /// The signals in the customer's trace that `happened` asks about, once they have been read.
     recalled: Option<planning::Recalled>,
+    /// The memberships as of the last decision. Those of `known` may have caught up since.
+    decided_memberships: Memberships,
     /// The execution whose queue last rejected a signal.
     backlogged: Option<ExecutionKey>,
     executions: Vec<(ExecutionKey, ActorRef<Decide>)>,
@@ -97,6 +103,7 @@ impl AwakeCustomer {
             returning: None,
             unread: Unread::Woken,
             recalled: None,
+            decided_memberships: Memberships::default(),
             backlogged: None,
             executions: Vec::new(),
         })
@@ -121,6 +128,7 @@ impl AwakeCustomer {
             Look::Here(bucket) => {
                 (self.known, self.is_vacant) =
                     tombstone::for_actor(&bucket, &self.me.workspace, &self.me.key);
+                self.decided_memberships = self.memberships();
                 Unread::No
             }
             Look::Evicted { .. } => Unread::Evicted,
@@ -154,6 +162,7 @@ impl AwakeCustomer {
             request.reply(Reply::Internal(error.to_string()));
             return Err(error);
         }
+        self.undo_catching_up();
         let request = match self.may_be_erased(&request.input) {
             true => Box::pin(self.unless_erased(request)).await?,
             false => Some(request),
@@ -167,6 +176,15 @@ impl AwakeCustomer {
         // A timer that was armed by a time that stands still would fire early.
         if self.context.env.clock.has_lapsed() {
             Box::pin(time::until_confirmed(&self.context.env.clock)).await;
+        }
+        if let Input::Audiences = *request.input {
+            return Box::pin(self.refresh_audiences(request)).await;
+        }
+        if let Some(audiences) = self.behind_before(&request.input)
+            && let Err(reply) = Box::pin(self.catch_up_with(&audiences)).await
+        {
+            request.reply(reply);
+            return Ok(());
         }
         if let Input::Link(step) = &*request.input {
             let step = step.clone();
@@ -288,7 +306,9 @@ impl AwakeCustomer {
             Input::Evict => self.leave(moment),
             Input::RepairTime => self.repair_time(),
             Input::BackdateConsent => self.backdate_consent(moment),
-            Input::Link(_) => Err(Reply::Internal("a step of a merge has no draft".into())),
+            Input::Link(_) | Input::Audiences => {
+                Err(Reply::Internal("the input has no draft".into()))
+            }
         }
     }
 
@@ -307,6 +327,7 @@ impl AwakeCustomer {
         let (bucket, returning) = read.await??;
         (self.known, self.is_vacant) =
             tombstone::for_actor(&bucket, &self.me.workspace, &self.me.key);
+        self.decided_memberships = self.memberships();
         self.returning = returning;
         self.recalled = None;
         self.unread = Unread::No;
@@ -326,6 +347,7 @@ impl AwakeCustomer {
             | Input::ActionResult { .. }
             | Input::Release { .. }
             | Input::RepairTime
+            | Input::Audiences
             | Input::BackdateConsent
             | Input::Evict => {
                 return Ok(Some(request));
@@ -368,11 +390,14 @@ impl AwakeCustomer {
         let id = self.session.next_id();
         let previous = self.known.as_ref().and_then(|k| k.last);
         bugs::decided(id, previous);
+        if draft.customer.audiences != self.decided_memberships {
+            draft.change.audiences = Some(draft.customer.audiences.clone());
+        }
         let outcome = Outcome {
             customer: noted(draft.customer, &draft.parts),
             executions: draft.afters,
         };
-        let is_signal = matches!(draft.cause, stored::cause::Cause::Signal(_));
+        let is_signal = matches!(&draft.cause, stored::cause::Cause::Signal(sent) if !is_internal(&sent.r#type));
         let mut decision = Decision {
             id,
             previous,
@@ -421,7 +446,7 @@ impl AwakeCustomer {
             return Err(why.into());
         }
         self.take_over(&decision);
-        let leaves = matches!(decision.cause, stored::cause::Cause::Leave(_));
+        let leaves = decision.evicts(decision.returned.is_some());
         self.unread = if leaves { Unread::Left(id) } else { Unread::No };
         let operation = request.responder.operation.as_deref();
         let audit =
@@ -450,7 +475,10 @@ impl AwakeCustomer {
         known.customer = outcome.customer.clone();
         self.is_vacant = false;
         known.last = Some(decision.id);
-        known.last_at = decision.at;
+        if !decision.is_passive() {
+            known.last_at = decision.at;
+        }
+        self.decided_memberships = outcome.customer.audiences.clone();
         if let Some(hash) = decision.id_hash {
             known.remember(Recent { hash, index: 0 });
         }

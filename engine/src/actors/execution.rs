@@ -216,7 +216,11 @@ fn decide_part(
         },
         Input::Release { .. } => decide::Input::Release,
         // These concern the customer as a whole.
-        Input::Evict | Input::RepairTime | Input::BackdateConsent | Input::Link(_) => {
+        Input::Evict
+        | Input::RepairTime
+        | Input::BackdateConsent
+        | Input::Audiences
+        | Input::Link(_) => {
             return Ok(evolved(Some(state), Vec::new()));
         }
     };

@@ -77,6 +77,16 @@ impl Session {
         }
     }
 
+    /// The ID of the latest decision.
+    pub(super) fn last_id(&self) -> DecisionId {
+        DecisionId {
+            term: self.term,
+            node: self.node,
+            epoch: self.epoch,
+            counter: self.given(),
+        }
+    }
+
     /// How many ids it has given.
     pub(super) fn given(&self) -> u64 {
         self.counter.load(Ordering::Relaxed)

@@ -66,6 +66,7 @@ fn automatic(change: &Change) -> Option<&'static str> {
         Change::BeginChange(_) => "ChangeLayout",
         Change::PutEndpoint(_) => "UpdateEndpoint",
         Change::Backup(_) => "FinishBackup",
+        Change::Broadcast(_) => "UpdateBroadcast",
         Change::Sending(_) => "FinishDiscard",
         Change::Access(_) => "UpdateAccess",
         Change::Workspace(_) => "UpdateWorkspace",
@@ -169,6 +170,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Template(text) => row.text("template", text),
         Change::ContactPolicy(text) => row.text("contact policy", text),
         Change::Integration(text) => row.text("integration", text),
+        Change::Audience(text) => row.text("audience", text),
         Change::View(view) => row
             .object(&view.workspace, "view", &view.name)
             .saved(view.save.is_some()),
@@ -238,6 +240,18 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Batch(batch) => row
             .object(&batch.workspace, "batch", &batch.number.to_string())
             .detail(crate::catalog::batches::operation_name(batch)),
+        Change::Broadcast(change) => match &change.broadcast {
+            Some(new) => {
+                let state = last_word(new.state().as_str_name());
+                let content = new.content.clone().unwrap_or_default();
+                row.object(&new.workspace, "broadcast", &new.name)
+                    .detail(format!(
+                        "{state}: template {} to at most {} members of {}",
+                        content.template, new.at_most, content.audience
+                    ))
+            }
+            None => row,
+        },
         Change::Backup(backup) => row.object("", "backup", &backup.id),
         Change::BeginRestored(_) => row.object("", "cluster", ""),
         Change::Level(level) => row

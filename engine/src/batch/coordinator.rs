@@ -3,7 +3,7 @@
 
 use crate::bugs::{self, Bug};
 use crate::catalog::CatalogState;
-use crate::catalog::batches::end;
+use crate::catalog::batches::{end, enrolment};
 use crate::limits;
 use futures::future::{BoxFuture, join_all};
 use sojourn_journey::time::Time;
@@ -107,7 +107,9 @@ async fn attempt(cluster: &dyn Cluster, batch: &mut CatalogBatch) -> Result<(), 
     batch.attempt += 1;
     let batch = &*batch;
     let may_merge = |state: &CatalogState| {
-        state.identities.contains_key(&batch.workspace) && !bugs::has(Bug::ListWithoutPause)
+        state.identities.contains_key(&batch.workspace)
+            && enrolment(batch).is_none()
+            && !bugs::has(Bug::ListWithoutPause)
     };
     let paused = may_merge(&cluster.catalog());
     let mut before = Vec::new();
@@ -140,10 +142,14 @@ async fn attempt(cluster: &dyn Cluster, batch: &mut CatalogBatch) -> Result<(), 
         is_full.then(|| text.to_owned())
     };
     let now = cluster.now();
-    let seal = |batch: &mut CatalogBatch, state: &CatalogState| match &failure {
+    let seal = |batch: &mut CatalogBatch, state: &CatalogState| match enrolment_failure(
+        batch, state, total,
+    )
+    .or_else(|| failure.clone())
+    {
         Some(why) => {
             end(batch, BatchState::Failed, now);
-            batch.note.clone_from(why);
+            batch.note = why;
         }
         // Linking was turned on meanwhile, so the next attempt pauses merges.
         None if may_merge(state) && !paused => {}
@@ -154,6 +160,20 @@ async fn attempt(cluster: &dyn Cluster, batch: &mut CatalogBatch) -> Result<(), 
         }
     };
     change(cluster, batch, seal).await.map(drop)
+}
+
+/// Why a batch must not enrol the members that it has listed.
+fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> Option<String> {
+    let enrol = enrolment(batch)?;
+    let (audience, at_most) = (&enrol.audience, enrol.at_most);
+    if state.audiences.get(&batch.workspace, audience).is_none() {
+        return Some(format!("audience {audience} has been deleted"));
+    }
+    (total > at_most).then(|| {
+        format!(
+            "audience {audience} has {total} members, which is more than the ceiling of {at_most}"
+        )
+    })
 }
 
 /// Ends the batches whose lists all have their results. Returns whether any batch is still at work.

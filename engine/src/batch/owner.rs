@@ -1,9 +1,10 @@
 //! Answers requests about batches on a shard's owner: makes its list, and reads progress and results.
 
-use super::commit;
 use super::list::{self, Entry, PAGE_ENTRIES};
-use super::selection::Snapshot;
+use super::selection::{Operation, Snapshot};
+use super::{commit, members};
 use crate::backup::export::pause_merges;
+use crate::catalog::batches::enrolment;
 use crate::convert::value::identifier_to;
 use crate::limits;
 use crate::owner::Shard;
@@ -32,7 +33,17 @@ pub async fn answer(
     let (context, batch) = (&shard.context, request.batch);
     let mut answer = BatchAnswer::default();
     match request.step.as_ref().ok_or("the request is unknown")? {
-        Step::Ready(_) => wait_for_batch(context, batch, until).await?,
+        Step::Ready(_) => {
+            wait_for_batch(context, batch, until).await?;
+            if let Some(batch) = context.view().batches.get(batch)
+                && let Some(enrol) = enrolment(batch)
+            {
+                members::require_ready(context, &batch.workspace, &enrol.audience)?;
+            }
+        }
+        Step::Members(_) | Step::Unsent(_) => {
+            return Err("the request is not about a list".to_owned());
+        }
         Step::Pause(_) => {
             answer.merge_steps = pause_merges(shard).await;
             answer.moving = moving(context).map_err(|error| error.to_string())?;
@@ -159,6 +170,9 @@ async fn select(
         .filter_map(|one| Some((one.execution.parse().ok()?, one.record)))
         .collect();
     let scan = move || {
+        if let Operation::Enrol(enrol) = &selection.operation {
+            return members::list(&context, &selection.workspace, &enrol.audience, until);
+        }
         let mut entries = Vec::new();
         let is_late = || Instant::now() >= until;
         let finished = selection.scan(&context, snapshot, is_late, |entry, _| {
@@ -203,7 +217,10 @@ fn results(
         // A customer who returns after an erasure is not connected with earlier results.
         let record = record.filter(|c| c.erased_at.is_none_or(|at| at.0 < batch.created_at));
         answer.results.push(v1::BatchResult {
-            execution: entry.execution.to_string(),
+            execution: match enrolment(batch) {
+                Some(_) => String::new(),
+                None => entry.execution.to_string(),
+            },
             customer: record.map(|known| identifier_to(&known.customer.key)),
             outcome: outcome.into(),
             reason: reason.to_owned(),

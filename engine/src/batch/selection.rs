@@ -31,6 +31,8 @@ pub enum Operation {
     Command(ByHand),
     /// A signal to its customer.
     Signal(batch_operation::Signal),
+    /// An entry into a journey. The batch lists an audience's [`super::members`] instead of executions.
+    Enrol(batch_operation::Enrol),
 }
 
 impl Operation {
@@ -51,6 +53,7 @@ impl Operation {
             Wire::Skip(_) => ByHand::SkipFailed,
             Wire::Migrate(migration) => ByHand::Migrate(Box::new(migration_from(&migration))),
             Wire::Signal(signal) => return Operation::Signal(signal),
+            Wire::Enrol(enrol) => return Operation::Enrol(enrol),
         })
     }
 }
@@ -74,7 +77,7 @@ impl Snapshot {
     /// Copies only pointers, so it is quick enough to run under the shard's lock.
     pub fn of(state: &ShardState) -> Snapshot {
         let slots = state.buckets.iter();
-        let present = slots.filter(|(_, slot)| !matches!(slot, Slot::Evicted(_)));
+        let present = slots.filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
         Snapshot(present.map(|(hash, slot)| (*hash, slot.clone())).collect())
     }
 }
@@ -84,7 +87,7 @@ impl Snapshot {
 pub struct Selection {
     /// What the batch does.
     pub operation: Operation,
-    workspace: String,
+    pub(super) workspace: String,
     criteria: Criteria,
     customers: BTreeSet<u64>,
     executions: BTreeSet<ExecutionId>,

@@ -3,8 +3,8 @@
 use crate::limits;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::{CatalogBatch, CatalogBatches};
-use sojourn_proto::v1::batch_operation::Operation;
-use sojourn_proto::v1::{BatchState, Workspace, WorkspaceState};
+use sojourn_proto::v1::batch_operation::{Enrol, Operation};
+use sojourn_proto::v1::{BatchOperation, BatchState, ExecutionFilter, Workspace, WorkspaceState};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -25,6 +25,31 @@ pub fn operation(batch: &CatalogBatch) -> Option<&Operation> {
     batch.operation.as_ref()?.operation.as_ref()
 }
 
+/// A batch's operation, if it enrols an audience.
+pub fn enrolment(batch: &CatalogBatch) -> Option<&Enrol> {
+    match operation(batch)? {
+        Operation::Enrol(enrol) => Some(enrol),
+        _ => None,
+    }
+}
+
+/// The start of the record of a new batch that enrols an audience. Its filter only keeps the journey from being deleted.
+pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
+    let filter = ExecutionFilter {
+        journeys: vec![enrol.journey.clone()],
+        ..ExecutionFilter::default()
+    };
+    let operation = Some(Operation::Enrol(enrol));
+    CatalogBatch {
+        workspace: workspace.to_owned(),
+        operation: Some(BatchOperation { operation }),
+        filter: Some(filter),
+        state: BatchState::Listing.into(),
+        created_at: now.0,
+        ..CatalogBatch::default()
+    }
+}
+
 /// The name of a batch's operation.
 pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
     match operation(batch) {
@@ -37,6 +62,7 @@ pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
         Some(Operation::Skip(_)) => "skip",
         Some(Operation::Signal(_)) => "signal",
         Some(Operation::Migrate(_)) => "migrate",
+        Some(Operation::Enrol(_)) => "enrol",
     }
 }
 

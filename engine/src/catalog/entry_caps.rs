@@ -1,8 +1,11 @@
-//! The places taken under entry rules with `at_most`.
+//! The places taken under entry rules with `at_most` or `per_day`.
 //!
 //! Shards cannot count entries together, so a shard reserves a place here before it starts an execution. A place belongs to
 //! a ticket, which identifies that execution: repeating a reservation takes no second place. Places are never given back.
+//! `per_day` has a counter for each day, which is forgotten once that day is well past.
 
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::time::Time;
 use sojourn_proto::stored::{CatalogEntryCap, EntryReservation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,29 +13,78 @@ use std::sync::Arc;
 /// A workspace, a journey and the counter of one of its entry rules.
 type Key = (String, String, String);
 
-/// The tickets of all capped rules. The sets are shared, so that cloning the catalog does not copy them.
+/// The tickets of all capped rules.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct EntryCaps(BTreeMap<Key, Arc<BTreeSet<u64>>>);
+pub struct EntryCaps(BTreeMap<Key, Counter>);
+
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Counter {
+    /// Shared, so that cloning the catalog does not copy them.
+    tickets: Arc<BTreeSet<u64>>,
+    /// Set for one day of `per_day`.
+    expires: Option<Time>,
+    /// Whether a reservation was refused. Only daily counters record this.
+    has_refused: bool,
+}
+
+/// Today's entries through one rule with `per_day`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DailyEntries {
+    /// The rule's position in `entry`, from 0.
+    pub rule: usize,
+    /// Its `per_day`.
+    pub per_day: u32,
+    /// The places taken today, in all versions. The rule is full if this has reached `per_day`.
+    pub taken: usize,
+    /// Whether the rule has turned someone away today. Raising `per_day` does not clear it, because they are not retried.
+    pub has_refused: bool,
+}
 
 impl EntryCaps {
-    fn tickets(&self, workspace: &str, journey: &str, counter: &str) -> Option<&BTreeSet<u64>> {
+    fn counter(&self, workspace: &str, journey: &str, counter: &str) -> Option<&Counter> {
         let key = (workspace.to_owned(), journey.to_owned(), counter.to_owned());
-        self.0.get(&key).map(Arc::as_ref)
+        self.0.get(&key)
     }
 
     /// The number of places taken under a rule.
     pub fn taken(&self, workspace: &str, journey: &str, counter: &str) -> usize {
-        self.tickets(workspace, journey, counter)
-            .map_or(0, BTreeSet::len)
+        self.counter(workspace, journey, counter)
+            .map_or(0, |counter| counter.tickets.len())
     }
 
-    /// The result of a reservation, if it needs no new place. Sets only grow, so even a stale replica can tell.
+    /// Today's entries through each of a version's rules with `per_day`. Pass a version from the catalog's view, which knows
+    /// the workspace's time zone. Alerts should report the rules with [`DailyEntries::has_refused`].
+    pub fn today(&self, workspace: &str, journey: &Compiled, now: Time) -> Vec<DailyEntries> {
+        let rules = journey.entry.iter().enumerate();
+        let daily = rules.filter_map(|(number, rule)| {
+            let cap = journey.daily_cap(rule, now)?;
+            let counter = self.counter(workspace, &journey.name, &cap.counter);
+            Some(DailyEntries {
+                rule: number,
+                per_day: cap.at_most,
+                taken: counter.map_or(0, |counter| counter.tickets.len()),
+                has_refused: counter.is_some_and(|counter| counter.has_refused),
+            })
+        });
+        daily.collect()
+    }
+
+    /// The result of a reservation, if it changes nothing. Sets only grow, so even a stale replica can tell.
     pub fn known_result(&self, wanted: &EntryReservation) -> Option<bool> {
-        let tickets = self.tickets(&wanted.workspace, &wanted.journey, &wanted.counter)?;
-        if tickets.contains(&wanted.ticket) {
+        let (workspace, journey) = (&wanted.workspace, &wanted.journey);
+        // `at_most` is reserved next and admits no one new, so the entry must not use up the day or count as its excess.
+        if let Some(daily) = wanted.daily.as_ref().filter(|daily| daily.total > 0)
+            && self.taken(workspace, journey, &daily.total_counter) >= daily.total as usize
+        {
             return Some(true);
         }
-        (tickets.len() >= wanted.at_most as usize).then_some(false)
+        let counter = self.counter(workspace, journey, &wanted.counter)?;
+        if counter.tickets.contains(&wanted.ticket) {
+            return Some(true);
+        }
+        // A day's first refusal goes through the log, which records it.
+        let is_recorded = wanted.daily.is_none() || counter.has_refused;
+        (counter.tickets.len() >= wanted.at_most as usize && is_recorded).then_some(false)
     }
 
     /// Applies a reservation, and returns whether its ticket has a place.
@@ -41,24 +93,44 @@ impl EntryCaps {
             return granted;
         }
         let key = (wanted.workspace, wanted.journey, wanted.counter);
-        Arc::make_mut(self.0.entry(key).or_default()).insert(wanted.ticket)
+        let counter = self.0.entry(key).or_insert_with(|| Counter {
+            expires: wanted.daily.map(|daily| Time(daily.expires)),
+            ..Counter::default()
+        });
+        if counter.expires.is_some() && counter.tickets.len() >= wanted.at_most as usize {
+            counter.has_refused = true;
+            return false;
+        }
+        Arc::make_mut(&mut counter.tickets).insert(wanted.ticket)
+    }
+
+    /// Forgets the days that have expired.
+    pub(super) fn expire(&mut self, now: Time) {
+        self.0
+            .retain(|_, counter| counter.expires.is_none_or(|expires| now < expires));
     }
 
     pub(super) fn to_stored(&self) -> Vec<CatalogEntryCap> {
         let caps = self.0.iter();
-        caps.map(|((workspace, journey, counter), tickets)| CatalogEntryCap {
+        caps.map(|((workspace, journey, name), counter)| CatalogEntryCap {
             workspace: workspace.clone(),
             journey: journey.clone(),
-            counter: counter.clone(),
-            tickets: tickets.iter().copied().collect(),
+            counter: name.clone(),
+            tickets: counter.tickets.iter().copied().collect(),
+            expires: counter.expires.map(|time| time.0),
+            has_refused: counter.has_refused,
         })
         .collect()
     }
 
     pub(super) fn from_stored(caps: Vec<CatalogEntryCap>) -> EntryCaps {
         let caps = caps.into_iter().map(|cap| {
-            let tickets = Arc::new(cap.tickets.into_iter().collect());
-            ((cap.workspace, cap.journey, cap.counter), tickets)
+            let counter = Counter {
+                tickets: Arc::new(cap.tickets.into_iter().collect()),
+                expires: cap.expires.map(Time),
+                has_refused: cap.has_refused,
+            };
+            ((cap.workspace, cap.journey, cap.counter), counter)
         });
         EntryCaps(caps.collect())
     }
@@ -67,16 +139,43 @@ impl EntryCaps {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use sojourn_journey::compile::{Journey, Known};
+    use sojourn_proto::stored::DailyReservation;
 
-    #[test]
-    fn a_ticket_takes_one_place_and_keeps_it_in_a_checkpoint() {
-        let wanted = |ticket, at_most| EntryReservation {
+    fn wanted(ticket: u64, at_most: u32) -> EntryReservation {
+        EntryReservation {
             workspace: "shop".into(),
             journey: "launch".into(),
             counter: "web.signup".into(),
             at_most,
             ticket,
-        };
+            daily: None,
+        }
+    }
+
+    /// A reservation under `per_day: 2` on 1 January 1970, for a rule with this `at_most`.
+    fn daily(ticket: u64, total: u32) -> EntryReservation {
+        EntryReservation {
+            counter: "web.signup#1@1970-01-01".into(),
+            daily: Some(DailyReservation {
+                expires: 100,
+                total_counter: "web.signup".into(),
+                total,
+            }),
+            ..wanted(ticket, 2)
+        }
+    }
+
+    /// The places taken on 1 January 1970, and whether anyone was refused.
+    fn today(caps: &EntryCaps) -> (usize, bool) {
+        let text = "{ journey: launch, entry: [{ on: web.signup, per_day: 2 }], stages: [{ stage: a, end: done }] }";
+        let checked = Journey::compile(text, &Known::default()).expect("a journey");
+        let rules = caps.today("shop", &checked.compiled, Time(0));
+        (rules[0].taken, rules[0].has_refused)
+    }
+
+    #[test]
+    fn a_ticket_takes_one_place_and_keeps_it_in_a_checkpoint() {
         let mut caps = EntryCaps::default();
         let granted = [7, 7, 8, 9, 7].map(|ticket| caps.reserve(wanted(ticket, 2)));
         assert_eq!(granted, [true, true, true, false, true]);
@@ -85,5 +184,33 @@ mod tests {
         assert!(restored.reserve(wanted(9, 3)), "the cap was raised");
         assert_eq!(restored.taken("shop", "launch", "web.signup"), 3);
         assert_eq!(restored.taken("bank", "launch", "web.signup"), 0);
+    }
+
+    #[test]
+    fn a_day_records_its_first_refusal_and_is_forgotten_when_it_expires() {
+        let mut caps = EntryCaps::default();
+        assert!(caps.reserve(wanted(7, 5)));
+        assert!(caps.reserve(daily(7, 0)) && caps.reserve(daily(8, 0)));
+        assert_eq!(today(&caps), (2, false));
+        assert_eq!(caps.known_result(&daily(9, 0)), None);
+        assert!(!caps.reserve(daily(9, 0)));
+
+        let mut restored = EntryCaps::from_stored(caps.to_stored());
+        restored.expire(Time(99));
+        assert_eq!(today(&restored), (2, true));
+        assert_eq!(restored.known_result(&daily(10, 0)), Some(false));
+        assert_eq!(restored.known_result(&daily(8, 0)), Some(true));
+        restored.expire(Time(100));
+        assert_eq!(today(&restored), (0, false));
+        assert_eq!(restored.to_stored().len(), 1, "`at_most` never expires");
+    }
+
+    #[test]
+    fn entries_that_at_most_refuses_do_not_use_up_the_day() {
+        let mut caps = EntryCaps::default();
+        let mut enter = |ticket| caps.reserve(daily(ticket, 1)) && caps.reserve(wanted(ticket, 1));
+        let entered = [1, 2, 3, 4, 1].map(&mut enter);
+        assert_eq!(entered, [true, false, false, false, true]);
+        assert_eq!(today(&caps), (1, false));
     }
 }

@@ -5,6 +5,7 @@ mod replica;
 
 use super::alerts::Alerts;
 use super::batches::Batches;
+use super::broadcasts::Broadcasts;
 use super::cluster::ClusterState;
 use super::entry_caps::EntryCaps;
 use super::erasures::Erasures;
@@ -65,6 +66,10 @@ pub struct CatalogState {
     pub contact_policies: Texts,
     /// Integrations that were set up from presets.
     pub integrations: Texts,
+    /// Audiences.
+    pub audiences: Texts,
+    /// When the cluster last began after a restore.
+    pub resumed: Option<stored::Resumed>,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
     /// Who may do what. It has its own position, because decisions do not depend on it.
@@ -81,6 +86,8 @@ pub struct CatalogState {
     pub sending: SendingPauses,
     /// Batches.
     pub batches: Batches,
+    /// Broadcasts.
+    pub broadcasts: Broadcasts,
     /// Identity settings by workspace.
     pub identities: BTreeMap<String, stored::CatalogIdentity>,
     /// The places taken under entry rules with `at_most`.
@@ -102,12 +109,14 @@ impl CatalogState {
             TextKind::Template => &self.templates,
             TextKind::ContactPolicy => &self.contact_policies,
             TextKind::Integration => &self.integrations,
+            TextKind::Audience => &self.audiences,
         }
     }
 
     /// Applies a change. If it conflicts with an earlier one, changes nothing and returns the reason.
     pub(super) fn change(&mut self, index: u64, change: stored::CatalogChange) -> Option<String> {
         let (at, actor) = (change.at, change.actor);
+        self.entry_caps.expire(Time(at));
         match change.change {
             // a change that is unknown to this version was refused before: the machine stops
             None => {}
@@ -145,6 +154,10 @@ impl CatalogState {
                     restored.suspended = false;
                 }
                 self.repeats = Vec::new();
+                if Feature::Audiences.is_available_at(self.cluster.level) {
+                    let position = index;
+                    self.resumed = Some(stored::Resumed { position, at });
+                }
                 self.cluster.position = index;
             }
             Some(Change::Level(level)) => {
@@ -226,6 +239,11 @@ impl CatalogState {
                 let changed = self.integrations.change(index, at, actor, text.into());
                 return changed.err();
             }
+            Some(Change::Audience(text)) => {
+                if let Err(conflict) = self.audiences.change(index, at, actor, text.into()) {
+                    return Some(conflict);
+                }
+            }
             Some(Change::Hook(hook)) => {
                 self.hooks.change(hook);
                 return None;
@@ -261,10 +279,7 @@ impl CatalogState {
                         workspace: p.workspace,
                         journey: p.journey,
                         state: sojourn_proto::v1::JourneyState::Active as i32 as u32,
-                        versions: Vec::new(),
-                        live: 0,
-                        rollout: None,
-                        deleted: false,
+                        ..stored::CatalogJourney::default()
                     });
                 if std::mem::take(&mut journey.deleted) {
                     journey.state = sojourn_proto::v1::JourneyState::Active as i32 as u32;
@@ -294,6 +309,9 @@ impl CatalogState {
                 }
                 journey.live = p.version;
                 journey.rollout = p.rollout;
+                if Feature::Audiences.is_available_at(self.cluster.level) {
+                    (journey.live_position, journey.live_at) = (index, at);
+                }
             }
             Some(Change::State(s)) => {
                 let journey = self.journeys.get_mut(&(s.workspace, s.journey));
@@ -303,6 +321,11 @@ impl CatalogState {
                         version.deleted = s.deleted;
                     }
                 } else if let Some(journey) = journey {
+                    // Records drop the dates of a deleted journey, so they must be armed again as of now.
+                    let returns = journey.deleted && !s.deleted;
+                    if returns && Feature::Audiences.is_available_at(self.cluster.level) {
+                        (journey.live_position, journey.live_at) = (index, at);
+                    }
                     journey.state = s.state;
                     journey.deleted = s.deleted;
                 }
@@ -310,6 +333,7 @@ impl CatalogState {
             Some(Change::Workspace(change)) => {
                 if let Some(workspace) = &change.workspace {
                     self.batches.follow(workspace);
+                    self.broadcasts.follow_workspace(workspace);
                     if change.kind() == stored::workspace_change::Kind::Erased {
                         self.sending.remove(&workspace.name);
                     }
@@ -321,7 +345,11 @@ impl CatalogState {
                     return Some(conflict);
                 }
             }
-            Some(Change::Batch(batch)) => self.batches.put(batch),
+            Some(Change::Batch(batch)) => {
+                self.broadcasts.follow_batch(&batch);
+                self.batches.put(batch);
+            }
+            Some(Change::Broadcast(change)) => self.change_broadcast(change),
             Some(Change::QuotaUsage(report)) => {
                 if Feature::TimeRepair.is_available_at(self.cluster.level) {
                     self.workspaces.drop_future_usage(&report);
@@ -362,6 +390,7 @@ impl CatalogState {
             alerts: self.alerts.all().cloned().collect(),
             erasures: None,
             batches: self.batches.to_stored(),
+            broadcasts: self.broadcasts.to_stored(),
             sending_pauses: self.sending.all().cloned().collect(),
             workspaces: self.workspaces.all().cloned().collect(),
             quota_usage: self.workspaces.usage().workspaces,
@@ -388,6 +417,8 @@ impl CatalogState {
             hooks: self.hooks.to_stored(),
             contact_policies: self.contact_policies.to_stored(),
             integrations: self.integrations.to_stored(),
+            audiences: self.audiences.to_stored(),
+            resumed: self.resumed,
             key: self.hooks.key.clone().into(),
         };
         CatalogParts {
@@ -427,6 +458,7 @@ impl CatalogState {
             alerts: Alerts::from_stored(from.alerts),
             erasures: parts.erasures,
             batches: Batches::from_stored(from.batches),
+            broadcasts: Broadcasts::from_stored(from.broadcasts),
             sending: SendingPauses::from_stored(from.sending_pauses),
             entry_caps: EntryCaps::from_stored(from.entry_caps),
             workspaces: Workspaces::from_stored(from.workspaces, from.quota_usage),
@@ -448,6 +480,8 @@ impl CatalogState {
             templates: Texts::from_stored(from.templates),
             contact_policies: Texts::from_stored(from.contact_policies),
             integrations: Texts::from_stored(from.integrations),
+            audiences: Texts::from_stored(from.audiences),
+            resumed: from.resumed,
             hooks: Hooks::from_stored(from.hooks, from.key.into()),
         }
     }

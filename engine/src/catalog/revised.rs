@@ -44,6 +44,8 @@ text_kinds! {
     ContactPolicy,
     /// Integrations, each with its preset and settings.
     Integration,
+    /// Audiences. Unlike the other texts, they affect decisions, and so are part of the view.
+    Audience,
 }
 
 impl TextKind {
@@ -56,6 +58,7 @@ impl TextKind {
             TextKind::Template => Change::Template(change),
             TextKind::ContactPolicy => Change::ContactPolicy(change),
             TextKind::Integration => Change::Integration(change),
+            TextKind::Audience => Change::Audience(change),
         }
     }
 }
@@ -190,6 +193,11 @@ impl<T: Stored> Revised<T> {
             }
         }
         Ok(())
+    }
+
+    /// Adds or replaces an item as it is. Simulations, whose catalog has no log, need this.
+    pub fn put(&mut self, item: T) {
+        Arc::make_mut(&mut self.0).insert(item.key(), Arc::new(item));
     }
 
     /// Removes an item, whatever its revision.

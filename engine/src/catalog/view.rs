@@ -1,5 +1,8 @@
 //! An immutable, compiled view of the catalog at one position, shared by everything that makes decisions.
 
+mod audiences;
+mod broadcasts;
+
 use super::batches::{Batches, has_ended};
 use super::identities::settings_from;
 use super::machine::CatalogState;
@@ -7,6 +10,7 @@ use super::sending::SendingPauses;
 use crate::batch::selection::Selection;
 use crate::quota::{Allowance, Meters};
 use prost::Message;
+use sojourn_journey::audience::Audiences;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::draw::is_in_share;
@@ -52,6 +56,10 @@ pub struct View {
 pub struct WorkspaceView {
     /// Journeys by name.
     pub journeys: BTreeMap<String, Arc<JourneyView>>,
+    /// Broadcasts by name. Their journeys are in `journeys`, marked as deleted.
+    pub broadcasts: BTreeMap<String, Arc<stored::CatalogBroadcast>>,
+    /// Audiences and date entries.
+    pub audiences: Arc<Audiences>,
     /// Endpoints by name.
     pub endpoints: BTreeMap<String, v1::Endpoint>,
     /// The parsed definitions of the endpoints that have one.
@@ -254,6 +262,8 @@ impl View {
             }
             to.journeys.insert(name.clone(), built);
         }
+        broadcasts::add(&mut view, state, old);
+        audiences::add(&mut view, state, old);
         for paths in state.paths.all().filter(|paths| paths.active) {
             let text = paths.versions.last().map_or("", |v| v.text.as_str());
             match Definition::read(text) {
@@ -485,6 +495,14 @@ impl Catalog for WorkspaceView {
 
     fn remembers(&self, kind: &str) -> bool {
         self.remembered.contains(kind)
+    }
+
+    fn audiences(&self) -> &Audiences {
+        &self.audiences
+    }
+
+    fn may_record(&self, kind: &str) -> bool {
+        self.entries.contains_key(kind) || self.asks_for(kind) || self.is_touchpoint(kind)
     }
 
     fn identity(&self) -> Option<&Settings> {

@@ -153,6 +153,7 @@ impl CatalogState {
         names.extend(places.filter(|place| *place != crate::access::EVERYWHERE));
         names.extend(self.views.workspaces());
         names.extend(self.alerts.all().map(|alerts| alerts.workspace.as_str()));
+        names.extend(self.broadcasts.all().map(|b| b.workspace.as_str()));
         names.extend(self.titles.workspaces());
         names.extend(self.hooks.workspaces());
         names.extend(self.suppressions.workspaces());

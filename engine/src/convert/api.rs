@@ -178,7 +178,8 @@ fn way_to(way: &Way) -> v1::Way {
     }
 }
 
-fn condition_to(part: &ConditionPart) -> v1::Condition {
+/// Converts a part of a condition to the public form.
+pub fn condition_to(part: &ConditionPart) -> v1::Condition {
     use v1::condition::State;
     let (state, missing, error) = match &part.state {
         Holds::Yes => (State::Holds, Vec::new(), String::new()),

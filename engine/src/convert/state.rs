@@ -9,6 +9,7 @@ use super::linking::{
     conflict_to, conflicts_from, latest_from, latest_to, links_from, links_to, origin_from,
     origin_to,
 };
+use super::memberships::{memberships_from, memberships_to};
 use super::migration::{carried_from, carried_to};
 use super::signal::{signal_from_stored, signal_to};
 use super::split::{assigned_from, assigned_to, assignments_from, assignments_to};
@@ -312,6 +313,7 @@ pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
     into.links = links_to(&customer.links);
     into.assignments = assignments_to(&customer.assignments);
     into.forgotten = customer.forgotten;
+    into.audiences = (!customer.audiences.is_empty()).then(|| memberships_to(&customer.audiences));
     into.activity = activity_to(&customer.activity);
     into.early = customer.early.iter().map(early_to).collect();
 }
@@ -333,6 +335,12 @@ pub fn customer_from(from: &mut stored::CustomerState) -> Result<Customer, Unrea
         forgotten: from.forgotten,
         assignments: assignments_from(std::mem::take(&mut from.assignments)),
         activity: activity_from(from.activity.take()),
+        audiences: from
+            .audiences
+            .take()
+            .map(memberships_from)
+            .transpose()?
+            .unwrap_or_default(),
         links: links_from(from.links.take())?,
         early: std::mem::take(&mut from.early)
             .into_iter()
@@ -402,6 +410,7 @@ pub fn change_to(change: &CustomerChange) -> Option<stored::CustomerChange> {
         }),
         activity: activity_to(&change.activity),
         rewind_to: change.rewind_to.map(|time| time.0),
+        audiences: change.audiences.as_ref().map(memberships_to),
     })
 }
 
@@ -418,6 +427,7 @@ pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unr
         attributes: attributes_from(change.attributes)?,
         activity: activity_from(change.activity),
         rewind_to: change.rewind_to.map(Time),
+        audiences: change.audiences.map(memberships_from).transpose()?,
         latest: latest_from(change.latest),
         conflicts: conflicts_from(change.conflicts)?,
         early: match change.early {

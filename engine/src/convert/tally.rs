@@ -143,6 +143,8 @@ fn message_to((place, counts): (&String, &MessageTally)) -> stored::MessageCount
         skipped: counts.skipped,
         failed: counts.failed,
         skipped_no_relay: counts.skipped_no_relay,
+        skipped_late: counts.skipped_late,
+        opted_out: counts.opted_out,
     }
 }
 
@@ -154,6 +156,8 @@ fn message_from(stored: stored::MessageCounter) -> (String, MessageTally) {
         skipped: stored.skipped,
         failed: stored.failed,
         skipped_no_relay: stored.skipped_no_relay,
+        skipped_late: stored.skipped_late,
+        opted_out: stored.opted_out,
     };
     (stored.place, counts)
 }
@@ -166,6 +170,7 @@ pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
         place: engagement.place.clone(),
         opened: engagement.opened,
         clicked: engagement.clicked,
+        opted_out: engagement.opted_out,
     }
 }
 
@@ -177,5 +182,6 @@ pub fn engagement_from(stored: stored::Engagement) -> Engagement {
         place: stored.place,
         opened: stored.opened,
         clicked: stored.clicked,
+        opted_out: stored.opted_out,
     }
 }

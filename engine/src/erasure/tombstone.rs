@@ -107,7 +107,7 @@ pub(crate) fn apply(
     let bucket = state.here(id.hash)?.unwrap_or_default();
     let record = find(&bucket, id);
     let (follows, was_evicted) = match state.buckets.get(&id.hash) {
-        Some(Slot::Evicted(last)) => (*last == chain(decision.previous.into_iter()), true),
+        Some(Slot::Evicted(last, _)) => (*last == chain(decision.previous.into_iter()), true),
         _ => (record.and_then(|r| r.last) == decision.previous, false),
     };
     if !follows {
@@ -136,6 +136,9 @@ pub(crate) fn apply(
     state.count_hourly(decision, hourly_since, exits);
     replace(state, index, decision, step)?;
     state.customers = state.customers.saturating_sub(u64::from(step.was_customer));
+    state
+        .audiences
+        .remove(&decision.workspace, step.audiences.iter().copied());
     state.merge_steps += 1;
     state.last_at = state.last_at.max(decision.at);
     state.stale_base = index;
@@ -164,7 +167,7 @@ pub(crate) fn replace(
     step: &stored::EraseRecord,
 ) -> Result<(), Unreadable> {
     let id = need(RecordId::parse(&step.record), "an erased record")?;
-    if let Some(Slot::Evicted(_)) = state.buckets.get(&id.hash) {
+    if let Some(Slot::Evicted(..)) = state.buckets.get(&id.hash) {
         state.put(
             id.hash,
             Slot::Packed(crate::shard::customer::pack(&Vec::new()).into()),
@@ -197,11 +200,15 @@ pub(crate) fn step_for(
     request: &stored::EraseRecord,
 ) -> stored::EraseRecord {
     let erased_at = record.and_then(|record| record.erased_at);
+    let counted_in = record
+        .iter()
+        .flat_map(|record| record.customer.audiences.counted_in());
     stored::EraseRecord {
         at: erased_at.map_or(request.at, |earlier| earlier.0.max(request.at)),
         revision: Some(record.map_or(0, |record| record.linking.revision)),
         highest_run: record.map_or(0, |record| record.customer.highest_run()),
         was_customer: !is_vacant && record.is_some_and(|record| record.pointer().is_none()),
+        audiences: counted_in.map(|key| key.0).collect(),
         ..request.clone()
     }
 }

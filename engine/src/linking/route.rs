@@ -199,6 +199,7 @@ impl<'a> Router<'a> {
             history: signal
                 .history
                 .then(|| signal.time.map_or(i64::MAX, |t| t.0)),
+            occurred: signal.time.map(|time| time.0),
             ..Default::default()
         };
         self.connect(settings, &route.identifiers, &freeze).await

@@ -73,7 +73,10 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     let was_ahead = is_ahead();
     session.rewind();
     commit(shard, stored::CatalogAt::default()).await?;
-    let pass = decide_all(shard, Input::RepairTime, |record, now| record.last_at > now).await?;
+    let pass = decide_all(shard, Input::RepairTime, |record, now| {
+        record.changed_at() > now
+    })
+    .await?;
     let is_clean = !was_ahead && pass.found == 0;
     // A merge may have brought in a record from a shard that is still ahead.
     if is_clean && !is_ahead() {

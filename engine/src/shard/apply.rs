@@ -45,7 +45,8 @@ pub fn apply(
         return tombstone::apply(state, (index, sub), decision, step, bytes);
     }
     state.journals.record(&decision.workspace, decision.hash);
-    if let Some(Slot::Evicted(_)) = state.buckets.get(&decision.hash) {
+    let was_evicted = matches!(state.buckets.get(&decision.hash), Some(Slot::Evicted(..)));
+    if was_evicted {
         // the owner has read it: what cannot be read here is of a newer version, and never skipped
         let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;
         if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
@@ -94,6 +95,7 @@ pub fn apply(
     });
     let new = bucket[place].last.is_none() || tombstone::revive(&mut bucket[place], decision);
     let customer = &mut bucket[place];
+    let memberships = customer.customer.audiences.clone();
     let step = match &decision.cause {
         Cause::Link(step) => linking::record::apply(customer, step, &mut counters).map(Some),
         _ => Ok(None),
@@ -110,20 +112,29 @@ pub fn apply(
     traces.add(customer, decision, index);
     super::send_log::apply(customer, decision);
     customer.last = Some(decision.id);
-    customer.last_at = decision.at;
+    if !decision.is_passive() {
+        customer.last_at = decision.at;
+    }
     if decision.is_expiry() {
         customer.first_index = index;
     }
     if let Some(hash) = decision.id_hash {
         customer.remember(Recent { hash, index });
     }
-    let leaves = matches!(decision.cause, Cause::Leave(_)) && idle_since(bucket).is_some();
+    let memberships = (memberships != customer.customer.audiences)
+        .then(|| (memberships, customer.customer.audiences.clone()));
+    let leaves = decision.evicts(was_evicted) && idle_since(bucket).is_some();
     if let Some(before) = found_before {
         let after = findings(bucket);
         state.census.replace(before, after);
     }
     (state.counters, state.traces) = (counters, traces);
     state.count_hourly(decision, hourly_since, notes.occurrences);
+    if let Some((before, after)) = memberships {
+        state
+            .audiences
+            .count(&decision.workspace, &before, &after, decision.at);
+    }
     state.customers += u64::from(new);
     if let Some(customers) = step {
         state.customers = state.customers.saturating_add_signed(customers);

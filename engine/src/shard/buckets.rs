@@ -117,7 +117,7 @@ mod tests {
         for _ in 0..20 {
             let (mut buckets, mut tree) = (Buckets::default(), BTreeMap::new());
             for step in 0..200 {
-                let (hash, slot) = (rng.random_range(0..48), Slot::Evicted(step));
+                let (hash, slot) = (rng.random_range(0..48), Slot::Evicted(step, None));
                 let replace = |old: &mut Slot| std::mem::replace(old, slot.clone());
                 let (found, expected) = match rng.random_range(0..8) {
                     0 => {

@@ -3,7 +3,7 @@
 //! The census is derived from the state and is neither replicated nor stored. The first [`take`] scans the customers, and
 //! apply then keeps the counts current, so later calls cost nothing per customer.
 
-use super::customer::{Bucket, HEAD, Slot};
+use super::customer::{Bucket, Slot, messages};
 use super::state::{ShardState, Shared};
 use crate::convert::Unreadable;
 use parking_lot::MutexGuard;
@@ -167,7 +167,7 @@ fn may_have_findings(slot: &Slot) -> bool {
     let Slot::Packed(packed) = slot else {
         return true;
     };
-    let mut rest = packed.get(HEAD..).unwrap_or_default();
+    let mut rest = messages(packed);
     while !rest.is_empty() {
         let Ok(customer) = stored::CustomerFlags::decode_length_delimited(&mut rest) else {
             return true;

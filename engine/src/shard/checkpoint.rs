@@ -150,6 +150,7 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
         customers: state.customers,
         merge_steps: state.merge_steps,
         batches: state.batches.to_stored(),
+        audiences: state.audiences.0.clone(),
         history_up_to: index,
         audit: state.audit.clone(),
         last_entry: state.last_entry,
@@ -171,6 +172,7 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.audit = meta.audit;
     state.merge_steps = meta.merge_steps;
     state.batches = Lists::from_stored(meta.batches);
+    state.audiences.0 = meta.audiences;
     state.last_entry = meta.last_entry;
     Ok(())
 }
@@ -196,7 +198,7 @@ pub fn read_chunk(state: &mut ShardState, chunk: &[u8]) -> Result<(), Unreadable
     }
     for hash in chunk.gone {
         let old = state.buckets.remove(&hash);
-        state.evicted -= u64::from(matches!(old, Some(Slot::Evicted(_))));
+        state.evicted -= u64::from(matches!(old, Some(Slot::Evicted(..))));
     }
     if let Some(meta) = chunk.meta {
         read_meta(state, meta)?;

@@ -14,6 +14,7 @@ use sojourn_journey::time::Time;
 use sojourn_paths::Trace;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
+use std::num::NonZeroI64;
 use std::sync::Arc;
 
 /// How many signal ids a customer record keeps itself; older ones are in the receipt index.
@@ -172,6 +173,11 @@ impl CustomerState {
             .find(|q| q.run == run && q.journey == journey && q.instance.as_deref() == instance)
     }
 
+    /// The latest time at which the record changed, including changes that do not count as activity.
+    pub fn changed_at(&self) -> Time {
+        self.last_at.max(self.customer.audiences.record().at)
+    }
+
     /// Remembers an id.
     pub fn remember(&mut self, recent: Recent) {
         if self.recent.len() >= RECENT_IDS {
@@ -321,25 +327,53 @@ pub enum Slot {
     /// As bytes.
     Packed(Arc<[u8]>),
     /// In history, because nothing of it has been active for long. The hash of the customers' last decisions stays
-    /// ([`chain_of`]), so that a decision is applied to the very state it was decided on and no other.
-    Evicted(u64),
+    /// ([`chain_of`]), so that a decision is applied to the very state it was decided on and no other. So does the
+    /// time at which their audiences are due.
+    Evicted(u64, Option<NonZeroI64>),
 }
 
 /// `format u8 | flags u8 | i64 LE` precede the messages, so that an owner looks at ten bytes each. What the
 /// number is, the flags say.
-pub(super) const HEAD: usize = 10;
+const HEAD: usize = 10;
 const FORMAT: u8 = 1;
 /// When something is due next.
 const HAS_DUE: u8 = 1;
 /// Nothing can become due: the `at` of the last decision.
 const IDLE: u8 = 2;
-/// The format of a bucket that is away: nothing follows, and the number is the hash of its last decisions.
+/// Another `i64 LE` follows the head: when the audiences of its customers are due. From level 9.
+const AUDIENCES_DUE: u8 = 4;
+/// The format of a bucket that is away: no messages follow, and the number is the hash of its last decisions.
 const EVICTED: u8 = 2;
 
-fn head(format: u8, flags: u8, number: i64) -> Vec<u8> {
+fn head(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<u8> {
     let mut out = vec![format, flags];
     out.extend_from_slice(&number.to_le_bytes());
+    if let Some(due) = audiences_due {
+        out[1] |= AUDIENCES_DUE;
+        out.extend_from_slice(&due.0.to_le_bytes());
+    }
     out
+}
+
+fn audiences_due_of(packed: &[u8]) -> Option<Time> {
+    let (flags, _) = head_of(packed)?;
+    let due = packed
+        .get(HEAD..HEAD + 8)
+        .filter(|_| flags & AUDIENCES_DUE != 0)?;
+    Some(Time(i64::from_le_bytes(due.try_into().ok()?)))
+}
+
+fn audiences_due(bucket: &Bucket) -> Option<Time> {
+    bucket
+        .iter()
+        .filter_map(|c| c.customer.audiences.due())
+        .min()
+}
+
+/// The messages of a packed bucket.
+pub(super) fn messages(packed: &[u8]) -> &[u8] {
+    let start = HEAD + audiences_due_of(packed).map_or(0, |_| 8);
+    packed.get(start..).unwrap_or_default()
 }
 
 /// What a packed bucket begins with: flags and number.
@@ -356,7 +390,7 @@ pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
     match slot {
         Slot::Awake(bucket) => Ok(chain_of(bucket)),
         Slot::Packed(packed) => chain_of_packed(packed),
-        Slot::Evicted(chain) => Ok(*chain),
+        Slot::Evicted(chain, _) => Ok(*chain),
     }
 }
 
@@ -370,7 +404,7 @@ pub fn chain_of(bucket: &Bucket) -> u64 {
 /// # Errors
 /// It is damaged.
 pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
-    let mut rest = packed.get(HEAD..).unwrap_or_default();
+    let mut rest = messages(packed);
     let mut ids = Vec::with_capacity(1);
     while !rest.is_empty() {
         let customer = stored::CustomerLast::decode_length_delimited(&mut rest);
@@ -404,11 +438,12 @@ pub fn idle_since(bucket: &Bucket) -> Option<Time> {
 /// Packs a bucket.
 pub fn pack(bucket: &Bucket) -> Vec<u8> {
     let due = bucket.iter().filter_map(CustomerState::next_due).min();
-    let mut out = match (due, idle_since(bucket)) {
-        (Some(due), _) => head(FORMAT, HAS_DUE, due.0),
-        (None, Some(since)) => head(FORMAT, IDLE, since.0),
-        (None, None) => head(FORMAT, 0, 0),
+    let (flags, number) = match (due, idle_since(bucket)) {
+        (Some(due), _) => (HAS_DUE, due.0),
+        (None, Some(since)) => (IDLE, since.0),
+        (None, None) => (0, 0),
     };
+    let mut out = head(FORMAT, flags, number, audiences_due(bucket));
     for customer in bucket {
         // encoding into a Vec cannot fail: it grows
         customer
@@ -431,7 +466,7 @@ pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
             packed.first()
         )));
     }
-    let mut rest = bytes::Bytes::copy_from_slice(&packed[HEAD..]);
+    let mut rest = bytes::Bytes::copy_from_slice(messages(packed));
     let mut bucket = Vec::with_capacity(1);
     while !rest.is_empty() {
         let state = stored::CustomerState::decode_length_delimited(&mut rest)
@@ -442,6 +477,27 @@ pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
 }
 
 impl Slot {
+    /// What stays in memory of a bucket that is evicted.
+    pub fn evicted(bucket: &Bucket) -> Slot {
+        Slot::evicted_until(chain_of(bucket), audiences_due(bucket))
+    }
+
+    fn evicted_until(chain: u64, audiences_due: Option<Time>) -> Slot {
+        Slot::Evicted(
+            chain,
+            audiences_due.and_then(|due| NonZeroI64::new(due.0.max(1))),
+        )
+    }
+
+    /// When the audiences of its customers are due, without unpacking it.
+    pub fn audiences_due(&self) -> Option<Time> {
+        match self {
+            Slot::Awake(bucket) => audiences_due(bucket),
+            Slot::Packed(bytes) => audiences_due_of(bytes),
+            Slot::Evicted(_, due) => due.map(|due| Time(due.get())),
+        }
+    }
+
     /// From canonical bytes.
     ///
     /// # Errors
@@ -449,7 +505,10 @@ impl Slot {
     pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
         match (bytes.first(), head_of(bytes)) {
             (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
-            (Some(&EVICTED), Some((_, chain))) => Ok(Slot::Evicted(chain.cast_unsigned())),
+            (Some(&EVICTED), Some((_, chain))) => Ok(Slot::evicted_until(
+                chain.cast_unsigned(),
+                audiences_due_of(bytes),
+            )),
             (format, _) => Err(Unreadable {
                 what: "a packed customer",
                 why: format!(
@@ -468,7 +527,7 @@ impl Slot {
                 let (flags, number) = head_of(bytes)?;
                 (flags & HAS_DUE != 0).then_some(Time(number))
             }
-            Slot::Evicted(_) => None,
+            Slot::Evicted(..) => None,
         }
     }
 
@@ -480,7 +539,7 @@ impl Slot {
                 (flags & IDLE != 0).then_some(Time(number))
             }
             Slot::Awake(bucket) => idle_since(bucket),
-            Slot::Evicted(_) => None,
+            Slot::Evicted(..) => None,
         }
     }
 
@@ -489,7 +548,7 @@ impl Slot {
         match self {
             Slot::Awake(bucket) => Ok(Some(bucket.clone())),
             Slot::Packed(bytes) => unpack(bytes).map(|bucket| Some(Arc::new(bucket))),
-            Slot::Evicted(_) => Ok(None),
+            Slot::Evicted(..) => Ok(None),
         }
     }
 
@@ -498,7 +557,9 @@ impl Slot {
         match self {
             Slot::Awake(bucket) => pack(bucket).into(),
             Slot::Packed(bytes) => bytes.clone(),
-            Slot::Evicted(chain) => head(EVICTED, 0, chain.cast_signed()).into(),
+            Slot::Evicted(chain, _) => {
+                head(EVICTED, 0, chain.cast_signed(), self.audiences_due()).into()
+            }
         }
     }
 }

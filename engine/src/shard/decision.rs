@@ -158,6 +158,16 @@ impl Decision {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.expires)
     }
 
+    /// Whether it leaves the time of the customer's last activity as it is.
+    pub fn is_passive(&self) -> bool {
+        matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if sweep.passive)
+    }
+
+    /// Whether an idle customer leaves memory with it.
+    pub fn evicts(&self, was_evicted: bool) -> bool {
+        matches!(self.cause, stored::cause::Cause::Leave(_)) || (was_evicted && self.is_passive())
+    }
+
     /// Whether it corrects times that a wrong clock left in the future.
     pub fn corrects_time(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if [TIME_REPAIR, BACKDATED_CONSENT].contains(&sweep.why.as_str()))

@@ -1,5 +1,6 @@
 //! Tests executions against a filter, for lists, counts and batches.
 
+use sojourn_journey::audience::Key;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::{Execution, Status, TimerKind};
@@ -62,7 +63,10 @@ impl Criteria {
     /// Whether the customer's record is needed, for [`Criteria::customer`] or for the marks of batches.
     pub fn needs_customer(&self, e: &Execution) -> bool {
         let is_key = self.customers.is_empty() || self.customers.contains(&e.customer);
-        !is_key || self.condition.is_some() || !self.wire.batches.is_empty()
+        !is_key
+            || self.condition.is_some()
+            || !self.wire.batches.is_empty()
+            || !self.wire.audiences.is_empty()
     }
 
     /// Whether the customer is one of those selected, and the condition holds. One that cannot be computed does not.
@@ -83,7 +87,9 @@ impl Criteria {
         };
         let holds = |condition: &Expression| condition.holds(&base, &scope) == Ok(true);
         let is_theirs = |identifier| customer.identifiers.contains(identifier);
+        let is_member = |name: &String| customer.audiences.is_member(Key::of(name), now);
         (self.customers.is_empty() || self.customers.iter().any(is_theirs))
+            && (self.wire.audiences.is_empty() || self.wire.audiences.iter().any(is_member))
             && self.condition.as_ref().is_none_or(holds)
     }
 }

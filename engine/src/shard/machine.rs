@@ -190,6 +190,7 @@ impl ShardMachine {
                 if shard_changes::is_change(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
                 }
+                state.note_audiences_due(decision.hash);
                 applied.push(AppliedDecision {
                     hash: decision.hash,
                     due: state.next_due(decision.hash),
@@ -241,6 +242,7 @@ impl ShardMachine {
         if let Some(step) = entry.batch {
             state.batches.apply(step);
         }
+        state.audiences.record_sweeps(entry.audience_sweeps);
         state.catalog = state.catalog.max(entry.catalog);
         state.last_at = state.last_at.max(Time(entry.at));
         if entry.rewinds {
@@ -389,7 +391,10 @@ impl Machine for ShardMachine {
                         decision.returned.as_ref().filter(|_| decision.is_expiry())
                     {
                         // the records that led to it may be gone
-                        fresh.put(decision.hash, Slot::Evicted(chain_of_packed(remainder)?));
+                        fresh.put(
+                            decision.hash,
+                            Slot::Evicted(chain_of_packed(remainder)?, None),
+                        );
                     }
                     apply(
                         &mut fresh,

@@ -4,7 +4,7 @@
 //! changed. Once both are exhausted in the same batch, its copy is exact at that log position. It can later continue
 //! from its cursor, and then reads only the changes.
 
-use super::customer::{HEAD, Slot, chain_of_packed};
+use super::customer::{Slot, chain_of_packed, messages};
 use super::read::{ReadError, Replica};
 use super::read_marked::{Asked, drop_repeats, mark};
 use super::read_stages::{StagePaths, stages};
@@ -215,7 +215,7 @@ impl<R: Replica> Reader<'_, R> {
             hash,
             slot: slot.clone(),
             waiting: match slot {
-                Slot::Evicted(_) => state.waiting.evicted_of(hash),
+                Slot::Evicted(..) => state.waiting.evicted_of(hash),
                 Slot::Awake(_) | Slot::Packed(_) => None,
             },
             before,
@@ -253,8 +253,8 @@ impl<R: Replica> Reader<'_, R> {
     fn has_returned(&self, taken: &Taken) -> bool {
         let state = self.replica.state().lock();
         match (&taken.slot, state.buckets.get(&taken.hash)) {
-            (Slot::Evicted(then), Some(Slot::Evicted(now))) => then != now,
-            (then, _) => matches!(then, Slot::Evicted(_)),
+            (Slot::Evicted(then, _), Some(Slot::Evicted(now, _))) => then != now,
+            (then, _) => matches!(then, Slot::Evicted(..)),
         }
     }
 
@@ -338,7 +338,7 @@ impl<R: Replica> Reader<'_, R> {
                 return Ok(!to.customers.is_empty());
             }
             Slot::Packed(packed) => packed,
-            Slot::Evicted(chain) => {
+            Slot::Evicted(chain, _) => {
                 let stored = match &taken.waiting {
                     Some(packed) => Some(Bytes::copy_from_slice(packed)),
                     None => self.replica.history().evicted(self.replica.shard(), hash)?,
@@ -350,7 +350,7 @@ impl<R: Replica> Reader<'_, R> {
                 &evicted
             }
         };
-        let mut rest = packed.get(HEAD..).unwrap_or_default();
+        let mut rest = messages(packed);
         while !rest.is_empty() {
             let one = stored::CustomerTrace::decode_length_delimited(&mut rest);
             let one = one.map_err(|e| Unreadable {

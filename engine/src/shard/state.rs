@@ -1,6 +1,7 @@
 //! A shard's replicated in-memory state. Only [`super::apply`] changes it. A single lock guards it and is held for
 //! microseconds.
 
+use super::audiences::{AudienceState, DueRecords};
 use super::buckets::Buckets;
 use super::census::Census;
 use super::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
@@ -61,6 +62,10 @@ pub struct ShardState {
     pub customers: u64,
     /// How many steps of merges and unlinks have been applied. Backups compare this number.
     pub merge_steps: u64,
+    /// The counts and sweeps of audiences.
+    pub audiences: AudienceState,
+    /// The buckets whose audiences are due soon. Local to the owner.
+    pub audiences_due: DueRecords,
     /// The lists of batches.
     pub batches: Lists,
     /// The end of the shard's audit chain, once it has a row.
@@ -118,7 +123,7 @@ impl ShardState {
     pub fn look(&self, hash: u64) -> Result<Look, Unreadable> {
         Ok(match self.buckets.get(&hash) {
             None => Look::Nobody,
-            Some(Slot::Evicted(chain)) => Look::Evicted {
+            Some(Slot::Evicted(chain, _)) => Look::Evicted {
                 chain: *chain,
                 waiting: self.waiting.evicted_of(hash),
             },
@@ -155,6 +160,14 @@ impl ShardState {
         self.buckets.get(&hash).and_then(Slot::next_due)
     }
 
+    /// Tells the owner's queue when a bucket's audiences are due.
+    pub(crate) fn note_audiences_due(&mut self, hash: u64) {
+        if self.audiences_due.is_open() {
+            let due = self.buckets.get(&hash).and_then(Slot::audiences_due);
+            self.audiences_due.note(hash, due);
+        }
+    }
+
     /// The customers of a hash, if they are in memory.
     ///
     /// # Errors
@@ -188,7 +201,7 @@ impl ShardState {
                 Some(opened) if Arc::ptr_eq(&opened.packed, packed) => opened.bucket,
                 _ => Arc::new(unpack(packed)?),
             }),
-            Some(Slot::Evicted(_)) => {
+            Some(Slot::Evicted(..)) => {
                 return Err(Unreadable {
                     what: "the customers of a hash",
                     why: "they are away".into(),
@@ -203,7 +216,7 @@ impl ShardState {
         self.dirty.insert(hash);
         match self.buckets.get_mut(&hash) {
             Some(Slot::Awake(bucket)) => Ok(Arc::make_mut(bucket)),
-            Some(Slot::Packed(_) | Slot::Evicted(_)) | None => unreachable!("made awake above"),
+            Some(Slot::Packed(_) | Slot::Evicted(..)) | None => unreachable!("made awake above"),
         }
     }
 
@@ -212,18 +225,18 @@ impl ShardState {
         let Some(Slot::Awake(bucket)) = self.buckets.get(&hash) else {
             return;
         };
-        let (chain, packed) = (chain_of(bucket), pack(bucket));
+        let (evicted, packed) = (Slot::evicted(bucket), pack(bucket));
         if index > self.history_up_to {
             self.waiting.evicted(hash, Some(packed.into()));
         }
-        self.put(hash, Slot::Evicted(chain));
+        self.put(hash, evicted);
     }
 
     /// The bucket of a hash comes back as it left, with the entry at `index`. Says whether it does: not if another
     /// decision was the last when it left, or if it is not away.
     pub fn come_back(&mut self, hash: u64, bucket: Bucket, index: u64) -> bool {
         match self.buckets.get(&hash) {
-            Some(Slot::Evicted(chain)) if *chain == chain_of(&bucket) => {}
+            Some(Slot::Evicted(chain, _)) if *chain == chain_of(&bucket) => {}
             _ => return false,
         }
         if index > self.history_up_to {
@@ -236,9 +249,9 @@ impl ShardState {
 
     /// Puts a slot in its place.
     pub fn put(&mut self, hash: u64, slot: Slot) {
-        self.evicted += u64::from(matches!(slot, Slot::Evicted(_)));
+        self.evicted += u64::from(matches!(slot, Slot::Evicted(..)));
         let old = self.buckets.insert(hash, slot);
-        self.evicted -= u64::from(matches!(old, Some(Slot::Evicted(_))));
+        self.evicted -= u64::from(matches!(old, Some(Slot::Evicted(..))));
     }
 
     /// Packs buckets that have been awake longest: those beyond the limit, and those awake since before `idle`.
@@ -281,6 +294,7 @@ impl ShardState {
         hasher.update(&self.catalog.to_be_bytes());
         hasher.update(&self.ignored.to_be_bytes());
         self.traces.hashed(|bytes| hasher.update(bytes));
+        self.audiences.hashed(|bytes| hasher.update(bytes));
         self.batches.hashed(|bytes| hasher.update(bytes));
         if let Some(chain) = &self.audit {
             hasher.update(chain.hash.as_bytes());

@@ -112,7 +112,7 @@ fn who_is_away_comes_back_as_they_left_and_only_so() {
     assert_eq!(both.owner.evicted, 1);
     assert!(matches!(
         both.owner.buckets.get(&owner.hash()),
-        Some(Slot::Evicted(_))
+        Some(Slot::Evicted(..))
     ));
     let left = both.owner.waiting.evicted_of(owner.hash());
     let left = left.expect("history has them");

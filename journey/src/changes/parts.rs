@@ -7,6 +7,7 @@ use crate::compiled::{
 };
 use crate::expr::Expression;
 use crate::graph::trigger;
+use crate::notice;
 use crate::problem::short;
 use crate::wait::Wait;
 use std::fmt::Write;
@@ -285,15 +286,16 @@ fn deadlines(journey: &Compiled, deadlines: &[Deadline]) -> Vec<Part> {
 
 fn entry(journey: &Compiled, number: usize, rule: &CompiledEntry) -> Part {
     let stage = journey.stages.get(rule.stage).filter(|_| rule.stage > 0);
-    let [from, until, at_most] = rule.limits();
+    let [from, until, at_most, per_day] = rule.limits();
     let fields = vec![
-        stated("on ", rule.on.join(" or ")),
+        stated("on ", rule.trigger()),
         asks("where", rule.where_.as_ref()),
         asks("when", rule.when.as_ref()),
         plain(stage.map_or_else(String::new, |s| format!("starting in `{}`", s.name))),
         plain(from),
         plain(until),
         plain(at_most),
+        plain(per_day),
     ];
     Part::new(&rule.place, format!("entry rule {}", number + 1), fields)
 }
@@ -301,7 +303,7 @@ fn entry(journey: &Compiled, number: usize, rule: &CompiledEntry) -> Part {
 fn exit((number, rule): (usize, &Exit)) -> Part {
     let outcome = rule.outcome.as_ref();
     let fields = vec![
-        stated("on ", rule.on.join(" or ")),
+        stated("on ", notice::describe_any(&rule.on)),
         plain(outcome.map_or_else(String::new, |o| format!("with outcome `{o}`"))),
         asks("where", rule.where_.as_ref()),
         asks("when", rule.when.as_ref()),

@@ -2,33 +2,50 @@
 
 use super::{Builder, MAX_LISTED, listed};
 use crate::compiled::{CompiledEntry, EntryCap, EntryDate};
-use crate::definition::{self, Prose};
+use crate::date_rule::DateRule;
+use crate::definition::{self, Count, Prose};
 use crate::feature::Feature;
 use crate::problem::short;
 use crate::{limits, wait};
 use jiff::civil;
 use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// What the earlier entry rules of a journey have used.
+#[derive(Default)]
+struct Earlier {
+    counters: BTreeMap<String, u32>,
+    daily_counters: BTreeMap<String, u32>,
+    dates: Vec<Arc<DateRule>>,
+}
 
 impl Builder<'_> {
     pub(super) fn entry(&mut self, journey: &definition::Journey) -> Option<Vec<CompiledEntry>> {
         let rules = listed(journey.entry.as_ref());
         self.at_most(rules.len(), MAX_LISTED, "entry rules", &journey.place);
-        let mut counters = BTreeMap::new();
+        let mut earlier = Earlier::default();
         let numbered = rules.iter().enumerate();
         let entries: Vec<_> = numbered
-            .map(|(number, rule)| self.entry_rule(number, rule, &mut counters))
+            .map(|(number, rule)| {
+                self.entry_rule(&journey.journey.text, number, rule, &mut earlier)
+            })
             .collect();
         entries.into_iter().collect()
     }
 
     fn entry_rule(
         &mut self,
+        journey: &str,
         number: usize,
         rule: &definition::Entry,
-        counters: &mut BTreeMap<String, u32>,
+        earlier: &mut Earlier,
     ) -> Option<CompiledEntry> {
-        let on = self.kinds(&rule.on.0);
+        self.require_keys(rule);
+        let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
+        let mut on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
+        let date = self.date_rule(journey, rule, &mut earlier.dates);
+        on.extend(date.iter().map(|date| date.signal_type.clone()));
         let where_ = self.test(rule.where_.as_ref());
         let when = self.test(rule.when.as_ref());
         let stage = match &rule.stage {
@@ -43,17 +60,16 @@ impl Builder<'_> {
             let message = "`until` is not after `from`, so this rule can never admit anyone";
             self.problems.error(&written.place, message);
         }
-        let cap = rule.at_most.as_ref().map(|at_most| EntryCap {
-            at_most: at_most.number,
-            counter: counter(&on, counters),
+        let cap = rule.at_most.as_ref().map(|count| EntryCap {
+            at_most: self.cap_size("at_most", count, rule),
+            counter: counter(&on, &mut earlier.counters),
         });
-        if let Some(cap) = cap.as_ref().filter(|cap| cap.at_most > limits::ENTRY_CAP) {
-            let message = format!(
-                "`at_most` is {}, but an entry rule can have a cap of at most {}",
-                cap.at_most,
-                limits::ENTRY_CAP
-            );
-            self.problems.error(&rule.place, message);
+        let per_day = rule.per_day.as_ref().map(|count| EntryCap {
+            at_most: self.cap_size("per_day", count, rule),
+            counter: counter(&on, &mut earlier.daily_counters),
+        });
+        if per_day.is_some() {
+            self.features.insert(Feature::Audiences);
         }
         if rule.stage.is_some() || from.is_some() || until.is_some() || cap.is_some() {
             self.features.insert(Feature::EntryOptions);
@@ -67,7 +83,41 @@ impl Builder<'_> {
             from,
             until,
             cap,
+            per_day,
+            date,
         })
+    }
+
+    /// Reports a missing trigger or `per_day`, unless a key that could not be read may have been meant as one.
+    fn require_keys(&mut self, rule: &definition::Entry) {
+        if self.problems.reported_below(&rule.place.path) {
+            return;
+        }
+        let needs_no_signal = rule.joins.is_some() || rule.leaves.is_some() || rule.date.is_some();
+        if !needs_no_signal && rule.on.is_none() {
+            let message = "an entry rule needs `on`, `joins`, `leaves` or `date`";
+            self.problems.error(&rule.place, message);
+        }
+        if needs_no_signal && rule.per_day.is_none() {
+            self.problems.error_with_help(
+                &rule.place,
+                "an entry rule with `joins`, `leaves` or `date` needs `per_day`, so that a bad import cannot start the \
+                 journey for everyone",
+                "add the most entries that you expect in a day, such as `per_day: 500`",
+            );
+        }
+    }
+
+    fn cap_size(&mut self, key: &str, count: &Count, rule: &definition::Entry) -> u32 {
+        if count.number > limits::ENTRY_CAP {
+            let message = format!(
+                "`{key}` is {}, but an entry rule can have a cap of at most {}",
+                count.number,
+                limits::ENTRY_CAP
+            );
+            self.problems.error(&rule.place, message);
+        }
+        count.number
     }
 
     /// Reads `from` or `until`. With `whole_day`, a date without a time means the end of that day.

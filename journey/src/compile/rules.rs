@@ -16,10 +16,11 @@ impl Builder<'_> {
             .iter()
             .enumerate()
             .map(|(i, rule)| {
-                let on = rule.on.as_ref().map(|on| self.kinds(&on.0)).unwrap_or_default();
+                let audiences = (rule.joins.as_ref(), rule.leaves.as_ref());
+                let on = self.triggers(rule.on.as_ref(), audiences, &rule.place);
                 let (where_, when) = (self.test(rule.where_.as_ref()), self.test(rule.when.as_ref()));
                 if on.is_empty() && rule.when.is_none() {
-                    self.problems.error(&rule.place, "an exit rule needs `on`, `when`, or both; without them it would end every execution");
+                    self.problems.error(&rule.place, "an exit rule needs `on`, `joins`, `leaves` or `when`; without them it would end every execution");
                 }
                 if on.is_empty() && rule.where_.is_some() {
                     self.problems.error(&rule.place, "`where` tests the signal, but this exit rule names none with `on`; use `when`");

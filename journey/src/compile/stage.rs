@@ -246,6 +246,8 @@ impl Builder<'_> {
         };
         let present: Vec<&str> = [
             ("on", way.on.is_some()),
+            ("joins", way.joins.is_some()),
+            ("leaves", way.leaves.is_some()),
             ("all", way.all.is_some()),
             ("sequence", way.sequence.is_some()),
             ("absent", way.absent.is_some()),
@@ -294,6 +296,10 @@ impl Builder<'_> {
             let kinds = self.kinds(&on.0);
             self.distinct(&on.0, "on");
             return Some(Trigger::Any(kinds));
+        }
+        if way.joins.is_some() || way.leaves.is_some() {
+            let audiences = (way.joins.as_ref(), way.leaves.as_ref());
+            return Some(Trigger::Any(self.triggers(None, audiences, &way.place)));
         }
         if let Some(all) = &way.all {
             let (kinds, filters) = self.steps(all, "all", &way.place)?;

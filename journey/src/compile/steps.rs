@@ -28,12 +28,12 @@ impl Builder<'_> {
             match step {
                 Shorthand::Short(kind) => {
                     bare.push(kind.clone());
-                    kinds.push(kind.clone());
+                    kinds.push(self.kinds(std::slice::from_ref(kind)).pop());
                     filters.push(Some(None));
                 }
                 Shorthand::Full(step) => {
                     self.features.insert(Feature::StepConditions);
-                    kinds.push(step.on.clone());
+                    kinds.push(self.step_trigger(step));
                     filters.push(self.test(step.where_.as_ref()));
                 }
             }
@@ -41,7 +41,7 @@ impl Builder<'_> {
         if key == "all" {
             self.distinct(&bare, key);
         }
-        let kinds = self.kinds(&kinds);
+        let kinds = kinds.into_iter().collect::<Option<_>>()?;
         Some((kinds, filters.into_iter().collect::<Option<_>>()?))
     }
 }

@@ -201,6 +201,7 @@ fn due(wait: &str) -> String {
         forgotten: 0,
         links: Default::default(),
         assignments: Default::default(),
+        audiences: Default::default(),
         early: vec![],
         activity: Default::default(),
     };

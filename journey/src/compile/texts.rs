@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 pub(super) struct Texts {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) happened: BTreeSet<String>,
+    pub(super) audiences: BTreeSet<String>,
     pub(super) results: BTreeSet<String>,
     pub(super) uses: crate::lint::seen::Uses,
     /// Whether an expression outside a message reads the owner, who may change with the customer.
@@ -180,6 +181,9 @@ impl Builder<'_> {
             self.texts.happened.insert(kind.clone());
             self.texts.uses.happened.push((kind.clone(), place.clone()));
             self.features.insert(Feature::Happened);
+        }
+        for name in expression.audiences() {
+            self.audience(name, place);
         }
         for path in expression.builtins() {
             if let [root, name, field, ..] = &path.0[..]

@@ -168,6 +168,7 @@ impl Screen<'_> {
         };
         match (standing == Standing::Wanted).then(obsolete).flatten() {
             Some(why) => Standing::Withdrawn(format!("withdrawn: {why}")),
+            None if standing == Standing::Wanted => self.by_membership(defined),
             None => standing,
         }
     }

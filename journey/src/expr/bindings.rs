@@ -38,6 +38,7 @@ impl Expression {
         let roots = paths.filter_map(|path| path.0.first());
         let happened = (!self.found.happened.is_empty()).then_some("happened");
         let roots = roots.chain(&self.found.roots_alone).map(String::as_str);
-        roots.chain(happened).collect()
+        let audiences = (!self.found.audiences.is_empty()).then_some("in_audience");
+        roots.chain(happened).chain(audiences).collect()
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn may_be_whole(node: &Node, fractional: &Fractional<'_>) -> bool {
             (Root::Vars, [name]) => !fractional.contains(name.as_str()),
             (root, _) => root != Root::Now,
         },
-        Node::Local | Node::Select(..) | Node::Index(..) => true,
+        Node::Local | Node::Select(..) | Node::Index(..) | Node::Measure(_) => true,
         Node::Negate(operand) => may_be_whole(operand, fractional),
         Node::If(parts) => parts[1..].iter().any(|part| may_be_whole(part, fractional)),
         Node::Binary(Op::Add | Op::Subtract | Op::Multiply | Op::Divide | Op::Modulo, sides) => {
@@ -57,6 +57,7 @@ pub(super) fn may_be_whole(node: &Node, fractional: &Fractional<'_>) -> bool {
         | Node::Map(_)
         | Node::Matches(..)
         | Node::Happened(_)
+        | Node::InAudience(_)
         | Node::Macro(_) => false,
     }
 }
@@ -68,6 +69,7 @@ fn reads_data(node: &Node) -> bool {
 pub(super) fn operands(node: &Node) -> Vec<&Node> {
     match node {
         Node::Literal(_) | Node::Path(_) | Node::Local | Node::Happened(_) => Vec::new(),
+        Node::Measure(_) | Node::InAudience(_) => Vec::new(),
         Node::Select(operand, _)
         | Node::Has(operand)
         | Node::Not(operand)

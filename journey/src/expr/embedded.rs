@@ -83,7 +83,7 @@ impl Expression {
         Expression {
             source: node.written(),
             node,
-            found: lowering.found,
+            found: Box::new(lowering.found),
             joined: split::Joined::All,
             parts: Vec::new(),
         }

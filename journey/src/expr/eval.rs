@@ -9,6 +9,7 @@ use super::lookup;
 use super::operators;
 use super::tree::{Node, Op, Path};
 use super::{Base, Bindings, Miss, Scope};
+use crate::audience::Reading;
 use crate::value::Value;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
@@ -29,6 +30,7 @@ pub(super) struct Eval<'a> {
     /// In which zone a time has its year, its day, its hour.
     pub(super) home: TimeZone,
     pub(super) locals: Vec<Cow<'a, Value>>,
+    pub(super) reading: Reading,
 }
 
 impl<'a> Eval<'a> {
@@ -42,6 +44,7 @@ impl<'a> Eval<'a> {
             zone: base.zone.clone(),
             home: base.zone.clone(),
             locals: Vec::new(),
+            reading: Reading::Lowest,
         }
     }
 
@@ -164,6 +167,15 @@ impl<'a> Eval<'a> {
                 }
             }
             Node::Macro(call) => self.walk(call),
+            Node::Measure(measure) => {
+                let Scope { customer, now, .. } = self.scope;
+                let value = measure.read(&customer.audiences, now, self.reading);
+                value.map(Cow::Owned)
+            }
+            Node::InAudience(key) => {
+                let Scope { customer, now, .. } = self.scope;
+                Ok(truth(customer.audiences.is_member(*key, now)))
+            }
             Node::Happened(call) => {
                 let Scope { customer, now, .. } = self.scope;
                 Ok(truth(customer.activity.happened(

@@ -69,25 +69,32 @@ pub(super) fn lower(call: &CallExpr) -> Result<Happened, String> {
             );
         }
     };
+    Ok(Happened {
+        kind: signal_type(NAME, kind)?,
+        within: within.map(|text| period(NAME, text)).transpose()?,
+    })
+}
+
+/// Validates the signal type in a call of `function`.
+pub(super) fn signal_type(function: &str, kind: &str) -> Result<String, String> {
     let root = kind.split('.').next().unwrap_or_default();
     if !crate::identifier::is_name(kind) || crate::limits::RESERVED_APPLICATIONS.contains(&root) {
         return Err(format!(
-            "calls `happened` with `{}`, which is not a signal type; write the type out, as in `happened(web.signup)`",
+            "calls `{function}` with `{}`, which is not a signal type; write the type out, as in `happened(web.signup)`",
             short(kind)
         ));
     }
-    let period = |text: &str| {
-        let period = crate::wait::exact(text).ok().filter(|span| span.0 > 0);
-        period.ok_or_else(|| {
-            format!(
-                "calls `happened` with `{}`, which is not a period; expected one such as `90m`, `12h` or `30d`",
-                short(text)
-            )
-        })
-    };
-    Ok(Happened {
-        kind: kind.to_owned(),
-        within: within.map(period).transpose()?,
+    Ok(kind.to_owned())
+}
+
+/// Parses the period in a call of `function`.
+pub(super) fn period(function: &str, text: &str) -> Result<Span, String> {
+    let period = crate::wait::exact(text).ok().filter(|span| span.0 > 0);
+    period.ok_or_else(|| {
+        format!(
+            "calls `{function}` with `{}`, which is not a period; expected one such as `90m`, `12h` or `30d`",
+            short(text)
+        )
     })
 }
 

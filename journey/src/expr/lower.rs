@@ -1,14 +1,17 @@
 //! Lowers the parser's tree to the evaluation tree. It limits size and depth, and rejects nested macros and unknown
 //! functions. `lookup` resolves names later.
 
+use super::audience;
 use super::functions::{self, Function};
 use super::happened;
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};
+use crate::audience::{Key, Measure};
 use crate::compiled::FactPath;
 use crate::value::Value;
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, EntryExpr, Expr, LiteralValue, operators};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The most nodes that an expression may have.
 pub const MAX_NODES: usize = 500;
@@ -23,12 +26,15 @@ pub(super) struct Found {
     pub(super) roots_alone: BTreeSet<String>,
     pub(super) needs_re2: bool,
     pub(super) happened: BTreeSet<String>,
+    pub(super) audiences: BTreeSet<String>,
+    pub(super) measures: Vec<Arc<Measure>>,
 }
 
 pub(super) struct Lowering {
     pub(super) found: Found,
     nodes: usize,
     local: Option<String>,
+    is_audience: bool,
 }
 
 type Lowered = Result<Node, String>;
@@ -39,7 +45,22 @@ impl Lowering {
             found: Found::default(),
             nodes: 0,
             local: None,
+            is_audience: false,
         }
+    }
+
+    /// Lowers an audience's condition, which may use `count` and `sum` but not `in_audience`.
+    pub(super) fn for_audience() -> Lowering {
+        Lowering {
+            is_audience: true,
+            ..Lowering::new()
+        }
+    }
+
+    fn measure(&mut self, measure: Measure) -> Node {
+        let measure = Arc::new(measure);
+        self.found.measures.push(measure.clone());
+        Node::Measure(measure)
     }
 
     pub(super) fn lower(&mut self, expr: &IdedExpr, depth: usize) -> Lowered {
@@ -226,8 +247,29 @@ impl Lowering {
         let name = call.func_name.as_str();
         if name == happened::NAME {
             let call = happened::lower(call)?;
+            if self.is_audience {
+                return Ok(self.measure(audience::occurrence(call)));
+            }
             self.found.happened.insert(call.kind.clone());
             return Ok(Node::Happened(call));
+        }
+        if audience::TOTALS.contains(&name) && call.target.is_none() {
+            if !self.is_audience {
+                return Err(format!(
+                    "calls `{name}`, which only an audience can use; save the condition as an audience, and test it \
+                     with `in_audience(NAME)`. For the length of a list, use `size`"
+                ));
+            }
+            return Ok(self.measure(audience::total(call)?));
+        }
+        if name == audience::IN_AUDIENCE {
+            if self.is_audience {
+                return Err("calls `in_audience`, but an audience cannot depend on another; repeat its condition instead".to_owned());
+            }
+            let name = audience::audience_name(call)?;
+            let key = Key::of(&name);
+            self.found.audiences.insert(name);
+            return Ok(Node::InAudience(key));
         }
         let mut args: Vec<&IdedExpr> = call.target.as_deref().into_iter().collect();
         args.extend(&call.args);

@@ -7,6 +7,7 @@ pub(super) fn never_known(node: &Node, root: Root) -> bool {
     let unknown = |node: &Node| never_known(node, root);
     match node {
         Node::Literal(_) | Node::Local | Node::Has(_) | Node::Happened(_) => false,
+        Node::Measure(_) | Node::InAudience(_) => false,
         Node::Path(path) => path.root == root,
         Node::Select(operand, _)
         | Node::Not(operand)

@@ -4,6 +4,7 @@ use super::division::operands;
 use super::eval::Eval;
 use super::tree::{Node, Op};
 use super::{Base, Scope};
+use crate::audience::Measure;
 use crate::value::Value;
 
 /// The most characters that are shown of a value.
@@ -79,8 +80,10 @@ fn comparison(node: &Node) -> Option<(&Node, &'static str, &Node)> {
 }
 
 fn is_constant(node: &Node) -> bool {
-    !matches!(node, Node::Path(_) | Node::Happened(_))
-        && operands(node).into_iter().all(is_constant)
+    !matches!(
+        node,
+        Node::Path(_) | Node::Happened(_) | Node::Measure(_) | Node::InAudience(_)
+    ) && operands(node).into_iter().all(is_constant)
 }
 
 struct Observer<'a> {
@@ -108,13 +111,20 @@ impl Observer<'_> {
                 format!("is `{actual}`, expected {relation}`{other}`")
             }
             (Some(actual), _) => format!("is `{actual}`"),
-            (None, _) => String::new(),
+            (None, _) => match subject {
+                Node::Measure(measure) => self.measured(measure),
+                _ => String::new(),
+            },
         };
         Observed {
             actual: actual.unwrap_or_default(),
             expected: other.map_or_else(String::new, |other| format!("{relation}{other}")),
             detail,
         }
+    }
+
+    fn measured(&self, measure: &Measure) -> String {
+        measure.describe(&self.scope.customer.audiences, self.scope.now)
     }
 
     fn occurrence(&self, kind: &str) -> String {
@@ -131,6 +141,7 @@ impl Observer<'_> {
                 .value(node)
                 .map(|value| format!("{} is `{}`", path.text, display(&value, false))),
             Node::Happened(call) => Some(format!("{} {}", call.kind, self.occurrence(&call.kind))),
+            Node::Measure(measure) => Some(self.measured(measure)),
             _ => None,
         };
         if let Some(found) = found.filter(|found| into.len() < LISTED && !into.contains(found)) {

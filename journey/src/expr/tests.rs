@@ -50,6 +50,7 @@ fn customer() -> Customer {
         forgotten: 0,
         links: Default::default(),
         assignments: Default::default(),
+        audiences: Default::default(),
         early: vec![],
         activity: Default::default(),
     }

@@ -2,8 +2,10 @@
 
 use super::functions::Function;
 use super::happened::Happened;
+use crate::audience::{Key, Measure};
 use crate::value::Value;
 use regex::Regex;
+use std::sync::Arc;
 
 /// One node of an expression.
 #[derive(Debug)]
@@ -28,6 +30,9 @@ pub(super) enum Node {
     Matches(Box<Node>, Regex),
     Macro(Box<Macro>),
     Happened(Happened),
+    /// `happened`, `count` or `sum` in an audience's condition.
+    Measure(Arc<Measure>),
+    InAudience(Key),
 }
 
 impl Node {

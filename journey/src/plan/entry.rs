@@ -1,11 +1,49 @@
 //! Chooses the entry rule that admits a signal.
 
 use super::IsFull;
-use crate::compiled::{Compiled, CompiledEntry};
-use crate::customer::Customer;
+use crate::audience::notice_of;
+use crate::compiled::{Compiled, CompiledEntry, EntryCap};
+use crate::customer::{Customer, Run};
 use crate::expr::{Miss, Scope};
+use crate::limits;
 use crate::signal::Signal;
 use crate::time::Time;
+use jiff::tz::TimeZone;
+
+impl Compiled {
+    /// A rule's `per_day` on the day that has `at`, in the workspace's time zone. Each day has a counter of its own.
+    pub fn daily_cap(&self, rule: &CompiledEntry, at: Time) -> Option<EntryCap> {
+        let cap = rule.per_day.as_ref()?;
+        let zone = self.base.formats.workspace_zone.clone();
+        let instant = jiff::Timestamp::from_microsecond(at.0).unwrap_or_default();
+        let day = zone.unwrap_or(TimeZone::UTC).to_datetime(instant).date();
+        Some(EntryCap {
+            at_most: cap.at_most,
+            counter: format!("{}@{day}", cap.counter),
+        })
+    }
+}
+
+/// The day's cap that a signal's entry counts towards. Imported history did not happen today, so it has none.
+pub(super) fn daily_cap(
+    compiled: &Compiled,
+    rule: &CompiledEntry,
+    signal: &Signal,
+    at: Time,
+) -> Option<EntryCap> {
+    compiled.daily_cap(rule, at).filter(|_| !signal.history)
+}
+
+/// Why a notice may not start a journey with these runs. This stops a journey that changes the audience it entered on from
+/// looping.
+pub(super) fn too_soon(signal: &Signal, runs: &[&Run], at: Time) -> Option<String> {
+    notice_of(&signal.kind)?;
+    let started = runs.iter().map(|run| run.started).max()?;
+    let from = started.plus(limits::NOTICE_REENTRY);
+    (at < from).then(|| {
+        format!("re-entry: the customer entered at {started}, so `joins` and `leaves` cannot start the journey again until {from}")
+    })
+}
 
 /// The result of trying a journey's entry rules.
 pub(super) enum Admission<'c> {
@@ -40,7 +78,12 @@ pub(super) fn admission<'c>(
         if !rule.on.contains(&signal.kind) || !matches(compiled, rule, &scope)? {
             continue;
         }
-        match why_closed(&compiled.name, rule, occurred, is_full) {
+        let full_today = || {
+            let cap = daily_cap(compiled, rule, signal, at)?;
+            is_full(&compiled.name, &cap)
+                .then(|| format!("is full for today (`per_day: {}`)", cap.at_most))
+        };
+        match why_closed(&compiled.name, rule, occurred, is_full).or_else(full_today) {
             Some(why) => reasons.push(format!("entry rule {} {why}", number + 1)),
             None => return Ok(Admission::By(rule)),
         }

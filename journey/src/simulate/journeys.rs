@@ -1,9 +1,10 @@
 //! A simulation's catalog, in which every journey is active and its latest version is live.
 
+use crate::audience::{self, Audience, Audiences, DateEntries, Saved};
 use crate::compiled::Compiled;
 use crate::linking::Settings;
 use crate::plan::{Catalog, JourneyState};
-use crate::time::Span;
+use crate::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -14,6 +15,11 @@ pub(super) struct Journeys {
     listening: BTreeMap<String, Vec<String>>,
     looking_back: Vec<String>,
     pub identity: Option<Settings>,
+    pub audiences: Audiences,
+    /// Counts changes, like the position of a server's catalog.
+    position: u64,
+    /// The position and time at which each journey's live version was published, unless it was there from the start.
+    published: BTreeMap<String, (u64, Time)>,
 }
 
 impl Catalog for Journeys {
@@ -46,6 +52,10 @@ impl Catalog for Journeys {
         self.identity.as_ref()
     }
 
+    fn audiences(&self) -> &Audiences {
+        &self.audiences
+    }
+
     fn remembers(&self, kind: &str) -> bool {
         self.by_name
             .values()
@@ -62,13 +72,19 @@ impl Journeys {
             listening: BTreeMap::new(),
             looking_back: Vec::new(),
             identity: None,
+            audiences: Audiences::default(),
+            position: 1,
+            published: BTreeMap::new(),
         };
         journeys.index();
         journeys
     }
 
     /// Adds a live version, and returns its number.
-    pub(super) fn publish(&mut self, compiled: Arc<Compiled>) -> u32 {
+    pub(super) fn publish(&mut self, compiled: Arc<Compiled>, at: Time) -> u32 {
+        self.position += 1;
+        let name = compiled.name.clone();
+        self.published.insert(name, (self.position, at));
         let versions = self.by_name.entry(compiled.name.clone()).or_default();
         versions.push(compiled);
         let number = u32::try_from(versions.len()).unwrap_or(u32::MAX);
@@ -89,6 +105,43 @@ impl Journeys {
                 self.looking_back.push(live.name.clone());
             }
         }
+        self.index_audiences(self.audiences.all().to_vec());
+    }
+
+    /// Adds an audience, or replaces the one with its name.
+    pub(super) fn save_audience(&mut self, audience: Arc<Audience>, at: Time) {
+        self.position += 1;
+        let mut all = self.audiences.all().to_vec();
+        all.retain(|saved| saved.audience.name != audience.name);
+        all.push(Saved {
+            audience,
+            revision: self.position,
+            at,
+            is_heard: false,
+        });
+        self.index_audiences(all);
+    }
+
+    fn index_audiences(&mut self, mut all: Vec<Saved>) {
+        for saved in &mut all {
+            let name = &saved.audience.name;
+            let notices = [audience::joined(name), audience::left(name)];
+            let listens =
+                |version: &Arc<Compiled>| notices.iter().any(|n| version.listens.contains(n));
+            saved.is_heard = self.all().any(listens);
+        }
+        let live = self.by_name.values().filter_map(|versions| versions.last());
+        let dated = live.filter(|live| live.has_date_entries()).map(|live| {
+            let published = self.published.get(&live.name).copied();
+            let (position, at) = published.unwrap_or((1, Time::default()));
+            (live.clone(), position, at)
+        });
+        self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None);
+    }
+
+    /// Every version of every journey.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Compiled>> {
+        self.by_name.values().flatten()
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&Arc<Compiled>> {

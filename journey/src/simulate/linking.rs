@@ -2,6 +2,7 @@
 
 use super::{Due, Key, PartOutcome, SimulatedCustomer, Simulation};
 use crate::adoption::{Merge, Position, adopt, settle};
+use crate::audience::{Memberships, is_recent};
 use crate::customer::Customer;
 use crate::decide::{Input, Moment};
 use crate::event::By;
@@ -63,8 +64,8 @@ impl Simulation<'_> {
         }
         exceeds_limits(&ours, &theirs).map_or(Ok(()), Err)?;
         let sides = match self.settings()?.keeps_key(&ours.key, &theirs.key) {
-            true => [&*theirs, &*ours],
-            false => [&*ours, &*theirs],
+            true => [&theirs.key, &ours.key],
+            false => [&ours.key, &theirs.key],
         };
         self.join(sides, None, Some(into), self.at_level(moment));
         self.deliver();
@@ -77,16 +78,20 @@ impl Simulation<'_> {
     /// It is not linked, or is the customer's key.
     pub fn unlink(&mut self, identifier: &Identifier) -> Result<(), String> {
         self.reach(None);
+        self.catch_up(&self.key_of(identifier).clone());
         let mut customer = Customer::clone(&*self.existing(identifier)?);
         let links = customer.unlink(identifier)?;
         let mut detached = Customer::detached(identifier.clone(), links, customer.consent());
         detached.forgotten = self.record(identifier).highest_run();
+        self.reevaluate_unlinked(&mut customer, &mut detached);
         self.pointers.remove(identifier);
         self.check_messages(&customer.key);
         for customer in [customer, detached] {
-            let record = self.customers.entry(customer.key.clone());
-            let record = record.or_insert_with(|| SimulatedCustomer::new(&customer.key));
+            let key = customer.key.clone();
+            let record = self.customers.entry(key.clone());
+            let record = record.or_insert_with(|| SimulatedCustomer::new(&key));
             record.customer = Arc::new(customer);
+            self.schedule(&key);
         }
         self.deliver();
         Ok(())
@@ -143,9 +148,9 @@ impl Simulation<'_> {
                     at: moment.at,
                 });
             } else if settings.keeps_key(&key, &other) {
-                self.join([&theirs, &ours], signal, None, moment);
+                self.join([&other, &key], signal, None, moment);
             } else {
-                self.join([&ours, &theirs], signal, None, moment);
+                self.join([&key, &other], signal, None, moment);
                 key = other;
             }
         }
@@ -159,11 +164,16 @@ impl Simulation<'_> {
 
     fn join(
         &mut self,
-        [from, into]: [&Customer; 2],
+        [from, into]: [&Identifier; 2],
         signal: Option<&Signal>,
         target: Option<&Identifier>,
         moment: Moment,
     ) {
+        self.catch_up(from);
+        self.catch_up(into);
+        self.summarise_signals(from);
+        let sides = [from, into].map(|key| self.record(key));
+        let [from, into] = [&*sides[0], &*sides[1]];
         let records = [from, into].map(|side| self.customers.get(&side.key));
         let executions = records
             .into_iter()
@@ -181,6 +191,7 @@ impl Simulation<'_> {
                 }
                 stays
             });
+            Arc::make_mut(&mut record.customer).audiences = Memberships::default();
         }
         let link = Link {
             identifier: from.key.clone(),
@@ -209,6 +220,9 @@ impl Simulation<'_> {
         };
         let mut merged = into.clone();
         let adoption = adopt(&self.journeys, &mut merged, from, &moving, &merge);
+        let is_live = signal.is_some() && !moment.history && is_recent(moment.occurred, moment.at);
+        self.audiences()
+            .merge(&mut merged, from, !is_live, moment.at);
         self.pointers.insert(from.key.clone(), into.key.clone());
         for due in std::mem::take(&mut self.queue) {
             let old = moving.iter().find(|e| Key::of(e) == due.key);
@@ -240,6 +254,8 @@ impl Simulation<'_> {
         for (state, events) in settle(&self.journeys, &customer, &all, &adoption, moment) {
             self.commit_as(&Key::of(&state), events, &input, None);
         }
+        self.schedule(&from.key);
+        self.schedule(&into.key);
         self.check_messages(&into.key);
     }
 }

@@ -137,9 +137,10 @@ impl Simulation<'_> {
         }
     }
 
-    /// Fires the timers that are due, and then sends, postpones or withdraws the messages whose turn it is.
+    /// Processes the notices and timers that are due, and then sends, postpones or withdraws the messages whose turn it is.
     pub(super) fn deliver(&mut self) {
-        if self.outbox.is_some() {
+        let is_due = |(due, _): &(Time, Identifier)| *due <= self.now();
+        if self.outbox.is_some() || self.wakes.first().is_some_and(is_due) {
             self.advance(self.now());
         }
     }

@@ -5,7 +5,7 @@ use crate::event::Action;
 use crate::execution::Execution;
 use crate::identifier::ExecutionId;
 use crate::receipt::Fate;
-use crate::signal::Identifier;
+use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 
 /// The key of an execution. Its order is that in which executions with timers due at one time go.
@@ -79,6 +79,19 @@ pub struct PartOutcome {
     pub fate: Fate,
     /// The signal was not for it: it only learnt of a change of its customer.
     pub woken: bool,
+}
+
+/// A notice of an audience, or the signal of a date entry, that was processed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Notice {
+    /// The customer's key.
+    pub customer: Identifier,
+    /// When it was processed.
+    pub at: Time,
+    /// The signal.
+    pub signal: Signal,
+    /// Its fate in each execution that it concerned.
+    pub parts: Vec<PartOutcome>,
 }
 
 /// An action as it would have been done.

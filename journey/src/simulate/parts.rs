@@ -52,8 +52,9 @@ impl Simulation<'_> {
                 run,
                 stage,
                 cap,
+                daily,
             } => {
-                if let Some(cap) = cap {
+                for cap in cap.into_iter().chain(daily) {
                     *self
                         .entries
                         .entry((journey.clone(), cap.counter))

@@ -13,14 +13,17 @@ use std::sync::Arc;
 pub(super) type Timelines = BTreeMap<Key, Vec<(Option<Signal>, Vec<Event>)>>;
 
 impl Simulation<'_> {
-    /// Keeps every decision from now on. A migration needs them if the new version uses earlier signals.
+    /// Keeps every decision and signal from now on. A migration needs them if the new version uses earlier signals, and so
+    /// does an audience that is saved later.
     pub fn keep_timelines(&mut self) {
         self.timelines.get_or_insert_default();
     }
 
     /// Makes a new version of a journey live, and returns its number.
     pub fn publish(&mut self, compiled: Arc<Compiled>) -> u32 {
-        self.journeys.publish(compiled)
+        let version = self.journeys.publish(compiled, self.now());
+        self.sweep();
+        version
     }
 
     /// Migrates one execution.

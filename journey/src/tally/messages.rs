@@ -3,6 +3,7 @@
 use super::{Distribution, Standing, Tally};
 use crate::action_kind::Destination;
 use crate::activity::Activity;
+use crate::broadcast;
 use crate::contact::message::action_at;
 use crate::decide::HISTORY_IMPORT;
 use crate::event::{Action, ActionOutcome, Event, EventKind};
@@ -31,6 +32,10 @@ pub struct MessageTally {
     pub failed: u64,
     /// The part of `skipped` that had no relay.
     pub skipped_no_relay: u64,
+    /// The part of `skipped` that belonged to a broadcast and was too late.
+    pub skipped_late: u64,
+    /// A broadcast's emails whose unsubscribe link was used.
+    pub opted_out: u64,
 }
 
 impl MessageTally {
@@ -42,6 +47,8 @@ impl MessageTally {
         self.skipped += other.skipped;
         self.failed += other.failed;
         self.skipped_no_relay += other.skipped_no_relay;
+        self.skipped_late += other.skipped_late;
+        self.opted_out += other.opted_out;
     }
 
     fn settle(&mut self, outcome: &ActionOutcome, attempts: u32) {
@@ -54,6 +61,7 @@ impl MessageTally {
             ActionOutcome::Skipped { reason } => {
                 self.skipped += 1;
                 self.skipped_no_relay += u64::from(reason == NO_RELAY);
+                self.skipped_late += u64::from(reason == broadcast::TOO_LATE);
             }
         }
     }
@@ -75,6 +83,8 @@ pub struct Engagement {
     pub opened: bool,
     /// Whether this is the first click.
     pub clicked: bool,
+    /// Whether this is the first use of the unsubscribe link in a broadcast's email.
+    pub opted_out: bool,
 }
 
 impl Engagement {
@@ -87,7 +97,7 @@ impl Engagement {
     ) -> Option<(Engagement, Activity)> {
         let is_click = match signal.kind.as_str() {
             _ if signal.source != "sojourn" || signal.history => return None,
-            "email.opened" => false,
+            "email.opened" | broadcast::OPTED_OUT => false,
             "email.clicked" => true,
             _ => return None,
         };
@@ -99,6 +109,10 @@ impl Engagement {
         else {
             return None;
         };
+        let is_opt_out = signal.kind == broadcast::OPTED_OUT;
+        if is_opt_out && broadcast::of_journey(journey).is_none() {
+            return None;
+        }
         let version = u32::try_from(*version).ok()?;
         let compiled = catalog.version(journey, version)?;
         if !action_at(&compiled, place)?
@@ -118,8 +132,9 @@ impl Engagement {
             journey: journey.clone(),
             version,
             place: place.clone(),
-            opened: is_first("opened"),
+            opened: !is_opt_out && is_first("opened"),
             clicked: is_click && is_first("clicked"),
+            opted_out: is_opt_out && is_first("opted out"),
         };
         (!change.is_empty()).then_some((engagement, change))
     }
@@ -176,6 +191,7 @@ impl<D: Distribution> Tally<D> {
         let counts = counts.or_default();
         counts.opened += u64::from(engagement.opened);
         counts.clicked += u64::from(engagement.clicked);
+        counts.opted_out += u64::from(engagement.opted_out);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::placeholder::Placeholder;
 use super::{Content, Piece, Template, closing, foreign, liquid};
-use crate::expr::Refused;
+use crate::expr::{Expression, Refused};
 
 /// The language of a text. Stored texts keep the one that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -41,11 +41,18 @@ impl Template {
         let read = read.ok_or_else(|| {
             unplaced("could not be parsed because of a bug in Sojourn; please report it")
         })??;
-        if let Some(call) = read.expressions().find(|e| !e.happened().is_empty()) {
-            let why = "calls `happened`, which only a journey can use; pass its result in `with`";
+        let asks_record = |e: &&Expression| !e.happened().is_empty() || !e.audiences().is_empty();
+        if let Some(call) = read.expressions().find(asks_record) {
+            let name = if call.happened().is_empty() {
+                "in_audience"
+            } else {
+                "happened"
+            };
+            let why =
+                format!("calls `{name}`, which only a journey can use; pass its result in `with`");
             return Err(placed(
                 source,
-                (source.find(&call.source).unwrap_or(0), why.to_owned()),
+                (source.find(&call.source).unwrap_or(0), why),
             ));
         }
         match read.merge_tag {

@@ -68,6 +68,9 @@ impl TestRun<'_> {
             let found = self.credited(did);
             differs("credited", &expected.join(", "), &found.join(", "));
         }
+        if let Some(audiences) = &expect.audiences {
+            wrong.extend(self.compare_audiences(step, audiences)?);
+        }
         wrong.extend(self.values(expect, state)?);
         wrong.extend(self.goal(expect, state)?);
         wrong.extend(incidents(expect, did, state));

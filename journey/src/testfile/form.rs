@@ -18,6 +18,9 @@ pub(super) struct File {
     /// Other versions of the journey by name, each as a path or as its text.
     #[serde(default)]
     pub(super) versions: BTreeMap<String, Spanned<String>>,
+    /// Audiences, each as a path or as its definition.
+    #[serde(default)]
+    pub(super) audiences: Vec<Written>,
     pub(super) tests: Vec<Spanned<Test>>,
 }
 
@@ -189,6 +192,7 @@ pub(super) struct Expect {
     pub(super) kept: Option<BTreeMap<String, Written>>,
     pub(super) goal: Option<String>,
     pub(super) credited: Option<Vec<String>>,
+    pub(super) audiences: Option<Vec<String>>,
     pub(super) incident: Option<String>,
     pub(super) refused: Option<String>,
     pub(super) instance: Option<String>,

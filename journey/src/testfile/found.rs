@@ -88,6 +88,9 @@ impl TestRun<'_> {
         if expected.is_some_and(|e| e.credited.is_some()) {
             found.push(("credited", self.credited(did).into()));
         }
+        if !self.setting.audiences.is_empty() {
+            found.push(("audiences", self.memberships(step)?.into()));
+        }
         if let Some(part) = common(&did.incidents) {
             found.push(("incident", part.into()));
         }

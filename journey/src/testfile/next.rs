@@ -2,15 +2,20 @@
 
 use super::TestRun;
 use super::form::Step;
-use crate::compiled::{FactPath, Reentry};
+use crate::audience::{Audiences, Saved, notice_of};
+use crate::compiled::{CompiledEntry, FactPath, Reentry};
 use crate::execution::{Execution, Timer};
 use crate::expr::Expression;
 use crate::limits::RESERVED_APPLICATIONS;
+use crate::notice::is_internal;
 use crate::simulate::{Key, Recorded};
 use crate::time::Time;
 use crate::value::Value;
 use crate::why::{Waiting, past, why};
 use std::collections::BTreeMap;
+
+/// The type that is suggested for a signal that only sets attributes.
+const PROFILE_UPDATE: &str = "crm.contact.updated";
 
 /// What can come next.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +82,42 @@ impl Signals {
         signal
     }
 
+    /// Replaces notices and dates, which no one can send, with signals that the audiences and date rules depend on.
+    fn replace_internal(&mut self, audiences: &Audiences, entry: &[CompiledEntry]) {
+        let all = std::mem::take(&mut self.0).into_iter();
+        let (internal, sendable): (Vec<_>, _) = all.partition(|signal| is_internal(&signal.kind));
+        self.0 = sendable;
+        for NextSignal { kind, .. } in internal {
+            let mut dates = entry.iter().filter_map(|rule| rule.date.as_ref());
+            if let Some(date) = dates.find(|date| date.signal_type == kind) {
+                let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
+                for field in date.fields() {
+                    put(attributes, &[field], Value::String(String::new()));
+                }
+            }
+            let named =
+                notice_of(&kind).and_then(|(name, joins)| Some((audiences.get(name)?, joins)));
+            let Some((Saved { audience, .. }, joins)) = named else {
+                continue;
+            };
+            for kind in audience.signal_types() {
+                self.named(kind);
+            }
+            // A new customer needs a record before a period can run out, so this is offered even without attributes to read.
+            let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
+            for (FactPath(path), value) in audience.when.wanted().into_iter().filter(|_| joins) {
+                let fields: Vec<&str> = path.iter().skip(1).map(String::as_str).collect();
+                put(attributes, &fields, value);
+            }
+            for name in audience.attributes() {
+                put(attributes, &[name], Value::String(String::new()));
+            }
+            if attributes.is_empty() {
+                put(attributes, &["name"], Value::String("Ada".to_owned()));
+            }
+        }
+    }
+
     /// Signals that bring the facts for which a way waits: one for each object that they are of.
     fn facts(&mut self, state: &Execution, conditions: Conditions<'_>, to: Option<&str>) {
         let wanted = conditions.into_iter().flatten();
@@ -130,6 +171,11 @@ impl TestRun<'_> {
             let all = self.simulation.executions_of(&state.customer);
             next.due = all.filter_map(effective_due).min();
         }
+        if let Some(step) = last {
+            let customer = self.simulation.customer(&self.customer(step)?);
+            let due = customer.and_then(|customer| customer.audiences.due());
+            next.due = next.due.into_iter().chain(due).min();
+        }
         let mut signals = Signals::default();
         if let Some(state) = active {
             self.ways(state, &mut signals, &mut next);
@@ -153,7 +199,11 @@ impl TestRun<'_> {
                 }
             }
         }
+        signals.replace_internal(self.simulation.audiences(), &self.compiled.entry);
         next.signals = signals.0;
+        // A test cannot send a notice or a date signal.
+        next.signals
+            .retain(|s| !crate::notice::is_internal(&s.kind));
         Ok(next)
     }
 

@@ -1,7 +1,9 @@
-//! What the tests of a file share: the versions of the journey, identity settings and a contact policy.
+//! What the tests of a file share: the versions of the journey, audiences, identity settings and a contact policy.
 
+use super::audiences::{self, Supply};
 use super::form::{File, Test};
 use super::problem;
+use crate::audience::Audience;
 use crate::compile::{Journey, Known};
 use crate::compiled::Compiled;
 use crate::contact::ContactPolicy;
@@ -10,7 +12,7 @@ use crate::problem::{Problem, Severity, short};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Returns the text of the journey file at a path, which is relative to the test file.
+/// Returns the text of the journey or audience file at a path, which is relative to the test file.
 pub type Load<'a> = &'a dyn Fn(&str) -> Result<String, String>;
 
 /// The name of the version under test.
@@ -20,20 +22,25 @@ const VERSIONS: usize = 8;
 
 pub(super) struct Setting {
     pub(super) identity: Option<Settings>,
+    pub(super) audiences: Vec<Arc<Audience>>,
     contact: Option<ContactPolicy>,
     versions: BTreeMap<String, Arc<Compiled>>,
 }
 
 pub(super) fn no_files(_path: &str) -> Result<String, String> {
-    Err("files cannot be read here; give the journey's text instead of its path".to_owned())
+    Err("files cannot be read here; give the file's content instead of its path".to_owned())
 }
 
 impl Setting {
     pub(super) fn of(
-        file: &File,
+        (file, text): (&File, &str),
         compiled: &Arc<Compiled>,
-        load: Load<'_>,
+        supply: Supply<'_>,
     ) -> Result<Setting, Problem> {
+        let load: Load<'_> = match supply {
+            Supply::Files(load, _) => load,
+            Supply::Workspace(_) => &no_files,
+        };
         let mut versions = BTreeMap::from([(CURRENT.to_owned(), compiled.clone())]);
         for (name, source) in &file.versions {
             let version = if name == CURRENT {
@@ -54,6 +61,7 @@ impl Setting {
         }
         Ok(Setting {
             identity: file.identity()?,
+            audiences: audiences::collect((file, text), versions.values(), supply)?,
             contact: file.contact.as_ref().map(|policy| policy.value.clone()),
             versions,
         })

@@ -1,9 +1,11 @@
 //! Runs a test file interactively for journey authors. It reports each step's effects, the possible next steps, and a
 //! copy of the file that expects the actual results. Existing expectations are checked as usual.
 
+use super::audiences::Supply;
 use super::next::Next;
-use super::setting::{Setting, no_files};
+use super::setting::Setting;
 use super::{Noted, TestRun, problem, read, write};
+use crate::audience::Audience;
 use crate::compiled::Compiled;
 use crate::decide::{AttemptResult, Input};
 use crate::event::{Event, EventKind};
@@ -204,13 +206,15 @@ pub fn try_out<S>(
     stop: impl Fn() -> Option<String> + Clone + 'static,
     show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
 ) -> Trial<S> {
-    try_out_checked(text, compiled, stop, None, show)
+    try_out_checked(text, compiled, &[], stop, None, show)
 }
 
-/// As [`try_out`], but each action must pass `check`. One that does not fails, and its step with it.
+/// As [`try_out`], but with a workspace's audiences, and each action must pass `check`. One that does not fails, and
+/// its step with it.
 pub fn try_out_checked<S>(
     text: &str,
     compiled: &Arc<Compiled>,
+    audiences: &[Arc<Audience>],
     stop: impl Fn() -> Option<String> + Clone + 'static,
     check: Option<&ActionCheck<'static>>,
     mut show: impl FnMut(TriedStep<'_>) -> Result<S, String>,
@@ -220,7 +224,8 @@ pub fn try_out_checked<S>(
         problems: Vec::new(),
         as_test: String::new(),
     };
-    let with_setting = |file| Ok((Setting::of(&file, compiled, &no_files)?, file));
+    let supply = Supply::Workspace(audiences);
+    let with_setting = |file| Ok((Setting::of((&file, text), compiled, supply)?, file));
     let (setting, file) = match read(text).and_then(with_setting) {
         Ok(file) => file,
         Err(problem) => {

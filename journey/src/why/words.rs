@@ -1,6 +1,7 @@
 //! Formats an explanation as sentences.
 
 use super::{Explanation, Waiting, past};
+use crate::audience::notice_of;
 use crate::execution::{Execution, Failed};
 use crate::expr::{ConditionPart, Holds};
 use crate::time::Time;
@@ -109,7 +110,11 @@ pub(super) fn words(
                 where_,
                 until,
             } => {
-                let _ = write!(text, "a signal `{kind}`");
+                let _ = match notice_of(kind) {
+                    Some((audience, true)) => write!(text, "the customer to join `{audience}`"),
+                    Some((audience, false)) => write!(text, "the customer to leave `{audience}`"),
+                    None => write!(text, "a signal `{kind}`"),
+                };
                 if let Some(where_) = where_ {
                     let _ = write!(text, " where {where_}");
                 }

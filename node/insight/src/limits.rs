@@ -62,3 +62,7 @@ pub const VIEWS: usize = 1_000;
 pub const VIEW_BYTES: [usize; 2] = [200, 8 << 10];
 /// Path definitions in a workspace.
 pub const PATH_DEFINITIONS: usize = 100;
+/// Audiences whose members a node keeps for path reports.
+pub const CACHED_AUDIENCES: usize = 16;
+/// How long it keeps them.
+pub const CACHED_AUDIENCE_TIME: std::time::Duration = std::time::Duration::from_secs(10);

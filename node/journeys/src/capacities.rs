@@ -13,6 +13,13 @@ pub(crate) const ALL: &[Capacity] = &[
         usage: Usage::Workspace(journeys),
     },
     Capacity {
+        name: "broadcasts",
+        limit: limits::BROADCASTS,
+        unit: "broadcasts",
+        advice: "finished broadcasts count too, so use another workspace",
+        usage: Usage::Workspace(|state, space| state.broadcasts.of(space).count()),
+    },
+    Capacity {
         name: "drafts",
         limit: limits::DRAFTS,
         unit: "journey drafts",

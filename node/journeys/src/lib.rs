@@ -2,8 +2,9 @@
 //!
 //! Each feature is one folder, whose `register.rs` lists what it adds to a node.
 
-mod audiences;
+pub mod audiences;
 mod batches;
+mod broadcasts;
 mod capacities;
 pub mod customers;
 pub mod executions;
@@ -20,7 +21,8 @@ use sojourn_node_runtime::registry::Registry;
 pub fn register(registry: &mut Registry<'_>) {
     registry.add_capacities(capacities::ALL);
     audiences::register(registry);
-    batches::register(registry);
+    let batches = batches::register(registry);
+    broadcasts::register(registry, &batches);
     customers::register(registry);
     executions::register(registry);
     journeys::register(registry);

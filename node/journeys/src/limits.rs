@@ -34,11 +34,17 @@ pub const BATCH_REQUEST_BYTES: usize = 64 << 10;
 pub const BATCH_RATE: u32 = 1_000;
 /// A batch's highest rate.
 pub const BATCH_RATE_MAX: u32 = 100_000;
+/// The broadcasts of one workspace. Finished ones count, because a name is sent only once.
+pub const BROADCASTS: usize = 10_000;
+/// The broadcasts of one workspace that are scheduled, sending or paused.
+pub const UNFINISHED_BROADCASTS: usize = 100;
 /// Weeks that one request can count.
 pub const WEEKS: u32 = 106;
 /// Days that one request can count.
 pub const DAYS: u32 = 90;
-/// Bytes of an audience file.
+/// Sample members on one page of an audience's preview.
+pub const AUDIENCE_SAMPLES: u32 = 100;
+/// Bytes of the file of a list.
 pub const AUDIENCE_FILE_BYTES: usize = 8 << 20;
 /// Bytes of the data that an enrolment adds to every member's signal.
 pub const AUDIENCE_DATA_BYTES: usize = 4 << 10;

@@ -109,10 +109,10 @@ pub async fn backup(args: BackupArgs, global: &GlobalOpts) -> ServerExit {
                 id,
                 cluster,
                 restore,
-            } => check(&archive, id.as_deref(), cluster.as_deref(), restore).await,
+            } => Box::pin(check(&archive, id.as_deref(), cluster.as_deref(), restore)).await,
         }
     };
-    report(done.await, global.json)
+    report(Box::pin(done).await, global.json)
 }
 
 /// Runs `restore`.
@@ -149,7 +149,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
                 let advice = previous.map_or_else(String::new, |id| {
                     format!("; try the previous backup: --at {id}")
                 });
-                restored.await.map_err(|error| match error {
+                Box::pin(restored).await.map_err(|error| match error {
                     BackupError::Damaged(why) => {
                         BackupError::Damaged(format!("{why}; nothing was restored{advice}"))
                     }
@@ -159,7 +159,8 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
         }
     };
     report(
-        done.await
+        Box::pin(done)
+            .await
             .map(|restored| (restored_text(&restored, &args.data), json!(restored))),
         json,
     )

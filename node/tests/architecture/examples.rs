@@ -74,7 +74,7 @@ fn the_journeys_of_the_language_page_compile_and_pass() {
     for page in ["docs/reminders.md", "docs/tasks.md"] {
         assert_eq!(check_page(page), (1, 1), "{page}");
     }
-    assert_eq!(check_page("docs/journey-tests.md"), (1, 5));
+    assert_eq!(check_page("docs/journey-tests.md"), (2, 6));
 }
 
 /// Compiles a page's journeys and runs its tests. Returns how many of each it has.

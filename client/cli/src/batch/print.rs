@@ -51,6 +51,16 @@ fn operation(batch: &v1::Batch) -> (&'static str, String, Value) {
             let options = json!({ "type": signal.r#type, "data": data });
             ("signal", format!("signal {}", signal.r#type), options)
         }
+        Some(Operation::Enrol(enrol)) => (
+            "enrol",
+            format!("enrol {} in {}", enrol.audience, enrol.journey),
+            json!({
+                "audience": enrol.audience,
+                "journey": enrol.journey,
+                "again": enrol.again,
+                "at_most": enrol.at_most,
+            }),
+        ),
         Some(Operation::Migrate(m)) => (
             "migrate",
             format!("migrate from {} to {}", m.from_version, m.to_version),
@@ -101,6 +111,7 @@ fn selection(batch: &v1::Batch) -> Vec<(&'static str, String)> {
         ("visited", filter.visited.join(", ")),
         ("moved", moved.collect::<Vec<_>>().join(", ")),
         ("batch", batches.join(", ")),
+        ("audience", filter.audiences.join(", ")),
         ("where", filter.r#where.clone()),
     ];
     parts.retain(|(_, value)| !value.is_empty());

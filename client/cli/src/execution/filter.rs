@@ -40,6 +40,9 @@ pub struct FilterArgs {
     /// Only executions that this batch changed
     #[arg(long, value_name = "N")]
     pub(super) batch: Vec<u64>,
+    /// Only executions of this audience's current members
+    #[arg(long, value_name = "NAME")]
+    pub(super) audience: Vec<String>,
     /// Only executions that started in this period, such as 7d, 2026-11-21 or 2026-11-01..2026-11-30 (days are in UTC, and
     /// the last is included); either end can be omitted or be a time, an age or `now`
     #[arg(long, value_name = "PERIOD", value_parser = period::past)]
@@ -95,6 +98,7 @@ impl FilterArgs {
             visited: self.visited,
             moved: self.moved,
             batches: self.batch,
+            audiences: self.audience,
             started: self.started,
             entered: self.entered,
             ended: self.ended,

@@ -52,6 +52,7 @@ pub(super) async fn run(
         output.value(&json!({
             "journey": name, "workspace": to, "revision": copied.draft.map(|draft| draft.revision),
             "missing_templates": copied.missing_templates, "missing_endpoints": copied.missing_endpoints,
+            "missing_audiences": copied.missing_audiences,
             "copied_templates": copied.copied_templates, "kept_templates": copied.kept_templates,
             "problems": problems,
         }));
@@ -67,6 +68,7 @@ pub(super) async fn run(
         ),
         ("missing templates", &copied.missing_templates),
         ("missing endpoints", &copied.missing_endpoints),
+        ("missing audiences", &copied.missing_audiences),
     ] {
         if !names.is_empty() {
             output.data(format_args!("{what}: {}", names.join(", ")));

@@ -1,6 +1,6 @@
 //! `journey test`: runs test files offline.
 
-use super::{compile, count_of, line, read};
+use super::{audiences, compile, count_of, line, read};
 use crate::Output;
 use crate::exit::{CliError, Exit};
 use serde_json::{Value, json};
@@ -16,6 +16,9 @@ pub struct TestArgs {
     /// Journey file to test
     #[arg(long, value_name = "FILE")]
     journey: Option<PathBuf>,
+    /// Audience file for all tests, besides those that a test file lists; can be repeated
+    #[arg(long, value_name = "FILE")]
+    audience: Vec<PathBuf>,
 }
 
 /// The journey that a test file tests, by the names.
@@ -49,6 +52,7 @@ fn tested(file: &Path) -> Result<PathBuf, CliError> {
 }
 
 pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
+    let audiences = audiences::read_all(&args.audience, output)?;
     let mut exit = Exit::Done;
     let mut files = Vec::new();
     let (mut passed, mut failed) = (0_usize, 0_usize);
@@ -63,10 +67,9 @@ pub(super) fn run(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError
                 journey.display()
             )));
         };
-        let load = |version: &str| {
-            read(&path.with_file_name("").join(version)).map_err(|error| error.text)
-        };
-        let report = testfile::run_with(&read(path)?, &compiled, &load);
+        let load =
+            |file: &str| read(&path.with_file_name("").join(file)).map_err(|error| error.text);
+        let report = testfile::run_with(&read(path)?, &compiled, &load, &audiences);
         let report = report.map_err(|p| CliError::no(line(path, &p)))?;
         if !report.passed() {
             exit = Exit::No;

@@ -38,6 +38,9 @@ pub(super) struct LogArgs {
     /// Only executions that started in this version of the journey
     #[arg(long, value_name = "VERSION", requires = "stages_of", help_heading = HEADING)]
     pub journey_version: Option<u32>,
+    /// Only the paths of this audience's current members
+    #[arg(long, value_name = "NAME", conflicts_with = "log", help_heading = HEADING)]
+    pub audience: Option<String>,
     /// Include events within stages: failed actions, manual moves, missed deadlines and goals
     #[arg(long, requires = "stages_of", help_heading = HEADING)]
     details: bool,
@@ -331,7 +334,8 @@ impl LogArgs {
                 },
                 (None, None, None) => Paths::All,
             };
-            return of_server(names, &config, paths, global, output).await;
+            let audience = self.audience.as_deref();
+            return of_server(names, &config, paths, audience, global, output).await;
         };
         let called = match (&self.definition, &self.model) {
             (Some(_), _) => Called::Types,
@@ -404,19 +408,24 @@ async fn of_server(
     names: &str,
     config: &Value,
     paths: Paths<'_>,
+    audience: Option<&str>,
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Value, CliError> {
     let client = global.client().await?;
     let (config, mut asked) = (config.to_string(), format!("{names},{WARNINGS}"));
-    let mut answer = client.path_report(&asked, &config, paths).await;
+    let mut answer = client
+        .path_report_within(&asked, &config, paths, audience)
+        .await;
     // A server of an earlier version does not have this report.
     if answer
         .as_ref()
         .is_err_and(|e| e.to_string().contains(&format!("no report {WARNINGS:?}")))
     {
         asked = names.to_owned();
-        answer = client.path_report(&asked, &config, paths).await;
+        answer = client
+            .path_report_within(&asked, &config, paths, audience)
+            .await;
     }
     let answer = answer.map_err(CliError::reading)?;
     output.missing(&answer.missing_shards);

@@ -33,6 +33,9 @@ pub(super) async fn run(
         let text = "a journey needs signal types, but a path definition has stages instead";
         return Err(CliError::usage(text));
     }
+    if args.log.audience.is_some() {
+        return Err(CliError::usage("a draft cannot be limited to an audience"));
+    }
     let config = args.log.asked(global).await?;
     let (text, proof) = match &args.log.log {
         Some(path) => {

@@ -108,6 +108,9 @@ pub(super) async fn run(
     if let Some(model) = &args.log.model {
         asked.push_str(&format!(" {model:?}"));
     }
+    if let Some(audience) = &args.log.audience {
+        asked.push_str(&format!(" audience {audience}"));
+    }
     let client = global.client().await?;
     let (mut fates, mut left) = (BTreeMap::<String, u64>::new(), 0_u64);
     for some in customers.chunks(AT_ONCE) {

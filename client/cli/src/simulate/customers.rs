@@ -11,7 +11,7 @@ use sojourn_journey::simulate::Simulation;
 use sojourn_journey::time::Time;
 use sojourn_sdk::Signal;
 use sojourn_sdk::internal::strongest;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 pub(super) struct Customers<'a> {
@@ -31,6 +31,8 @@ pub(super) struct Counted {
     pub summary: Summary,
     pub actions: usize,
     pub troubles: Vec<String>,
+    /// The number of members of each audience at the end.
+    pub members: BTreeMap<String, u64>,
 }
 
 fn hash(of: impl Hash) -> u64 {
@@ -57,6 +59,7 @@ impl<'a> Customers<'a> {
                 summary: Summary::default(),
                 actions: 0,
                 troubles: Vec::new(),
+                members: BTreeMap::new(),
             },
         }
     }
@@ -126,6 +129,9 @@ impl<'a> Customers<'a> {
         self.counted
             .troubles
             .extend_from_slice(self.simulation.troubles());
+        for (audience, count) in self.simulation.member_counts() {
+            *self.counted.members.entry(audience).or_default() += count;
+        }
         self.simulation.restart();
         self.contents.clear();
     }

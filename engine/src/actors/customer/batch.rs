@@ -84,7 +84,7 @@ pub(super) fn reaches(targets: &[Arc<Execution>], part: &PlanPart) -> bool {
     targets.any(|e| e.journey == *journey && e.instance == *instance && e.run == *run)
 }
 
-fn add_marks(draft: &mut Draft, batches: Vec<u64>) {
+pub(super) fn add_marks(draft: &mut Draft, batches: Vec<u64>) {
     let marks = Activity {
         batches,
         ..Activity::default()
@@ -110,6 +110,9 @@ impl AwakeCustomer {
             request.reply(Reply::Link(Answer::Busy));
             return Ok(());
         };
+        if let Operation::Enrol(enrol) = &selection.operation {
+            return Box::pin(self.enrol(request, record, (&view, batch, enrol), id)).await;
+        }
         if let Some(answer) = known_answer(record, batch.number, id) {
             self.answer(request, Reply::Link(answer));
             return Ok(());
@@ -237,6 +240,7 @@ impl AwakeCustomer {
                 let (_, input) = checked.map_err(|_| "the signal is not valid")?;
                 Ok(input)
             }
+            Operation::Enrol(_) => Err("an enrolment is not a command".to_owned()),
             Operation::Command(what) => Ok(Input::Command {
                 // Without an execution, the command only serves to look up its receipt.
                 execution: ExecutionKey {

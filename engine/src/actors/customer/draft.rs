@@ -92,9 +92,7 @@ impl AwakeCustomer {
         }
         let (signal, linking_notes, conflicts) = self.linked(workspace, input, signal, at);
         let signal = &*signal;
-        let mut plan = self
-            .plan(workspace, view.position, signal, moment.clock())
-            .await?;
+        let mut plan = self.plan(workspace, view.position, signal, moment).await?;
         if let Some(only) = only {
             plan.parts.retain(|part| super::batch::reaches(only, part));
         }
@@ -246,7 +244,7 @@ impl AwakeCustomer {
             .iter()
             .filter(|after| signal.history && after.awaits_wake());
         notes.extend(unwoken.map(|after| format!("{AWAITS_WAKE}{}", after.id(&self.me.workspace))));
-        if parts.is_empty() {
+        if parts.is_empty() && !sojourn_journey::notice::is_internal(&signal.kind) {
             self.context.no_match(&self.me.workspace, sent, at, true);
         }
         Ok(Draft {

@@ -131,10 +131,21 @@ impl AwakeCustomer {
         let change = change.map_err(|error| Reply::Refused(error.to_string()))?;
         let mut customer = known.customer.clone();
         Arc::make_mut(&mut customer).apply(&change);
+        let view = self.context.view();
+        if let Some(workspace) = view
+            .workspace(&self.me.workspace)
+            .filter(|_| known.pointer().is_none())
+        {
+            let cause = sojourn_journey::audience::Cause::Past;
+            workspace
+                .audiences
+                .reevaluate(Arc::make_mut(&mut customer), cause, moment.at);
+        }
         Ok(Draft {
             cause: Cause::Sweep(stored::SweepCause {
                 execution: String::new(),
                 why: BACKDATED_CONSENT.into(),
+                passive: false,
             }),
             moment,
             customer,
@@ -145,7 +156,7 @@ impl AwakeCustomer {
             time_ahead: false,
             notes: Vec::new(),
             engagement: None,
-            catalog: self.context.view().position,
+            catalog: view.position,
         })
     }
 }

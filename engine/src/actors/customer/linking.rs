@@ -21,11 +21,12 @@ use crate::shard::decision::DecisionPart;
 use crate::shard::state::Look;
 use prost::Message;
 use sojourn_journey::adoption::{self, Merge, Position};
+use sojourn_journey::audience::is_recent;
 use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::Status;
 use sojourn_journey::feature::Feature;
-use sojourn_journey::linking::{Link, exceeds_limits};
+use sojourn_journey::linking::{Link, LinkCause, exceeds_limits};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
@@ -95,7 +96,8 @@ impl AwakeCustomer {
                 request.reply(Reply::Link(Answer::Busy));
             }
             Ok(Response::Decision(decision)) => {
-                let (draft, after) = *decision;
+                let (mut draft, after) = *decision;
+                self.after_link_step(&mut draft, &after);
                 // The actors of executions hold states that the step may replace.
                 self.let_executions_go();
                 self.known = Some(after);
@@ -178,10 +180,13 @@ impl AwakeCustomer {
             return Ok(Answer::Refused(reason).into());
         }
         let mut freeze = freeze.clone();
-        // A replica of an earlier release would drop this field, and so differ from the others.
+        // A replica of an earlier release would drop these fields, and so differ from the others.
         freeze
             .target
             .take_if(|_| !self.context.has(Feature::CurrentAddress));
+        freeze
+            .occurred
+            .take_if(|_| !self.context.has(Feature::Audiences));
         let step = link_step::Step::Freeze(freeze);
         self.take(record, step, "")
     }
@@ -201,6 +206,14 @@ impl AwakeCustomer {
             return Ok(Answer::Busy.into());
         }
         let theirs = packed_from(&offer.packed)?;
+        let view = self.context.view();
+        let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);
+        // The catalog of either shard may have changed since its record caught up.
+        if theirs.customer.audiences.record().position > view.position
+            || audiences.is_some_and(|audiences| self.is_stale(audiences))
+        {
+            return Ok(Answer::Busy.into());
+        }
         let fits = record.linking.revision == expected
             && record.linking.state == State::Customer
             && exceeds_limits(&record.customer, &theirs.customer).is_none();
@@ -261,6 +274,12 @@ impl AwakeCustomer {
             &merge,
         );
         self.backdate_merged_consent(&mut customer);
+        let is_live = matches!(merge.link.cause, LinkCause::Signal { .. })
+            && merge.history.is_none()
+            && freeze.occurred.is_none_or(|time| is_recent(Time(time), at));
+        catalog
+            .audiences
+            .merge(&mut customer, &theirs.customer, !is_live, at);
         // This node may not have seen a new version yet. Without it, a run could neither end nor inherit.
         let mut contested = both
             .clone()

@@ -9,8 +9,10 @@ use crate::shard::state::Look;
 use sojourn_journey::activity::{Activity, Occurrences};
 use sojourn_journey::compiled::EntryCap;
 use sojourn_journey::customer::Customer;
+use sojourn_journey::decide::Moment;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::limits;
 use sojourn_journey::plan::{Catalog, Plan, PlanPart, plan_capped};
 use sojourn_journey::signal::Signal;
 use sojourn_journey::tally::{Engagement, FROM_CLICK};
@@ -34,9 +36,16 @@ impl AwakeCustomer {
         workspace: &WorkspaceView,
         position: u64,
         signal: &Signal,
-        at: Time,
+        moment: Moment,
     ) -> Result<Plan, Reply> {
+        let (at, level) = (moment.clock(), self.context.level());
+        if self.is_behind(&workspace.audiences, Some(signal)) {
+            Box::pin(self.catch_up_with(&workspace.audiences)).await?;
+        }
         let mut record = self.known.as_ref().map(|known| known.customer.clone());
+        if let Some(record) = record.as_mut().filter(|_| self.is_vacant) {
+            workspace.audiences.begin(Arc::make_mut(record));
+        }
         let mut recalled = Activity::default();
         if let Some(record) = record.as_mut().filter(|_| workspace.remembers_any()) {
             // Futures that few signals need are boxed, so that they do not enlarge that of every request.
@@ -52,10 +61,10 @@ impl AwakeCustomer {
                 record.as_ref(),
                 &self.me.key,
                 signal,
-                (at, self.context.level()),
+                Moment { level, ..moment },
                 &|journey, cap| full.iter().any(|(j, c)| j == journey && *c == cap.counter),
             );
-            let wanted = plan.parts.iter().filter_map(|part| self.reservation(part));
+            let wanted = plan.parts.iter().flat_map(|p| self.reservations(p, at));
             let wanted: Vec<stored::EntryReservation> = wanted.collect();
             let was_full = full.len();
             for reservation in wanted {
@@ -74,27 +83,43 @@ impl AwakeCustomer {
         }
     }
 
-    /// The reservation that an entry through a capped rule needs.
-    fn reservation(&self, part: &PlanPart) -> Option<stored::EntryReservation> {
+    /// The reservations that an entry through a capped rule needs. The day's place comes first, because a place under
+    /// `at_most` is lost for good if the entry is then refused.
+    pub(super) fn reservations(&self, part: &PlanPart, at: Time) -> Vec<stored::EntryReservation> {
         let PlanPart::Enter {
             journey,
             instance,
             run,
-            cap: Some(EntryCap { at_most, counter }),
+            cap,
+            daily,
             ..
         } = part
         else {
-            return None;
+            return Vec::new();
         };
         let (workspace, key) = (&self.me.workspace, &self.me.key);
-        let execution = ExecutionId::new(workspace, key, journey, instance.as_deref(), *run);
-        Some(stored::EntryReservation {
-            workspace: workspace.to_string(),
-            journey: journey.clone(),
-            counter: counter.clone(),
-            at_most: *at_most,
-            ticket: xxh3_64(execution.to_string().as_bytes()),
-        })
+        let reservation = |cap: &EntryCap, daily| {
+            let execution = ExecutionId::new(workspace, key, journey, instance.as_deref(), *run);
+            stored::EntryReservation {
+                workspace: workspace.to_string(),
+                journey: journey.clone(),
+                counter: cap.counter.clone(),
+                at_most: cap.at_most,
+                ticket: xxh3_64(execution.to_string().as_bytes()),
+                daily,
+            }
+        };
+        let today = daily.iter().map(|today| {
+            let daily = stored::DailyReservation {
+                expires: at.plus(limits::DAILY_PLACES_KEPT).0,
+                total_counter: cap.as_ref().map(|c| c.counter.clone()).unwrap_or_default(),
+                total: cap.as_ref().map_or(0, |c| c.at_most),
+            };
+            reservation(today, Some(daily))
+        });
+        today
+            .chain(cap.iter().map(|cap| reservation(cap, None)))
+            .collect()
     }
 
     /// The signals that the trace has and the record lacks, because they arrived before any journey asked about their type.
@@ -188,7 +213,7 @@ fn no_reservation(journey: &str, why: &str) -> Reply {
     Reply::Error(v1::ItemError {
         code: GRPC_UNAVAILABLE,
         message: format!(
-            "cannot reserve a place under `at_most` of journey {journey}: {why}; send the signal again"
+            "cannot reserve a place under an entry cap of journey {journey}: {why}; send the signal again"
         ),
         cause: "entry_cap_unavailable".into(),
         retry_after_ms: 200,

@@ -30,6 +30,7 @@ pub(super) fn can_wait(input: &Input, execution: &Execution) -> bool {
         | Input::ActionResult { .. }
         | Input::Link(_)
         | Input::RepairTime
+        | Input::Audiences
         | Input::BackdateConsent
         | Input::Evict => false,
     }

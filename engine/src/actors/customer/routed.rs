@@ -18,9 +18,11 @@ impl AwakeCustomer {
     /// Answers a signal, command or timer that this record must not decide, and returns any other request.
     pub(super) fn unless_diverted(&mut self, request: Request) -> Result<Option<Request>, Fault> {
         let (reply, has_receipt) = match &*request.input {
-            Input::Link(_) | Input::RepairTime | Input::BackdateConsent | Input::Evict => {
-                (None, false)
-            }
+            Input::Link(_)
+            | Input::RepairTime
+            | Input::BackdateConsent
+            | Input::Audiences
+            | Input::Evict => (None, false),
             Input::Signal {
                 signal,
                 sent,

@@ -37,8 +37,10 @@ impl AwakeCustomer {
         let now = self.context.env.clock.now();
         // Their actors would keep the old states.
         self.let_executions_go();
-        let known = self.known.as_ref();
-        let Some(known) = known.filter(|known| known.last_at > now && !self.is_vacant) else {
+        // Catching up has overwritten the time in the pending memberships.
+        let changed_at = self.decided_memberships.record().at;
+        let known = self.known.as_ref().filter(|_| !self.is_vacant);
+        let Some(known) = known.filter(|known| known.last_at.max(changed_at) > now) else {
             return Err(Reply::Receipt(v1::Receipt::default()));
         };
         if known.linking.is_frozen() {
@@ -53,6 +55,11 @@ impl AwakeCustomer {
         Arc::make_mut(&mut customer).apply(&change);
         let view = self.context.view();
         let workspace = view.workspace(&self.me.workspace);
+        if let Some(workspace) = workspace.filter(|_| known.pointer().is_none()) {
+            workspace
+                .audiences
+                .rewind(Arc::make_mut(&mut customer), now);
+        }
         let (mut parts, mut afters) = (Vec::new(), Vec::new());
         for execution in &known.executions {
             let (journey, instance, run) = (&execution.journey, &execution.instance, execution.run);
@@ -79,6 +86,7 @@ impl AwakeCustomer {
             cause: stored::cause::Cause::Sweep(stored::SweepCause {
                 execution: String::new(),
                 why: TIME_REPAIR.into(),
+                passive: false,
             }),
             moment: Moment::now(now),
             customer,

@@ -269,6 +269,7 @@ impl<'a> Restore<'a> {
             cause: stored::cause::Cause::Sweep(stored::SweepCause {
                 execution: String::new(),
                 why: "a restore applied a later change of consent".to_owned(),
+                passive: false,
             }),
             id_hash: None,
             change,

@@ -26,6 +26,30 @@ fn erasures_know_the_location_of_the_last_backup_before_the_upgrade() {
     assert_eq!(state.erasures.locations, ["/before", "/after"]);
 }
 
+#[test]
+fn a_deleted_journey_that_returns_arms_its_dates_again() {
+    let key = ("shop".to_owned(), "birthday".to_owned());
+    let mut state = CatalogState::default();
+    state.cluster.level = Feature::Audiences.min_level();
+    let journey = stored::CatalogJourney::default();
+    state.journeys.insert(key.clone(), journey);
+    for (index, deleted) in [(1, true), (2, false), (3, false)] {
+        let change = stored::CatalogChange {
+            at: 70,
+            change: Some(Change::State(stored::SetJourneyState {
+                workspace: key.0.clone(),
+                journey: key.1.clone(),
+                deleted,
+                ..Default::default()
+            })),
+            ..Default::default()
+        };
+        assert_eq!(state.change(index, change), None);
+    }
+    let journey = &state.journeys[&key];
+    assert_eq!((journey.live_position, journey.live_at), (2, 70));
+}
+
 /// A catalog with fields before, between and after its two large collections.
 fn stored_catalog(level: u32, entries: usize) -> stored::Catalog {
     let entry = |n: usize| Suppression {

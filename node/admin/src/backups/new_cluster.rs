@@ -7,7 +7,7 @@ use sojourn_cluster::{GroupId, Host, HostConfig, Machine, NodeId, Position, Shar
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::backup::{hash_text, repeats};
 use sojourn_engine::batch::{self, list::Lists};
-use sojourn_engine::catalog::{CatalogMachine, CatalogParts};
+use sojourn_engine::catalog::{CatalogMachine, CatalogParts, broadcasts};
 use sojourn_engine::erasure::mentions::Mentions;
 use sojourn_engine::erasure::{RecordId, offline};
 use sojourn_engine::history::Store;
@@ -221,6 +221,8 @@ impl NewCluster {
         }
         self.sent
             .retain(|sent| !repeats::has_arrived(&self.history, self.shards.len() as u16, sent));
+        let mut batches = batch::restore::pause(catalog.batches, &self.batch_lists);
+        broadcasts::restore(&mut catalog.broadcasts, &mut batches, Time(node.joined_at));
         let catalog = stored::Catalog {
             bootstrap: catalog.bootstrap.map(|facts| stored::Bootstrap {
                 cluster: cluster.clone(),
@@ -239,7 +241,7 @@ impl NewCluster {
             last_backup: None,
             restored: Some(stored_info),
             repeats: self.sent,
-            batches: batch::restore::pause(catalog.batches, &self.batch_lists),
+            batches,
             ..catalog
         };
         // a cluster of one node reaches the automatic levels at once

@@ -1,5 +1,6 @@
 //! Exports a person as JSON Lines: each of their customers in turn, and each customer's linked records.
 
+mod audiences;
 pub(super) mod lines;
 pub(super) mod record;
 

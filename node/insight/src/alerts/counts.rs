@@ -69,7 +69,7 @@ async fn of_shard(
     let take = move || census::take(&state, until).map_err(|e| unreadable(&e.into()));
     let census = reading(take).await?;
     let incomplete = census.is_none();
-    let mut counts = Vec::new();
+    let mut counts = super::audiences::late(&shard, sojourn_engine::clock::wall());
     for ((workspace, finding), count) in census.unwrap_or_default() {
         let (kind, subject, health) = match finding {
             Finding::Stalled { journey, stage } => {

@@ -4,7 +4,9 @@
 //! [`transitions`] in the catalog together with their notifications, which it then [`deliver`]s. An alert therefore fires
 //! once, whichever node owns the catalog later.
 
+mod audiences;
 mod baselines;
+mod broadcasts;
 pub(crate) mod counts;
 pub(crate) mod deliver;
 pub(crate) mod metrics;
@@ -25,6 +27,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::jobs::OwnerLoop;
@@ -105,12 +108,17 @@ impl Checker {
         let state = api.catalog.state();
         let journeys = state.journeys.keys().map(|(workspace, _)| workspace);
         let stored = state.alerts.all().map(|record| &record.workspace);
-        let workspaces: BTreeSet<&String> = journeys.chain(stored).collect();
+        let sending = state.broadcasts.all().map(|record| &record.workspace);
+        let workspaces: BTreeSet<&String> = journeys.chain(stored).chain(sending).collect();
         for workspace in workspaces {
             let last_seen = |kind: &str| api.shards.signal_types.last_seen(workspace, kind);
+            let mut counts = counts.remove(workspace).unwrap_or_default();
+            let view = api.catalog.newest();
+            counts.extend(audiences::ceilings(&state, &view, workspace, Time(now)));
+            counts.extend(broadcasts::stopped(&state, workspace, Time(now)));
             let observation = Observation {
                 now,
-                counts: counts.remove(workspace).unwrap_or_default(),
+                counts,
                 last_seen: &last_seen,
                 blind_until: self.away.values().max().copied(),
             };

@@ -73,6 +73,7 @@ pub(super) fn take(
                 watch.journeys().any(|j| j.name == name && is_running(j))
             }
             AlertKind::Failures => true,
+            AlertKind::Ceiling | AlertKind::Late => true,
             _ => false,
         };
         if is_watched && let Some(rule) = watch.rule(subject.0, &subject.1) {
@@ -211,7 +212,8 @@ impl<'a> Watch<'a> {
             let live = journey.open_versions().flat_map(|v| &v.compiled);
             for kind in live.flat_map(|compiled| &compiled.listens) {
                 // Sojourn sends these itself, and a lack of bounces or failures is no problem.
-                if !kind.starts_with("email.") && !kind.starts_with("action.") {
+                let is_own = kind.starts_with("email.") || kind.starts_with("action.");
+                if !is_own && !sojourn_journey::notice::is_internal(kind) {
                     *types.entry(kind).or_default() |= journey.state == JourneyState::Active;
                 }
             }

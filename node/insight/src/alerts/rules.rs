@@ -3,11 +3,13 @@
 use sojourn_proto::v1::{AlertKind, AlertRule, AlertSettings};
 
 /// Every kind of alert.
-pub(crate) const KINDS: [AlertKind; 4] = [
+pub(crate) const KINDS: [AlertKind; 6] = [
     AlertKind::Stalled,
     AlertKind::Silence,
     AlertKind::Failures,
     AlertKind::Overrides,
+    AlertKind::Ceiling,
+    AlertKind::Late,
 ];
 pub(super) const FIRE_AFTER_SECONDS: u32 = 60;
 pub(super) const RESOLVE_AFTER_SECONDS: u32 = 300;
@@ -18,6 +20,7 @@ fn default_rule(kind: AlertKind) -> AlertRule {
     let (threshold, period_seconds) = match kind {
         AlertKind::Stalled => (5, 0),
         AlertKind::Failures => (1, 0),
+        AlertKind::Ceiling | AlertKind::Late => (1, 0),
         AlertKind::Overrides => (5, 7 * 86_400),
         AlertKind::Silence | AlertKind::Unspecified => (0, 0),
     };

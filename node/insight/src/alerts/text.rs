@@ -14,6 +14,7 @@ pub(crate) fn kind_name(kind: AlertKind) -> String {
 pub(crate) fn describe(alert: &Alert) -> Alert {
     let subject = alert.subject.as_str();
     let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
+    let broadcast = sojourn_journey::broadcast::of_journey(subject).unwrap_or_default();
     let is_over = alert.recovering || alert.resolved_at.is_some();
     let period = Span(micros(alert.period_seconds));
     let count = if is_over { alert.peak } else { alert.count };
@@ -55,6 +56,30 @@ pub(crate) fn describe(alert: &Alert) -> Alert {
                 0 => "Actions are waiting for their next attempt.".to_owned(),
                 _ => format!("{} failing or blocked.", counted("action")),
             },
+        ),
+        AlertKind::Ceiling if !broadcast.is_empty() => (
+            format!("Broadcast {broadcast} was paused before sending"),
+            format!(
+                "Its audience has more members than allowed, so nothing was sent. Check it with `sojourn broadcast show \
+                 {broadcast}`, then cancel it or resume it with a higher `--at-most`."
+            ),
+        ),
+        AlertKind::Late if !broadcast.is_empty() => (
+            format!("Broadcast {broadcast} was dropped"),
+            "Some or all of its emails were more than 24 hours late, as after an outage, and were not sent.".to_owned(),
+        ),
+        AlertKind::Ceiling => (
+            format!("{subject} has reached its daily entry limit"),
+            format!(
+                "An entry rule admitted {count} in one day and refused the rest, who are not retried. If the surge is \
+                 expected, raise `per_day`; `sojourn audience enrol` can admit an audience's members."
+            ),
+        ),
+        AlertKind::Late => (
+            "Audience changes or dates were too late to act on".to_owned(),
+            "Some customers joined or left an audience, or reached a date, long before Sojourn could process it, as \
+             after an outage. No journey heard of it; `sojourn audience enrol` can admit an audience's members."
+                .to_owned(),
         ),
         AlertKind::Overrides | AlertKind::Unspecified => (
             format!("Customers in {subject} are often moved manually"),

@@ -7,6 +7,7 @@ use crate::notify;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_journey::action_kind::ActionKind;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::invalid_field;
 use sojourn_proto::v1::{AlertKind, AlertRecipient, AlertRule, AlertSettings};
@@ -53,6 +54,9 @@ pub(super) fn settings(
         if new.rules[..i].iter().any(is_same) {
             return Err(invalid("another rule has the same kind and subject".into()));
         }
+        if matches!(rule.kind(), AlertKind::Ceiling | AlertKind::Late) {
+            api.require(Feature::Audiences)?;
+        }
         check_numbers(rule).map_err(|why| invalid(why.to_owned()))?;
         if !rule.subject.is_empty() && !old.rules.iter().any(is_same) {
             check_subject(view, rule).map_err(invalid)?;
@@ -76,7 +80,9 @@ pub(super) fn settings(
 fn check_numbers(rule: &AlertRule) -> Result<(), &'static str> {
     let period = rule.period_seconds;
     Err(match rule.kind() {
-        AlertKind::Unspecified => "expected the kind stalled, silence, failures or overrides",
+        AlertKind::Unspecified => {
+            "expected the kind stalled, silence, failures, overrides, ceiling or late"
+        }
         AlertKind::Silence if rule.threshold > 0 => "a silence rule has a period, not a threshold",
         AlertKind::Silence if period > SILENCE_MAX_SECONDS => "the period can be at most 400 days",
         AlertKind::Overrides if period > OVERRIDES_PERIOD_MAX_SECONDS => {
@@ -84,6 +90,9 @@ fn check_numbers(rule: &AlertRule) -> Result<(), &'static str> {
         }
         AlertKind::Stalled | AlertKind::Failures if period > 0 => {
             "this kind of rule has a threshold, not a period"
+        }
+        AlertKind::Ceiling | AlertKind::Late if period > 0 || rule.threshold > 1 => {
+            "this kind of rule can only be turned on or off"
         }
         _ => return Ok(()),
     })
@@ -117,6 +126,10 @@ fn check_subject(view: Option<&WorkspaceView>, rule: &AlertRule) -> Result<(), S
             }
         }
         (AlertKind::Stalled | AlertKind::Overrides, _) => journey(subject).map(drop),
+        (AlertKind::Ceiling, _) => journey(subject).map(drop),
+        (AlertKind::Late, _) if subject != "audiences" => {
+            Err("this kind of rule needs no subject".to_owned())
+        }
         (AlertKind::Failures, Some(name)) if group == "endpoint" => {
             match view.is_some_and(|view| view.endpoints.contains_key(name)) {
                 true => Ok(()),

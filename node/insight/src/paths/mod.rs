@@ -7,6 +7,7 @@ pub(crate) mod definitions;
 pub(crate) mod drafts;
 pub(crate) mod generate;
 mod joined;
+mod members;
 mod pieces;
 mod register;
 mod reports;
@@ -37,6 +38,8 @@ const TRANSITION: &str = "lifecycle:transition";
 service!(PathsService {
     /// The paths that reports have read.
     cache: Arc<PathCache>,
+    /// The members of the audiences that reports are limited to.
+    members: Arc<members::MemberLists>,
 });
 
 /// Reads a definition with the conditions of its stages, whose parser takes its time.

@@ -8,6 +8,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
     let service = PathsService {
         api: registry.api.clone(),
         cache: Default::default(),
+        members: Default::default(),
     };
     rpcs!(registry, service.clone() => paths {
         Report => PathsService::report, Receiver, PathsRead;

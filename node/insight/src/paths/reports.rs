@@ -4,7 +4,7 @@ use super::PathsService;
 use super::cache::{can_share, widen};
 use super::dataset::Current;
 use super::snapshot::{Question, View};
-use super::{definitions, generate, keys, query, sources, validate};
+use super::{definitions, generate, keys, members, query, sources, validate};
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::catalog::JourneyView;
@@ -23,6 +23,8 @@ use tonic::{Code, Status};
 struct Prepared {
     traces: v1::TracesRequest,
     question: Question,
+    /// Empty for all customers.
+    audience: String,
 }
 
 /// Returns one report.
@@ -119,14 +121,22 @@ pub(super) async fn current(
 async fn answer(
     api: &PathsService,
     call: &CallContext,
-    Prepared { traces, question }: Prepared,
+    Prepared {
+        traces,
+        question,
+        audience,
+    }: Prepared,
     current: Current,
 ) -> Result<v1::PathReportResponse, Status> {
     if question.query.measure.is_some() && !current.has_changes {
         let text = "a node runs an earlier version, which cannot sum variables; try again after the upgrade";
         return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
     }
-    let snapshot = current.snapshot;
+    let mut snapshot = current.snapshot;
+    if !audience.is_empty() {
+        let members = members::of(api, call, &traces.workspace, &audience).await?;
+        snapshot = members::only(snapshot, members).await?;
+    }
     let report = match snapshot.known(&question) {
         Some(report) => report?,
         None => {
@@ -225,7 +235,11 @@ async fn prepare(
         query,
         view,
     };
-    Ok(Prepared { traces, question })
+    Ok(Prepared {
+        traces,
+        question,
+        audience: request.audience.clone(),
+    })
 }
 
 /// Returns the stages in which a journey ends as converted.

@@ -40,6 +40,7 @@ impl SignalTypesService {
         for kind in journeys
             .iter()
             .flat_map(|j| j.listens.iter().chain(&j.happened))
+            .filter(|kind| !sojourn_journey::notice::is_internal(kind))
         {
             if let Err(index) = types.binary_search_by(|seen| seen.r#type.cmp(kind)) {
                 let awaited = v1::SignalType {

@@ -69,7 +69,11 @@ pub(super) fn result(status: v1::EnrolmentStatus, reason: impl Into<String>) -> 
 }
 
 /// A customer's record, with the signals that `happened` asks about but that only their trace has yet.
-fn with_activity(shard: &Shard, space: &WorkspaceView, state: &CustomerState) -> Arc<Customer> {
+pub(crate) fn with_activity(
+    shard: &Shard,
+    space: &WorkspaceView,
+    state: &CustomerState,
+) -> Arc<Customer> {
     let mut customer = state.customer.clone();
     for kind in space.remembered() {
         let number = shard.context.state.lock().traces.number_of(kind);

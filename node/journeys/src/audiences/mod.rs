@@ -1,11 +1,25 @@
-//! The Audiences service, which enrols lists of people in a journey by sending its entry signal for each.
+//! The Audiences service. It manages saved audiences, and enrols lists of people in a journey by sending its entry signal
+//! for each.
 
 mod assess;
 mod channels;
+mod definitions;
 mod linked;
+mod lookup;
+mod members;
+pub(crate) mod membership;
+mod preview;
 mod read;
 mod register;
+pub(crate) mod status;
+mod usage;
+mod walk;
+mod why;
 
+pub(crate) use assess::with_activity;
+pub use lookup::revision_of;
+pub(crate) use lookup::{index, not_found};
+pub use members::member_hashes;
 pub(crate) use register::register;
 
 use crate::executions::reading;
@@ -186,11 +200,15 @@ fn campaign(api: &ApiContext, request: &v1::EnrolRequest) -> Result<Campaign, St
     let data = object(&request.data).map_err(|why| errors::invalid_field("data", why))?;
     let (version, journey) = live(api, space, &request.journey)?;
     let rules = journey.entry.iter();
-    let entries: BTreeSet<&str> = rules.flat_map(|r| &r.on).map(String::as_str).collect();
+    let mut entries: BTreeSet<&str> = rules.flat_map(|r| &r.on).map(String::as_str).collect();
+    entries.retain(|kind| !sojourn_journey::notice::is_internal(kind));
     let kind = match (request.r#type.as_str(), entries.first()) {
         ("", Some(only)) if entries.len() == 1 => *only,
         (kind, _) if entries.contains(kind) => kind,
-        (_, None) => return Err(errors::invalid_field("journey", "it has no entry rule")),
+        (_, None) => {
+            let text = "it has no entry rule with `on`";
+            return Err(errors::invalid_field("journey", text));
+        }
         (_, Some(_)) => {
             let entries = Vec::from_iter(entries).join(", ");
             let text = format!("expected one of the journey's entry signals: {entries}");

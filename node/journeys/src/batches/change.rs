@@ -2,10 +2,11 @@
 
 use super::BatchesService;
 use super::{find, read, validate};
+use crate::audiences::status::require_ready;
 use crate::executions::filter::require_level;
 use crate::limits;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::batches::{Control, has_ended, operation};
+use sojourn_engine::catalog::batches::{Control, enrolment, has_ended, operation};
 use sojourn_engine::clock;
 use sojourn_node_runtime::context::SUSPENDED;
 use sojourn_node_runtime::errors::{self, invalid_field};
@@ -23,10 +24,11 @@ use tonic::Status;
 /// Runs on the receiving node, because the catalog's owner may run an earlier release.
 pub(crate) async fn can_start(
     api: &BatchesService,
-    _: &CallContext,
+    call: &CallContext,
     request: &v1::StartBatchRequest,
 ) -> Result<(), Status> {
-    require_level(api, request.filter.as_ref())
+    require_level(api, request.filter.as_ref())?;
+    require_ready(api, call, &request.workspace, request.filter.as_ref()).await
 }
 
 pub(crate) async fn start(
@@ -58,10 +60,7 @@ pub(crate) async fn start(
         id: request.id.clone(),
         actor: request.actor.clone(),
         reason: request.reason.clone(),
-        rate: match rate(request.rate)? {
-            0 => limits::BATCH_RATE,
-            given => given,
-        },
+        rate: rate_or_default(request.rate)?,
         state: v1::BatchState::Listing.into(),
         created_at: clock::wall().0,
         ..selected.await?
@@ -99,8 +98,16 @@ fn rate(rate: u32) -> Result<u32, Status> {
     Ok(rate)
 }
 
+/// Validates the rate of a new batch.
+pub(crate) fn rate_or_default(given: u32) -> Result<u32, Status> {
+    Ok(match rate(given)? {
+        0 => limits::BATCH_RATE,
+        given => given,
+    })
+}
+
 /// Fails while the cluster would not accept a single command either.
-fn accepts_work(api: &BatchesService) -> Result<(), Status> {
+pub(crate) fn accepts_work(api: &BatchesService) -> Result<(), Status> {
     if api.topology.is_suspended() {
         return Err(errors::status_of(SUSPENDED));
     }
@@ -112,7 +119,7 @@ fn accepts_work(api: &BatchesService) -> Result<(), Status> {
 }
 
 /// Checks a new batch against the committed catalog.
-fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
+pub(super) fn admit(state: &CatalogState, batch: &CatalogBatch) -> Result<(), String> {
     let unfinished = state.batches.of(&batch.workspace).filter(|b| !has_ended(b));
     if unfinished.count() >= limits::UNFINISHED_BATCHES {
         return Err(format!(
@@ -176,7 +183,13 @@ async fn control(
 ) -> Result<v1::Batch, Status> {
     let (space, actor) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let prepare = |state: &CatalogState| match find(state, space, request.number) {
-        Ok(batch) => Ok(control.apply(batch, clock::wall())?.map(Change::Batch)),
+        Ok(batch) => match enrolment(batch).filter(|enrol| !enrol.broadcast.is_empty()) {
+            Some(enrol) => Err(format!(
+                "batch {} belongs to broadcast {}; pause, resume or cancel that instead",
+                batch.number, enrol.broadcast
+            )),
+            None => Ok(control.apply(batch, clock::wall())?.map(Change::Batch)),
+        },
         Err(_) => Ok(None),
     };
     let changed = api.catalog.change(actor, call.left(), prepare).await;

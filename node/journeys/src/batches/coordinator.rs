@@ -1,7 +1,7 @@
 //! Runs the coordinator of batches while this node owns the catalog, and carries its requests to the shards' owners.
 //! The protocol is in [`sojourn_engine::batch`].
 
-use super::BatchesService;
+use super::{BatchesService, reach};
 use crate::limits;
 use futures::future::BoxFuture;
 use sojourn_engine::batch::coordinator::{self, Cluster, Update};
@@ -16,7 +16,9 @@ use sojourn_node_runtime::jobs::OwnerLoop;
 use sojourn_node_runtime::serve;
 use sojourn_proto::cluster::batch_lists_server::{BatchLists, BatchListsServer};
 use sojourn_proto::rpc::{Rpc, Unary};
-use sojourn_proto::stored::{BatchAnswer, BatchRequest, catalog_change::Change};
+use sojourn_proto::stored::{
+    BatchAnswer, BatchRequest, batch_request::Step, catalog_change::Change,
+};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -47,7 +49,11 @@ pub(crate) async fn ask(
 ) -> Result<BatchAnswer, Status> {
     let number = sojourn_node_runtime::fields::shard_of(&api.membership, request.shard)?;
     let here = |shard: Arc<Shard>, _| async move {
-        let answer = owner::answer(&shard, request, &api.scans, call.until).await;
+        let answer = match &request.step {
+            Some(Step::Members(wanted)) => reach::of_shard(api, shard, wanted, call.until).await,
+            Some(Step::Unsent(broadcast)) => reach::unsent(shard, broadcast).await,
+            _ => owner::answer(&shard, request, &api.scans, call.until).await,
+        };
         answer.map_err(|why| with_reason(Code::Unavailable, "busy", why))
     };
     let owners = &api.owners;

@@ -2,10 +2,12 @@
 
 pub(crate) mod change;
 pub(crate) mod coordinator;
+mod enrol;
 pub(crate) mod preview;
+pub(crate) mod reach;
 pub(crate) mod read;
 mod register;
-mod validate;
+pub(crate) mod validate;
 
 pub(crate) use register::register;
 

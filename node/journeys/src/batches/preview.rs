@@ -1,6 +1,7 @@
 //! `Batches.Preview`, which counts the executions that a batch would list.
 
 use super::validate;
+use crate::audiences::status::require_ready;
 use crate::executions::filter::require_level;
 use crate::executions::{reading, unreadable};
 use sojourn_engine::batch::selection::{Selection, Snapshot};
@@ -24,6 +25,7 @@ pub(crate) async fn preview(
     request: v1::PreviewBatchRequest,
 ) -> Result<v1::PreviewBatchResponse, Status> {
     require_level(api, request.filter.as_ref())?;
+    require_ready(api, &call, &request.workspace, request.filter.as_ref()).await?;
     let batch = validate::record(request.clone()).await?;
     if !call.forwarded {
         validate::against_catalog(api, &batch)?;

@@ -70,7 +70,7 @@ fn to_proto(batch: &CatalogBatch, progress: &Progress) -> v1::Batch {
 }
 
 /// A batch with its current progress.
-pub(super) async fn one(
+pub(crate) async fn one(
     api: &BatchesService,
     call: &CallContext,
     batch: &CatalogBatch,
@@ -82,7 +82,10 @@ pub(super) async fn one(
 }
 
 /// The catalog with every committed change. This node must own it.
-async fn committed(api: &BatchesService, call: &CallContext) -> Result<Arc<CatalogState>, Status> {
+pub(crate) async fn committed(
+    api: &BatchesService,
+    call: &CallContext,
+) -> Result<Arc<CatalogState>, Status> {
     let confirmed = api.catalog.group().read_index(call.until).await;
     confirmed.map_err(|e| with_reason(Code::Unavailable, errors::NOT_OWNER, e.to_string()))?;
     Ok(api.catalog.state())

@@ -1,13 +1,14 @@
 //! Registers the RPCs for batches, and the jobs that coordinate them.
 
-use super::{BatchesService, change, coordinator, preview, read};
+use super::{BatchesService, change, coordinator, enrol, preview, read};
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-pub(crate) fn register(registry: &mut Registry<'_>) {
+/// Returns the service, which broadcasts share.
+pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
     let service = BatchesService {
         api: registry.api.clone(),
         scans: Arc::new(Semaphore::new(1)),
@@ -22,6 +23,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         Cancel => change::cancel, CatalogOwner, ExecutionsAct, needs Batches, limit SMALL_MESSAGE_BYTES;
         ListResults => read::results, CatalogOwner, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;
     });
+    rpcs!(registry, service.clone() => audiences {
+        EnrolAudience => enrol::enrol, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
+    });
     registry
         .peer_services
         .add_service(coordinator::service(&service));
@@ -35,4 +39,5 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         &service,
         coordinator::finish,
     ));
+    service
 }

@@ -41,8 +41,30 @@ pub(super) fn authorize(
             };
             return SourceCheck::new(api, &direct, rpc).check(api, workspace, SOURCE);
         }
+        Some(Operation::Enrol(_)) => return authorize_sending(api, call, rpc, workspace),
         _ => &[],
     };
+    require(api, call, rpc, workspace, needed)
+}
+
+/// Checks that the caller may enrol an audience or send a broadcast.
+pub(crate) fn authorize_sending(
+    api: &ApiContext,
+    call: &CallContext,
+    rpc: &'static str,
+    workspace: &str,
+) -> Result<(), Status> {
+    let needed = [Permission::ExecutionsAct, Permission::JourneysPublish];
+    require(api, call, rpc, workspace, &needed)
+}
+
+fn require(
+    api: &ApiContext,
+    call: &CallContext,
+    rpc: &'static str,
+    workspace: &str,
+    needed: &[Permission],
+) -> Result<(), Status> {
     let access = api.catalog.access();
     for permission in needed {
         let allowed = call.caller.require(&access, *permission, workspace);
@@ -142,6 +164,10 @@ pub(super) fn against_catalog(api: &ApiContext, batch: &CatalogBatch) -> Result<
                 "a migration needs exactly one journey",
             )),
         },
+        Some(Operation::Enrol(_)) => Err(invalid_field(
+            "operation",
+            "enrol an audience with Audiences.EnrolAudience",
+        )),
         Some(_) => Ok(()),
     }
 }

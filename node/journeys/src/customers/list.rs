@@ -261,7 +261,7 @@ fn last_activity(state: &CustomerState) -> Option<i64> {
     signals.chain(attributes).max()
 }
 
-fn name(customer: &Customer) -> String {
+pub(crate) fn name(customer: &Customer) -> String {
     let attribute = |names: &[&str]| {
         let attributes = customer.attributes.iter();
         attributes
@@ -276,7 +276,7 @@ fn name(customer: &Customer) -> String {
     })
 }
 
-fn shorten(text: &str) -> String {
+pub(crate) fn shorten(text: &str) -> String {
     match text.char_indices().nth(SHOWN) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),

@@ -1,10 +1,12 @@
 //! The Customers service, which looks up customers.
 
-mod list;
+pub(crate) mod list;
 mod register;
 
 pub(crate) use register::register;
 
+use crate::audiences::{index, membership};
+use crate::executions::target::Known;
 use crate::executions::{Target, find_customer, read_target, reading, unreadable};
 use crate::linking::convert::{conflict_to, link_to};
 use sojourn_engine::convert::event::status_to;
@@ -135,15 +137,24 @@ fn found(customer: &CustomerState) -> v1::FoundCustomer {
     }
 }
 
-fn shown(api: &ApiContext, of: &CustomerState, seen: &ReadFreshness) -> v1::GetCustomerResponse {
-    v1::GetCustomerResponse {
+fn shown(
+    api: &ApiContext,
+    known: &Known,
+    seen: &ReadFreshness,
+) -> Result<v1::GetCustomerResponse, Status> {
+    let (record, now) = (&known.customer, sojourn_engine::clock::wall());
+    let index = index(&known.shard.context.view(), &known.workspace);
+    let current = membership::current(&known.shard, &index, known.hash, record, now);
+    let current = current.map_err(|e| unreadable(&e))?;
+    Ok(v1::GetCustomerResponse {
         position: Some(seen.position),
         age_ms: seen.age_ms,
-        ..customer_to(api, &of.workspace, &of.customer)
-    }
+        audiences: membership::all_to_proto(&index, &current),
+        ..customer_to(api, &known.workspace, &record.customer)
+    })
 }
 
-/// Converts a customer to the public form, without a position.
+/// Converts a customer to the public form, without a position or memberships.
 pub(crate) fn customer_to(
     api: &ApiContext,
     workspace: &str,
@@ -222,11 +233,7 @@ impl CustomersService {
         let target = Target::of_customer(workspace(&request.workspace)?, key);
         let api = self.api.clone();
         let read = move |shard, seen: ReadFreshness, target: &Target| {
-            Ok(shown(
-                &api,
-                &find_customer(shard, &seen, target)?.customer,
-                &seen,
-            ))
+            shown(&api, &find_customer(shard, &seen, target)?, &seen)
         };
         let (options, method) = (request.options.as_ref(), rpc::customers::Get);
         read_target(&self.api, &call, &target, (method, &request), options, read).await

@@ -1,6 +1,6 @@
 //! Counts the executions that match a filter, optionally by stage. Counts are computed on demand.
 
-use super::filter::{Filter, require_level};
+use super::filter::{Filter, require_audiences, require_level};
 use super::list::walk;
 use super::{reading, unreadable};
 use sojourn_engine::owner::Shard;
@@ -26,6 +26,7 @@ pub(crate) async fn count(
     call: &CallContext,
 ) -> Result<v1::CountExecutionsResponse, Status> {
     require_level(api, request.filter.as_ref())?;
+    require_audiences(api, &request.workspace, request.filter.as_ref())?;
     let filter = Filter::of(&request.workspace, request.filter.clone()).await?;
     let filter = &Arc::new(filter.with_linked(api, call).await?);
     let by_stage = request.by_stage;

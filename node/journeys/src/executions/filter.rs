@@ -1,5 +1,6 @@
 //! Filters for executions.
 
+use crate::audiences::{index, membership, revision_of};
 use crate::linking::{customer_or_empty, is_on};
 use sojourn_engine::batch::mark::was_changed_by;
 use sojourn_engine::convert::event::status_from;
@@ -17,6 +18,7 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
+use std::borrow::Cow;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -133,10 +135,14 @@ impl Filter {
         };
         let now = sojourn_engine::clock::wall();
         let view = shard.context.view();
+        let customer = match self.parts.iter().all(|part| part.wire.audiences.is_empty()) {
+            true => Cow::Borrowed(&*found.customer),
+            false => membership::current(shard, &index(&view, &self.workspace), hash, found, now)?,
+        };
         let mut parts = self.parts.iter();
         Ok(parts.all(|part| {
             let (batches, record) = (&part.wire.batches, (hash, &*found.customer));
-            part.customer(&found.customer, e, view.version_of(&self.workspace, e), now)
+            part.customer(&customer, e, view.version_of(&self.workspace, e), now)
                 && (batches.is_empty()
                     || was_changed_by(batches, &shard.context, record, e.id(&self.workspace)))
         }))
@@ -156,10 +162,26 @@ pub(crate) fn require_level(
     if sojourn_journey::outline::FIELDS.iter().any(reads) {
         api.require(Feature::Owners)?;
     }
+    if filter.is_some_and(|filter| !filter.audiences.is_empty()) {
+        api.require(Feature::Audiences)?;
+    }
     match filter {
         Some(filter) if !filter.batches.is_empty() => api.require(Feature::BatchSelection),
         _ => Ok(()),
     }
+}
+
+/// Checks that a filter's audiences exist, so that a misspelt name fails instead of selecting nothing.
+///
+/// # Errors
+/// One of them does not.
+pub(crate) fn require_audiences(
+    api: &ApiContext,
+    space: &str,
+    filter: Option<&v1::ExecutionFilter>,
+) -> Result<(), Status> {
+    let mut names = filter.into_iter().flat_map(|filter| &filter.audiences);
+    names.try_for_each(|name| revision_of(api, workspace(space)?, name).map(drop))
 }
 
 fn statuses(field: &str, given: &[i32]) -> Result<Vec<Stands>, Status> {
@@ -204,6 +226,11 @@ async fn condition(text: String) -> Result<Expression, Status> {
     }
     if !parsed.happened().is_empty() {
         return Err(wrong("`happened` can be used only in a journey".into()));
+    }
+    if !parsed.audiences().is_empty() {
+        return Err(wrong(
+            "`in_audience` can be used only in a journey; filter by audience instead".into(),
+        ));
     }
     if let Some(name) = parsed.names_alone().first() {
         return Err(wrong(format!(

@@ -1,6 +1,6 @@
 //! Lists in-memory and ended executions, shard by shard in customer key order, with filters and paging.
 
-use super::filter::{Filter, require_level};
+use super::filter::{Filter, require_audiences, require_level};
 use super::ordered::{Order, ordered};
 use super::unreadable;
 use crate::limits;
@@ -78,6 +78,7 @@ pub async fn list(
     };
     let filter_hash = xxhash_rust::xxh3::xxh3_64(&bare.encode_to_vec());
     require_level(api, request.filter.as_ref())?;
+    require_audiences(api, &request.workspace, request.filter.as_ref())?;
     let filter = Filter::of_list(request.clone()).await?;
     let filter = &Arc::new(filter.with_linked(api, call).await?);
     let by = v1::ExecutionOrder::try_from(request.order)

@@ -155,6 +155,10 @@ impl JourneysService {
             let known = self.known(space);
             response.missing_endpoints = missing(journey, endpoint_of, known.endpoints);
             response.missing_templates = missing(journey, template_of, known.templates);
+            let saved = crate::audiences::index(&self.api.catalog.newest(), space);
+            let used = journey.audiences().into_iter();
+            let absent = used.filter(|name| saved.get(name).is_none());
+            response.missing_audiences = absent.map(str::to_owned).collect();
         }
         Ok(response)
     }

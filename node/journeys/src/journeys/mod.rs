@@ -64,6 +64,8 @@ impl JourneysService {
         let contact = self.api.actions.contacts.policy(&self.api.actions, space);
         let state = self.api.catalog.state();
         let record = state.workspaces.get(space);
+        let audiences = view.workspace(space).into_iter();
+        let audiences = audiences.flat_map(|w| w.audiences.all());
         Known {
             time_zone: record.map(|w| w.time_zone.clone()).unwrap_or_default(),
             locale: record.map(|w| w.locale.clone()).unwrap_or_default(),
@@ -76,6 +78,7 @@ impl JourneysService {
                 .map(|w| w.definitions.clone())
                 .unwrap_or_default(),
             templates: Some(templates.collect()),
+            audiences: Some(audiences.map(|saved| saved.audience.name.clone()).collect()),
             identity: view.identity(space).cloned(),
             contact: Some(contact.unwrap_or_default()),
             ..Known::default()

@@ -9,6 +9,7 @@ use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::{ActionOutcome, Event, EventKind};
+use sojourn_journey::notice::is_internal;
 use sojourn_journey::replay::Step;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::task;
@@ -130,6 +131,10 @@ impl Recorded {
     }
 
     fn signal(&mut self, mut sent: v1::Signal, occurred: Time, customer: &Identifier) {
+        // A replay makes its own notices and dates.
+        if is_internal(&sent.r#type) {
+            return;
+        }
         sent.time = Some(occurred.0);
         // A replay has a clock of its own, on which imported history is live.
         sent.set_history(v1::History::Unspecified);

@@ -2,7 +2,7 @@
 //! replays its own customers, and nothing is changed.
 
 use super::recorded::{Recorded, of_timeline, recorded};
-use super::trial::room;
+use super::trial::{audiences, room};
 use crate::executions::filter::Filter;
 use crate::executions::joined::all_entries;
 use crate::executions::list::walk;
@@ -16,6 +16,7 @@ use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::customer_of;
 use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_journey::audience::Audience;
 use sojourn_journey::compile::Checked;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::execution::Status as Stands;
@@ -38,6 +39,7 @@ struct Asked {
     filter: Filter,
     live: Arc<Compiled>,
     text: Arc<Compiled>,
+    audiences: Vec<Arc<Audience>>,
     limit: usize,
     span: Option<v1::TimeRange>,
     api: Arc<ApiContext>,
@@ -70,6 +72,7 @@ pub(crate) async fn replay(
     };
     let asked = &Arc::new(Asked {
         span: request.span,
+        audiences: audiences(api, workspace(&request.workspace)?),
         api: api.clone(),
         call: *call,
         filter: Filter::of(workspace(&request.workspace)?, Some(filter)).await?,
@@ -129,8 +132,8 @@ fn of_shard(
     let now = sojourn_engine::clock::wall();
     let late = || (Instant::now() >= until).then(|| "the replay ran out of time".to_owned());
     let (mut live, mut text) = (
-        Replay::new(asked.live.clone()),
-        Replay::new(asked.text.clone()),
+        Replay::new(asked.live.clone()).with_audiences(&asked.audiences),
+        Replay::new(asked.text.clone()).with_audiences(&asked.audiences),
     );
     let mut response = v1::ReplayResponse::default();
     let mut left_out = LeftOut::default();

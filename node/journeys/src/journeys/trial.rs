@@ -8,6 +8,7 @@ use sojourn_engine::actions::email::template::{Library, Recipient};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_engine::convert::trial::{next_to, step_to};
 use sojourn_journey::action_kind::Destination;
+use sojourn_journey::audience::Audience;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::contact::{consent, message};
@@ -44,6 +45,14 @@ pub async fn room<'a>(
     }
 }
 
+/// The newest definitions of a workspace's audiences.
+pub(super) fn audiences(api: &ApiContext, workspace: &str) -> Vec<Arc<Audience>> {
+    let view = api.catalog.newest();
+    let saved = view.workspace(workspace).map(|space| space.audiences.all());
+    let saved = saved.unwrap_or_default().iter();
+    saved.map(|saved| saved.audience.clone()).collect()
+}
+
 /// Runs the test file of a request.
 ///
 /// # Errors
@@ -59,7 +68,8 @@ pub(crate) async fn try_out_text(
     let until = call.until.into_std();
     let workspace = workspace.to_owned();
     let templates = api.actions.templates(&workspace);
-    let run = move || run(&workspace, &known, templates, &request, until);
+    let audiences = audiences(api, &workspace);
+    let run = move || run(&workspace, &known, templates, &audiences, &request, until);
     let done = tokio::task::spawn_blocking(run).await;
     done.map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
 }
@@ -120,6 +130,7 @@ fn run(
     workspace: &str,
     known: &Known,
     templates: Library,
+    audiences: &[Arc<Audience>],
     request: &v1::TryRequest,
     until: std::time::Instant,
 ) -> v1::TryResponse {
@@ -147,7 +158,8 @@ fn run(
     let checker = Rc::clone(&emails);
     let check: ActionCheck<'static> =
         Rc::new(move |action, customer, execution| checker.check(action, customer, execution));
-    let trial = try_out_checked(&request.tests, &compiled, late, Some(&check), |step| {
+    let tests = &request.tests;
+    let trial = try_out_checked(tests, &compiled, audiences, late, Some(&check), |step| {
         let mut step = step_to(workspace, step);
         emails.add_to(&mut step);
         bytes += step.encoded_len();

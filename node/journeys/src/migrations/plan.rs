@@ -2,7 +2,7 @@
 
 use super::summary::{self, Summary};
 use super::{CheckedMigration, required, validate};
-use crate::executions::filter::{Filter, require_level};
+use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
 use crate::executions::{reading, unreadable};
 use crate::journeys::{JourneysService, published};
@@ -37,6 +37,7 @@ impl JourneysService {
     ) -> Result<v1::PlanMigrationResponse, Status> {
         let space = workspace(&request.workspace)?;
         require_level(&self.api, request.filter.as_ref())?;
+        require_audiences(&self.api, space, request.filter.as_ref())?;
         let checked = &Arc::new(self.check_migration(space, &request).await?);
         let mut wanted = request.filter.clone().unwrap_or_default();
         if wanted.statuses.is_empty() {

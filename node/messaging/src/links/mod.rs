@@ -1,5 +1,6 @@
 //! `/mail/o/…` and `/mail/c/…`: opens and clicks become signals of the customer who got the email.
 
+mod broadcast;
 mod origin;
 mod page;
 mod preferences;

@@ -46,6 +46,9 @@ impl Visit {
             ..Default::default()
         };
         let after = self.change(self.reader(), request).await?;
+        if topics.contains(&self.link.text("topic")) {
+            self.count_opt_out().await;
+        }
         let left = after.iter().filter(|choice| topics.contains(&choice.topic));
         Ok(left.filter_map(|choice| choice.unsubscribed_at).min())
     }

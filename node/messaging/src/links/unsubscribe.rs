@@ -126,6 +126,7 @@ impl Visit {
             )
             .await?;
         }
+        self.count_opt_out().await;
         recorded
     }
 

@@ -130,7 +130,8 @@ fn journey_using(
             .values()
             .filter_map(|version| version.compiled.as_deref().ok());
         let mut actions = versions.flat_map(|compiled| compiled.actions());
-        !journey.deleted && actions.any(|action| policy.topic_of(&action.options) == Some(topic))
+        (!journey.deleted || journey.is_unfinished_broadcast())
+            && actions.any(|action| policy.topic_of(&action.options) == Some(topic))
     })?;
     Some(user.name.clone())
 }

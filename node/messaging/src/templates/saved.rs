@@ -118,6 +118,11 @@ impl TemplatesService {
             let Some(current) = all.get(space, &name) else {
                 return Ok(None);
             };
+            if let Some(broadcast) = self.api.catalog.state().broadcast_sending(space, &name) {
+                return Err(format!(
+                    "template `{name}` is needed by broadcast {broadcast}: let it finish, or cancel it"
+                ));
+            }
             let uses = usage::by_template(&self.api, space, &library, &counters).remove(&name);
             usage::check_delete(all, current, &uses.unwrap_or_default(), waiting)?;
             deleted = true;

@@ -48,6 +48,10 @@ pub(super) fn describe(
             row.object = field("journey")?.as_str()?.to_owned();
             row.detail = format!("audience of {}", field("members")?.as_list()?.len());
         }
+        "Audiences.ListMembers" => {
+            row.object_type = "audience".to_owned();
+            row.object = field("name")?.as_str()?.to_owned();
+        }
         "Cluster.Transfer" => {
             row.object_type = "shard".to_owned();
             row.object = field("shard")?.as_u32()?.to_string();

@@ -266,6 +266,7 @@ pub fn bytes_of(input: &Input) -> usize {
         | Input::Release { .. }
         | Input::Link(_)
         | Input::RepairTime
+        | Input::Audiences
         | Input::BackdateConsent
         | Input::Evict => 0,
     }

@@ -41,6 +41,7 @@ pub(super) fn population(count: usize, now: i64) -> Vec<Story> {
             7 => customer.loan_due_for_reminder(),
             8 => customer.viewing_due_for_reminder(),
             9 => customer.setup_due_for_reminder(),
+            10..13 => customer.buyer_about_to_lapse(),
             _ => {
                 customer.at = calendar::arrival(&mut customer.rng, now);
                 customer.arrive();
@@ -193,6 +194,13 @@ impl Customer {
     fn cart_due_for_email(&mut self, reminder: i64) {
         self.rewind_for_timer(HOUR + reminder * 3 * DAY);
         self.fill_cart();
+    }
+
+    fn buyer_about_to_lapse(&mut self) {
+        self.rewind_for_timer(30 * DAY + 5 * MINUTE);
+        let (_, total) = self.fill_cart();
+        self.at += 5 * MINUTE;
+        self.send("shop.order.placed", json!({ "total": total }));
     }
 
     fn loan_due_for_reminder(&mut self) {

@@ -1,10 +1,12 @@
 //! The lines of an export. Their fields are a public format, described in `docs/privacy.md`.
 
+use super::audiences::{measures, memberships};
 use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::topics::{JOINED, choice_key};
 use sojourn_engine::erasure::RecordId;
 use sojourn_engine::shard::decision::Decision;
+use sojourn_journey::audience::Audiences;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{ActionOutcome, Event, EventKind};
 use sojourn_journey::execution::Execution;
@@ -51,7 +53,7 @@ fn with_raw(object: &Json, fields: &[(&str, &[u8])]) -> String {
     line + "}"
 }
 
-pub(super) fn customer(workspace: &str, customer: &Customer) -> String {
+pub(super) fn customer(workspace: &str, customer: &Customer, audiences: &Audiences) -> String {
     let attributes = customer.attributes.iter().map(|(name, a)| (name, &a.value));
     let linked = customer.links.linked.iter();
     let linked = linked
@@ -78,6 +80,8 @@ pub(super) fn customer(workspace: &str, customer: &Customer) -> String {
         "not_linked": conflicts.collect::<Json>(),
         "attributes": values(attributes),
         "groups": groups.collect::<Json>(),
+        "audiences": memberships(audiences, &customer.audiences),
+        "measures": measures(audiences, &customer.audiences),
         "lookback_facts": early.collect::<Json>(),
     });
     line.to_string()

@@ -125,7 +125,10 @@ impl Page<'_> {
         Ok(Some(match cursor {
             Cursor::Start => {
                 if record.pointer().is_none() {
-                    self.push(lines::customer(workspace, &record.customer));
+                    let view = shard.context.view();
+                    let audiences = view.workspace(workspace).map(|w| w.audiences.clone());
+                    let audiences = audiences.unwrap_or_default();
+                    self.push(lines::customer(workspace, &record.customer, &audiences));
                     if let Some(catalog) = catalog {
                         let addresses = ADDRESSES
                             .iter()

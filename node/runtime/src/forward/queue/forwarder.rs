@@ -472,6 +472,7 @@ fn frame(item: &Item) -> v1::StreamRequest {
         | Input::Release { .. }
         | Input::Link(_)
         | Input::RepairTime
+        | Input::Audiences
         | Input::BackdateConsent
         | Input::Evict => bytes::Bytes::new(),
     };

@@ -1,0 +1,70 @@
+//! `audience enrol`: starts a journey for an audience's members.
+
+use super::reach::{self, when_ready};
+use crate::exit::{CliError, Exit};
+use crate::{ActorArgs, Output, batch};
+use sojourn_proto::v1;
+use sojourn_sdk::{Client, Command};
+
+/// `sojourn audience enrol NAME JOURNEY`.
+#[derive(Debug, clap::Args)]
+pub struct EnrolArgs {
+    /// Audience name
+    name: String,
+    /// Journey to start
+    journey: String,
+    /// Enrol the members, unless there are more than this many
+    #[arg(long, value_name = "N")]
+    at_most: Option<u64>,
+    /// Also enrol members who have been in the journey before, if its re-entry rule allows
+    #[arg(long)]
+    again: bool,
+    /// Members to enrol per second, for the whole cluster
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
+    rate: u32,
+    /// Wait until the batch ends; exits with code 1 unless it completes without refusals
+    #[arg(long)]
+    wait: bool,
+    /// Idempotency key; repeating the command with the same ID finds the same batch [default: a new ID]
+    #[arg(long, value_name = "ID")]
+    command_id: Option<String>,
+    #[command(flatten)]
+    who: ActorArgs,
+}
+
+pub(super) async fn run(
+    client: &Client,
+    args: EnrolArgs,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let command = Command::new(args.who.name(), "");
+    let request = v1::EnrolAudienceRequest {
+        workspace: String::new(),
+        audience: args.name,
+        journey: args.journey,
+        again: args.again,
+        at_most: args.at_most,
+        id: args.command_id.unwrap_or(command.id),
+        actor: command.actor,
+        rate: args.rate,
+    };
+    let response = when_ready(output, || client.enrol_audience(request.clone())).await;
+    let response = response.map_err(|error| match request.at_most {
+        Some(_) => CliError::of_command(error, &request.id),
+        None => CliError::reading(error),
+    })?;
+    if let Some(started) = &response.batch {
+        return batch::started(client, started, response.duplicate, args.wait, output).await;
+    }
+    let counts = response.reach.unwrap_or_default();
+    if output.json() {
+        output.value(&reach::to_json(&counts));
+    } else {
+        output.data(reach::table(&counts, "would be enrolled"));
+        output.talk(format_args!(
+            "nobody was enrolled; to enrol them, add --at-most {} or more",
+            counts.members
+        ));
+    }
+    Ok(Exit::Done)
+}

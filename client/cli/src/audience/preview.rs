@@ -1,0 +1,69 @@
+//! `audience preview`: adds up the pages of a preview.
+
+use super::{check, print, problems_json};
+use crate::Output;
+use crate::exit::CliError;
+use crate::journey::read;
+use crate::pager::Pager;
+use crate::show::count;
+use serde_json::json;
+use sojourn_proto::v1;
+use sojourn_sdk::Client;
+use std::path::Path;
+
+/// How many members are named.
+const SAMPLES: u32 = 5;
+
+pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Result<(), CliError> {
+    let text = read(file)?;
+    let fetch = |token| client.preview_audience(&text, SAMPLES, token);
+    let (mut pager, mut total) = (Pager::reading(), v1::PreviewAudienceResponse::default());
+    while let Some(page) = pager.next(fetch).await? {
+        check(file, &page.problems, output)?;
+        add(&mut total, page);
+    }
+    if total.errors > 0 {
+        output.talk(format_args!(
+            "warning: the condition failed for {} of the customers, who are not members; for example: {}",
+            count(total.errors),
+            total.error
+        ));
+    }
+    let samples: Vec<String> = total.samples.iter().map(print::key).collect();
+    if output.json() {
+        output.value(&json!({
+            "name": total.name, "members": total.members, "unknown": total.unknown, "added": total.added,
+            "removed": total.removed, "errors": total.errors, "customers": total.customers, "samples": samples,
+            "problems": problems_json(&total.problems),
+        }));
+        return Ok(());
+    }
+    output.data(format_args!(
+        "members: {} of {} customers\nunknown: {}\nadded:   {}\nremoved: {}",
+        count(total.members),
+        count(total.customers),
+        count(total.unknown),
+        count(total.added),
+        count(total.removed)
+    ));
+    if !samples.is_empty() {
+        output.data(format_args!("samples: {}", samples.join(", ")));
+    }
+    Ok(())
+}
+
+fn add(total: &mut v1::PreviewAudienceResponse, page: v1::PreviewAudienceResponse) {
+    total.name = page.name;
+    total.problems.extend(page.problems);
+    total.customers += page.customers;
+    total.members += page.members;
+    total.unknown += page.unknown;
+    total.errors += page.errors;
+    total.added += page.added;
+    total.removed += page.removed;
+    if total.error.is_empty() {
+        total.error = page.error;
+    }
+    total.samples.extend(page.samples);
+    total.samples.truncate(SAMPLES as usize);
+}

@@ -1,0 +1,49 @@
+//! What `audience enrol` and `broadcast send` share: waiting for the audience, and printing whom they would reach.
+
+use super::POLL;
+use crate::table::{Align, Table};
+use crate::{Output, show};
+use serde_json::{Value, json};
+use sojourn_proto::v1;
+use sojourn_sdk::Error;
+
+/// Repeats a request for as long as its audience is being computed.
+pub(crate) async fn when_ready<T, F: Future<Output = Result<T, Error>>>(
+    output: &mut Output,
+    request: impl Fn() -> F,
+) -> Result<T, Error> {
+    let mut is_first = true;
+    loop {
+        match request().await {
+            Err(error) if error.cause() == "computing" => {}
+            result => return result,
+        }
+        if std::mem::take(&mut is_first) {
+            output.talk("waiting until the audience has been computed");
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
+    let excluded = reach.excluded.iter();
+    let excluded =
+        excluded.map(|one| json!({ "code": one.code, "reason": one.reason, "count": one.count }));
+    json!({
+        "dry_run": true,
+        "members": reach.members,
+        "reached": reach.reached,
+        "excluded": excluded.collect::<Vec<_>>(),
+    })
+}
+
+/// `reached` is the label of the members who are not left out.
+pub(crate) fn table(reach: &v1::AudienceReach, reached: &str) -> Table {
+    let members = show::count(reach.members);
+    let mut table = Table::new(&[("members", Align::Left), (&members, Align::Right)]);
+    table.row([reached.to_owned(), show::count(reach.reached)]);
+    for one in &reach.excluded {
+        table.row([one.reason.clone(), show::count(one.count)]);
+    }
+    table
+}

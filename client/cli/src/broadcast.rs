@@ -1,0 +1,217 @@
+//! `broadcast`: sends one email to each member of an audience.
+
+mod print;
+
+use crate::audience::reach::{self, when_ready};
+use crate::exit::{CliError, Exit};
+use crate::{ActorArgs, GlobalOpts, Output, batch, json, show};
+use sojourn_proto::v1::{self, BroadcastState};
+use sojourn_sdk::Client;
+
+/// `sojourn broadcast …`.
+#[derive(Debug, clap::Subcommand)]
+pub enum BroadcastCommand {
+    /// Count whom an email would reach and, with --at-most, send or schedule it
+    Send(SendArgs),
+    /// List broadcasts, newest first
+    List,
+    /// Show a broadcast and its results
+    Show(ShowArgs),
+    /// Pause a broadcast, including the emails that are already waiting
+    Pause(ChangeArgs),
+    /// Continue a paused broadcast
+    Resume(ResumeArgs),
+    /// Cancel a broadcast permanently, and withdraw its waiting emails
+    Cancel(ChangeArgs),
+}
+
+/// `sojourn broadcast send`.
+#[derive(Debug, clap::Args)]
+pub struct SendArgs {
+    /// Broadcast name; each name is sent only once
+    name: String,
+    /// Audience to send to
+    #[arg(long, value_name = "NAME")]
+    audience: String,
+    /// Email template
+    #[arg(long, value_name = "NAME")]
+    template: String,
+    /// Topic of the email; members who are not subscribed to it are skipped
+    #[arg(long, value_name = "NAME")]
+    topic: Option<String>,
+    /// Date and time in the workspace's zone, such as 2027-01-05T09:00 [default: now]
+    #[arg(long, value_name = "TIME")]
+    at: Option<String>,
+    /// Send at that time in each customer's own time zone
+    #[arg(long, requires = "at")]
+    local: bool,
+    /// Send, unless the audience has more than this many members
+    #[arg(long, value_name = "N")]
+    at_most: Option<u64>,
+    /// Members to enter per second, for the whole cluster
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
+    rate: u32,
+    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without failures
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    who: ActorArgs,
+}
+
+/// `sojourn broadcast show`.
+#[derive(Debug, clap::Args)]
+pub struct ShowArgs {
+    /// Broadcast name
+    name: String,
+    /// Wait until the broadcast ends or is paused; exits with code 1 unless it is sent without failures
+    #[arg(long)]
+    wait: bool,
+}
+
+/// `sojourn broadcast pause` and `sojourn broadcast cancel`.
+#[derive(Debug, clap::Args)]
+pub struct ChangeArgs {
+    /// Broadcast name
+    name: String,
+    #[command(flatten)]
+    who: ActorArgs,
+}
+
+/// `sojourn broadcast resume`.
+#[derive(Debug, clap::Args)]
+pub struct ResumeArgs {
+    #[command(flatten)]
+    broadcast: ChangeArgs,
+    /// New ceiling on the audience's members [default: unchanged]
+    #[arg(long, value_name = "N")]
+    at_most: Option<u64>,
+}
+
+pub(super) async fn run(
+    command: BroadcastCommand,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let client = global.client().await?;
+    let broadcast = match command {
+        BroadcastCommand::Send(args) => return send(&client, args, output).await,
+        BroadcastCommand::List => {
+            let broadcasts = client.broadcasts().await.map_err(CliError::reading)?;
+            print::list(&broadcasts, output);
+            return Ok(Exit::Done);
+        }
+        BroadcastCommand::Show(args) if args.wait => {
+            return wait(&client, &args.name, output).await;
+        }
+        BroadcastCommand::Show(args) => client
+            .broadcast(&args.name)
+            .await
+            .map_err(CliError::reading)?,
+        BroadcastCommand::Pause(args) => {
+            client.pause_broadcast(&args.name, args.who.name()).await?
+        }
+        BroadcastCommand::Cancel(args) => {
+            client.cancel_broadcast(&args.name, args.who.name()).await?
+        }
+        BroadcastCommand::Resume(ResumeArgs { broadcast, at_most }) => {
+            let (name, actor) = (&broadcast.name, broadcast.who.name());
+            client.resume_broadcast(name, at_most, actor).await?
+        }
+    };
+    print::broadcast(&broadcast, output);
+    Ok(Exit::Done)
+}
+
+async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Exit, CliError> {
+    let content = v1::BroadcastContent {
+        audience: args.audience,
+        template: args.template,
+        topic: args.topic.unwrap_or_default(),
+        at: args.at.unwrap_or_default(),
+        local: args.local,
+    };
+    let Some(at_most) = args.at_most else {
+        return preview(client, content, output).await;
+    };
+    let request = v1::SendBroadcastRequest {
+        workspace: String::new(),
+        name: args.name.clone(),
+        content: Some(content),
+        at_most,
+        actor: args.who.name().to_owned(),
+        rate: args.rate,
+    };
+    let sent = when_ready(output, || client.send_broadcast(request.clone())).await?;
+    let broadcast = sent.broadcast.unwrap_or_default();
+    if sent.duplicate {
+        output.talk(format_args!(
+            "broadcast {} already exists, and is not sent again",
+            args.name
+        ));
+    }
+    if args.wait {
+        return wait(client, &args.name, output).await;
+    }
+    print::broadcast(&broadcast, output);
+    Ok(match broadcast.state() {
+        BroadcastState::Cancelled | BroadcastState::Dropped => Exit::No,
+        _ => Exit::Done,
+    })
+}
+
+async fn preview(
+    client: &Client,
+    content: v1::BroadcastContent,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let preview = when_ready(output, || client.preview_broadcast(content.clone())).await;
+    let preview = preview.map_err(CliError::reading)?;
+    let counts = preview.reach.unwrap_or_default();
+    for warning in &preview.warnings {
+        output.talk(format_args!("warning: {warning}"));
+    }
+    if output.json() {
+        let mut value = reach::to_json(&counts);
+        value["starts_at"] = json::time(Some(preview.starts_at));
+        value["time_zone"] = preview.time_zone.into();
+        value["warnings"] = preview.warnings.into();
+        output.value(&value);
+        return Ok(Exit::Done);
+    }
+    output.data(reach::table(&counts, "would be contacted"));
+    if !content.at.is_empty() {
+        output.talk(format_args!(
+            "sending would start at {}",
+            show::time(Some(preview.starts_at))
+        ));
+    }
+    output.talk(format_args!(
+        "nothing was sent; to send, add --at-most {} or more",
+        counts.members
+    ));
+    Ok(Exit::Done)
+}
+
+async fn wait(client: &Client, name: &str, output: &mut Output) -> Result<Exit, CliError> {
+    let bar = batch::progress_bar(output);
+    let ended = client.follow_broadcast(name, |broadcast| {
+        let waiting = broadcast.counts.unwrap_or_default().waiting;
+        bar.set_length(broadcast.listed());
+        bar.set_position(broadcast.listed().saturating_sub(waiting));
+        bar.set_message(print::state(broadcast));
+    });
+    let broadcast = ended.await;
+    bar.finish_and_clear();
+    let broadcast = broadcast.map_err(CliError::reading)?;
+    print::broadcast(&broadcast, output);
+    let failed = broadcast.counts.unwrap_or_default().failed;
+    if failed > 0 {
+        output.talk(format_args!(
+            "{} failed; list them with `sojourn execution list --journey {} --incident`",
+            show::count(failed),
+            broadcast.journey
+        ));
+    }
+    let succeeded = broadcast.state() == BroadcastState::Sent && failed == 0;
+    Ok(if succeeded { Exit::Done } else { Exit::No })
+}

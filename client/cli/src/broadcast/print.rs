@@ -1,0 +1,137 @@
+//! Prints broadcasts, as text or JSON.
+
+use crate::table::{Align, Table};
+use crate::{Output, json, show};
+use serde_json::{Value, json};
+use sojourn_proto::v1;
+
+pub(super) fn state(broadcast: &v1::Broadcast) -> String {
+    let name = broadcast.state().as_str_name();
+    name.trim_start_matches("BROADCAST_STATE_").to_lowercase()
+}
+
+fn to_json(broadcast: &v1::Broadcast) -> Value {
+    let content = broadcast.content.clone().unwrap_or_default();
+    let counts = broadcast.counts.unwrap_or_default();
+    let given = |text: String| Some(text).filter(|text| !text.is_empty());
+    json!({
+        "name": broadcast.name,
+        "state": state(broadcast),
+        "note": broadcast.note,
+        "audience": content.audience,
+        "template": content.template,
+        "topic": given(content.topic),
+        "at": given(content.at),
+        "local": content.local,
+        "time_zone": broadcast.time_zone,
+        "at_most": broadcast.at_most,
+        "journey": broadcast.journey,
+        "actor": broadcast.actor,
+        "created_at": json::time(Some(broadcast.created_at)),
+        "starts_at": json::time(Some(broadcast.starts_at)),
+        "ended_at": json::time(broadcast.ended_at),
+        "listed": broadcast.listed,
+        "entered": counts.entered,
+        "waiting": counts.waiting,
+        "sent": counts.sent,
+        "skipped": counts.skipped,
+        "time_passed": counts.time_passed,
+        "failed": counts.failed,
+        "opened": counts.opened,
+        "clicked": counts.clicked,
+        "unsubscribed": counts.unsubscribed,
+        "missing_shards": broadcast.missing_shards,
+    })
+}
+
+pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
+    output.missing(&broadcast.missing_shards);
+    if output.json() {
+        return output.value(&to_json(broadcast));
+    }
+    let mut table = Table::new(&[("broadcast", Align::Left), (&broadcast.name, Align::Left)]);
+    let mut row = |name: &str, value: String| {
+        if !value.is_empty() {
+            table.row([name.to_owned(), value]);
+        }
+    };
+    let content = broadcast.content.clone().unwrap_or_default();
+    let (zone, ceiling) = (&broadcast.time_zone, show::count(broadcast.at_most));
+    row("state", state(broadcast));
+    row("note", broadcast.note.clone());
+    row(
+        "audience",
+        format!("{} (at most {ceiling})", content.audience),
+    );
+    row("template", content.template);
+    row("topic", content.topic);
+    if content.local {
+        row(
+            "local time",
+            format!("{} (by default in {zone})", content.at),
+        );
+    }
+    row("start", show::time(Some(broadcast.starts_at)));
+    row("created by", broadcast.actor.clone());
+    if broadcast.ended_at.is_some() {
+        row("end", show::time(broadcast.ended_at));
+    }
+    if let Some(listed) = broadcast.listed {
+        let counts = broadcast.counts.unwrap_or_default();
+        let skipped = match counts.time_passed {
+            0 => show::count(counts.skipped),
+            late => format!(
+                "{} ({} past their local time)",
+                show::count(counts.skipped),
+                show::count(late)
+            ),
+        };
+        row("members", show::count(listed));
+        row("waiting", show::count(counts.waiting));
+        row("sent", show::count(counts.sent));
+        row("skipped", skipped);
+        row("failed", show::count(counts.failed));
+        row("opened", show::count(counts.opened));
+        row("clicked", show::count(counts.clicked));
+        row("unsubscribed", show::count(counts.unsubscribed));
+    }
+    output.data(table);
+}
+
+pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
+    if let Some(first) = broadcasts.first() {
+        output.missing(&first.missing_shards);
+    }
+    if output.json() {
+        return output.value(&broadcasts.iter().map(to_json).collect());
+    }
+    if broadcasts.is_empty() {
+        return output.talk("no broadcasts");
+    }
+    let mut table = Table::new(&[
+        ("broadcast", Align::Left),
+        ("state", Align::Left),
+        ("audience", Align::Left),
+        ("start", Align::Left),
+        ("members", Align::Right),
+        ("sent", Align::Right),
+        ("opened", Align::Right),
+        ("clicked", Align::Right),
+        ("unsubscribed", Align::Right),
+    ]);
+    for broadcast in broadcasts {
+        let counts = broadcast.counts.unwrap_or_default();
+        table.row([
+            broadcast.name.clone(),
+            state(broadcast),
+            broadcast.content.clone().unwrap_or_default().audience,
+            show::time(Some(broadcast.starts_at)),
+            broadcast.listed.map(show::count).unwrap_or_default(),
+            show::count(counts.sent),
+            show::count(counts.opened),
+            show::count(counts.clicked),
+            show::count(counts.unsubscribed),
+        ]);
+    }
+    output.data(table);
+}

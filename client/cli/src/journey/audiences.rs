@@ -1,0 +1,31 @@
+//! Reads the audience files that `journey test` and `simulate` run with.
+
+use super::{read, tell};
+use crate::Output;
+use crate::exit::CliError;
+use sojourn_journey::audience::Audience;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// Parses audience files, and shows the problems of the first one that has errors.
+pub(crate) fn read_all(
+    paths: &[PathBuf],
+    output: &mut Output,
+) -> Result<Vec<Arc<Audience>>, CliError> {
+    let mut audiences: Vec<Arc<Audience>> = Vec::new();
+    for path in paths {
+        let audience = Audience::parse(&read(path)?).map_err(|problems| {
+            tell(path, &problems, output);
+            CliError::no(format!("{}: the audience has errors", path.display()))
+        })?;
+        if audiences.iter().any(|other| other.name == audience.name) {
+            return Err(CliError::usage(format!(
+                "{}: another file already defines the audience `{}`",
+                path.display(),
+                audience.name
+            )));
+        }
+        audiences.push(Arc::new(audience));
+    }
+    Ok(audiences)
+}

@@ -1,0 +1,163 @@
+//! The part of the `Audiences` service that enrols an audience in a journey, and sends broadcasts.
+
+use crate::batches::{OUTAGE, POLL};
+use crate::client::{Client, DEADLINE_MAX};
+use crate::error::Error;
+use sojourn_proto::{rpc, v1};
+use std::time::Instant;
+
+impl Client {
+    /// Starts a batch that enrols an audience's members in a journey. Without `at_most`, it only counts them, which can take
+    /// up to a minute. Repeating the request's ID returns the same batch. Its workspace is replaced by the client's.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] with the cause `too_many` if there are more members than `at_most`, or `computing` until the
+    /// audience is ready.
+    pub async fn enrol_audience(
+        &self,
+        mut request: v1::EnrolAudienceRequest,
+    ) -> Result<v1::EnrolAudienceResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        let client = match request.at_most {
+            Some(_) => self.clone(),
+            None => self.with_deadline(DEADLINE_MAX),
+        };
+        client
+            .call_patiently(rpc::audiences::EnrolAudience, request)
+            .await
+    }
+
+    /// Checks a broadcast and counts whom it would reach, which can take up to a minute. Nothing is stored.
+    ///
+    /// # Errors
+    /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, or the time has passed;
+    /// [`crate::Code::Conflict`] with the cause `computing` until the audience is ready.
+    pub async fn preview_broadcast(
+        &self,
+        content: v1::BroadcastContent,
+    ) -> Result<v1::PreviewBroadcastResponse, Error> {
+        let request = v1::PreviewBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            content: Some(content),
+        };
+        let client = self.with_deadline(DEADLINE_MAX);
+        client
+            .call_patiently(rpc::audiences::PreviewBroadcast, request)
+            .await
+    }
+
+    /// Sends or schedules one email to each member of an audience. A name is sent once, so repeating the request is safe. Its
+    /// workspace is replaced by the client's.
+    ///
+    /// # Errors
+    /// As for [`Client::preview_broadcast`], or [`crate::Code::Conflict`] if there are more members than `at_most` or the name
+    /// belongs to a different broadcast.
+    pub async fn send_broadcast(
+        &self,
+        mut request: v1::SendBroadcastRequest,
+    ) -> Result<v1::SendBroadcastResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call_patiently(rpc::audiences::SendBroadcast, request)
+            .await
+    }
+
+    /// Returns a broadcast and its counts.
+    ///
+    /// # Errors
+    /// [`crate::Code::NotFound`] if it does not exist.
+    pub async fn broadcast(&self, name: &str) -> Result<v1::Broadcast, Error> {
+        let request = v1::GetBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+        };
+        self.call_patiently(rpc::audiences::GetBroadcast, request)
+            .await
+    }
+
+    /// Lists the workspace's broadcasts, newest first.
+    ///
+    /// # Errors
+    /// No node responded.
+    pub async fn broadcasts(&self) -> Result<Vec<v1::Broadcast>, Error> {
+        let workspace = self.workspace.to_string();
+        let request = v1::ListBroadcastsRequest { workspace };
+        let listed = self.call_patiently(rpc::audiences::ListBroadcasts, request);
+        Ok(listed.await?.broadcasts)
+    }
+
+    /// Waits until a broadcast has ended or is paused, and passes it to `progress` several times a second meanwhile.
+    ///
+    /// # Errors
+    /// As for [`Client::broadcast`], or no node has responded for two minutes. The broadcast itself is unaffected.
+    pub async fn follow_broadcast(
+        &self,
+        name: &str,
+        mut progress: impl FnMut(&v1::Broadcast),
+    ) -> Result<v1::Broadcast, Error> {
+        let mut responded = Instant::now();
+        loop {
+            match self.broadcast(name).await {
+                Ok(found)
+                    if found.ended_at.is_some() || found.state() == v1::BroadcastState::Paused =>
+                {
+                    return Ok(found);
+                }
+                Ok(found) => {
+                    responded = Instant::now();
+                    progress(&found);
+                }
+                Err(error) if error.is_retryable() && responded.elapsed() < OUTAGE => {}
+                Err(error) => return Err(error),
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
+    /// Stops entering a broadcast's members, and holds the emails of those who have entered.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if it has ended.
+    pub async fn pause_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
+        let request = self.change_broadcast(name, actor);
+        self.call_patiently(rpc::audiences::PauseBroadcast, request)
+            .await
+    }
+
+    /// Continues a paused broadcast, optionally with a new ceiling.
+    ///
+    /// # Errors
+    /// As for [`Client::pause_broadcast`].
+    pub async fn resume_broadcast(
+        &self,
+        name: &str,
+        at_most: Option<u64>,
+        actor: &str,
+    ) -> Result<v1::Broadcast, Error> {
+        let request = v1::ResumeBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+            at_most,
+        };
+        self.call_patiently(rpc::audiences::ResumeBroadcast, request)
+            .await
+    }
+
+    /// Stops a broadcast for good, and withdraws its waiting emails.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if it has been sent or dropped.
+    pub async fn cancel_broadcast(&self, name: &str, actor: &str) -> Result<v1::Broadcast, Error> {
+        let request = self.change_broadcast(name, actor);
+        self.call_patiently(rpc::audiences::CancelBroadcast, request)
+            .await
+    }
+
+    fn change_broadcast(&self, name: &str, actor: &str) -> v1::ChangeBroadcastRequest {
+        v1::ChangeBroadcastRequest {
+            workspace: self.workspace.to_string(),
+            name: name.to_owned(),
+            actor: actor.to_owned(),
+        }
+    }
+}

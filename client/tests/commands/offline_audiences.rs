@@ -1,0 +1,75 @@
+//! `journey test` and `simulate` with audience files.
+
+use super::{Folder, json, run};
+use sojourn_client::cli::Exit;
+
+const DORMANT: &str = "audience: dormant\nwhen: \"!happened(app.login, 14d)\"\n";
+const WIN_BACK: &str = "
+journey: win_back
+entry: [{ joins: dormant, per_day: 2 }]
+stages: [{ stage: asked, end: asked }]
+";
+
+fn file(folder: &Folder, name: &str, content: &str) -> String {
+    folder.file(name, content).display().to_string()
+}
+
+#[tokio::test]
+async fn a_test_finds_its_audiences_beside_it_or_on_the_command_line() {
+    let folder = Folder::new();
+    let audience = file(&folder, "dormant.yaml", DORMANT);
+    file(&folder, "win_back.yaml", WIN_BACK);
+    let tests = "tests: [{ test: t, customer: { id: a }, steps: [{ signal: app.login }, \
+                 { after: 15d, expect: { audiences: [dormant], outcome: asked } }] }]";
+    let test = file(&folder, "win_back.test.yaml", tests);
+    let (exit, _, talk) = run(&["journey", "test", &test]).await;
+    assert!(
+        exit == Exit::No && talk.contains("--audience FILE"),
+        "{talk}"
+    );
+    let (exit, data, talk) = run(&["journey", "test", &test, "--audience", &audience]).await;
+    assert_eq!(exit, Exit::Done, "{data}{talk}");
+    file(
+        &folder,
+        "win_back.test.yaml",
+        &format!("audiences: [dormant.yaml]\n{tests}"),
+    );
+    let (exit, data, talk) = run(&["journey", "test", &test]).await;
+    assert_eq!(exit, Exit::Done, "{data}{talk}");
+}
+
+#[tokio::test]
+async fn a_simulation_counts_members_and_shares_per_day_between_customers() {
+    let folder = Folder::new();
+    let journey = file(&folder, "win_back.yaml", WIN_BACK);
+    let logins = "id,time,user\n1,2026-01-01T10:00:00Z,a\n2,2026-01-01T11:00:00Z,b\n3,2026-01-01T12:00:00Z,c\n\
+                  4,2026-01-02T10:00:00Z,d\n5,2026-01-20T10:00:00Z,e\n";
+    let input = file(&folder, "logins.csv", logins);
+    let mut words = vec!["simulate", &journey, "--input", &input, "--json"];
+    words.extend(["--id", "id", "--time", "time", "--customer", "user=user"]);
+    words.extend(["--type-const", "app.login"]);
+    let (exit, _, talk) = run(&words).await;
+    assert!(
+        exit == Exit::Usage && talk.contains("the audience `dormant`"),
+        "{talk}"
+    );
+
+    let audience = file(&folder, "dormant.yaml", DORMANT);
+    words.extend(["--audience", &audience]);
+    let (exit, data, talk) = run(&words).await;
+    assert_eq!(exit, Exit::Done, "{talk}");
+    let report = json(&data);
+    assert_eq!(report["audiences"]["dormant"]["members"], 4);
+    assert_eq!(report["reports"][0]["started"], 3, "{data}");
+
+    file(
+        &folder,
+        "dormant.yaml",
+        "audience: dormant\nwhen: plan == 1\n",
+    );
+    let (exit, _, talk) = run(&words).await;
+    assert!(
+        exit == Exit::No && talk.contains("dormant.yaml:2:7: error"),
+        "{talk}"
+    );
+}

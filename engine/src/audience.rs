@@ -1,0 +1,121 @@
+//! Reads audiences on a shard's owner: counts, members, and records as they would be once they have caught up.
+//!
+//! The rules are in [`sojourn_journey::audience`]. `actors::customer` decides the changes, apply counts them
+//! ([`crate::shard::audiences`]), and `owner` sweeps the records and wakes those that are due.
+
+mod fill;
+
+pub(crate) use fill::{Filling, fill_from_history, fill_from_trace};
+
+use crate::shard::context::ShardContext;
+use crate::shard::customer::CustomerState;
+use crate::shard::read::{self, ReadError};
+use sojourn_journey::audience::{Audiences, Fill, Key};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::time::Time;
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+/// One shard's share of a workspace's audiences.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShardSummary {
+    /// The number of members of each audience that has any.
+    pub members: BTreeMap<Key, u64>,
+    /// An audience is ready on this shard if its revision is no higher than this.
+    pub computed: u64,
+    /// How many notices and dates have been dropped for being too late.
+    pub dropped: u64,
+    /// When that last happened.
+    pub dropped_at: Option<Time>,
+}
+
+/// Summarises a workspace's audiences on a shard.
+pub fn summary(context: &ShardContext, workspace: &str) -> ShardSummary {
+    let state = context.state.lock();
+    let Some(stored) = state.audiences.0.get(workspace) else {
+        return ShardSummary::default();
+    };
+    let members = stored.members.iter();
+    ShardSummary {
+        members: members.map(|(key, count)| (Key(*key), *count)).collect(),
+        computed: stored.computed,
+        dropped: stored.dropped,
+        dropped_at: (stored.dropped > 0).then_some(Time(stored.dropped_at)),
+    }
+}
+
+/// Visits a workspace's customers, including evicted ones, in up to `buckets` buckets from the hash `from` on. Returns the
+/// hash at which to continue, or `None` at the end of the shard. Blocks.
+///
+/// # Errors
+/// A record cannot be read, or `visit` fails.
+pub fn scan(
+    context: &ShardContext,
+    workspace: &str,
+    from: u64,
+    buckets: usize,
+    visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
+) -> Result<Option<u64>, ReadError> {
+    scan_all(
+        context,
+        from,
+        buckets,
+        &mut |hash, record| match record.workspace == workspace {
+            true => visit(hash, record),
+            false => Ok(()),
+        },
+    )
+}
+
+/// Like [`scan`], for all workspaces.
+pub(crate) fn scan_all(
+    context: &ShardContext,
+    from: u64,
+    buckets: usize,
+    visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
+) -> Result<Option<u64>, ReadError> {
+    let hashes: Vec<u64> = {
+        let state = context.state.lock();
+        let page = state.buckets.iter_from(Bound::Included(from));
+        let page = page.take(buckets.saturating_add(1));
+        page.map(|(hash, _)| *hash).collect()
+    };
+    for hash in hashes.iter().take(buckets) {
+        let (bucket, _) = read::bucket(context, *hash)?;
+        for record in bucket.iter() {
+            if record.pointer().is_none() && !record.is_tombstone() {
+                visit(*hash, record)?;
+            }
+        }
+    }
+    Ok(hashes.get(buckets).copied())
+}
+
+/// Collects what a committed record needs to catch up with `audiences`. Blocks.
+pub(crate) fn fill(
+    context: &ShardContext,
+    audiences: &Audiences,
+    hash: u64,
+    record: &CustomerState,
+) -> Result<Fill, ReadError> {
+    match fill_from_trace(context, audiences, record) {
+        Filling::Done(fill) => Ok(fill),
+        Filling::NeedsHistory => fill_from_history(context, audiences, hash, record),
+    }
+}
+
+/// A committed record's customer as it would be after catching up with `audiences`. Stores nothing, and blocks.
+///
+/// # Errors
+/// The customer's history cannot be read.
+pub fn caught_up(
+    context: &ShardContext,
+    audiences: &Audiences,
+    hash: u64,
+    record: &CustomerState,
+    now: Time,
+) -> Result<Customer, ReadError> {
+    let mut customer = Customer::clone(&record.customer);
+    audiences.catch_up(&mut customer, fill(context, audiences, hash, record)?, now);
+    Ok(customer)
+}

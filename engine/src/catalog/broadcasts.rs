@@ -1,0 +1,328 @@
+//! The records of broadcasts, and every change of their state.
+//!
+//! A broadcast is a batch that enrols an audience in a generated journey. The journey is not stored with the others: each
+//! view derives it, and its state, from the record. One catalog change therefore pauses both the batch and the emails.
+
+use super::CatalogState;
+use super::batches::{self, Batches, Control};
+use sojourn_journey::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{BroadcastChange, CatalogBatch, CatalogBatches, CatalogBroadcast};
+use sojourn_proto::v1::batch_operation::Enrol;
+use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Every broadcast by workspace and name. A record is kept forever, so that its name is sent once. Cloning is cheap.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Broadcasts(Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>);
+
+impl Broadcasts {
+    /// One broadcast.
+    pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogBroadcast>> {
+        self.0.get(&(workspace.to_owned(), name.to_owned()))
+    }
+
+    /// All broadcasts.
+    pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogBroadcast>> {
+        self.0.values()
+    }
+
+    /// A workspace's broadcasts, by name.
+    pub fn of<'a>(
+        &'a self,
+        workspace: &str,
+    ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
+        let key = |name: &str| (workspace.to_owned(), name.to_owned());
+        // Names are ASCII.
+        let own = self.0.range(key("")..key("\u{80}"));
+        own.map(|(_, broadcast)| &**broadcast)
+    }
+
+    /// A workspace's broadcasts that are scheduled, sending or paused.
+    pub fn unfinished<'a>(
+        &'a self,
+        workspace: &str,
+    ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
+        self.of(workspace).filter(|b| b.ended_at.is_none())
+    }
+
+    fn put(&mut self, broadcast: CatalogBroadcast) {
+        let key = (broadcast.workspace.clone(), broadcast.name.clone());
+        Arc::make_mut(&mut self.0).insert(key, Arc::new(broadcast));
+    }
+
+    /// Copies a batch's progress to its broadcast, if it has one.
+    pub(super) fn follow_batch(&mut self, batch: &CatalogBatch) {
+        let found =
+            batches::enrolment(batch).and_then(|e| self.get(&batch.workspace, &e.broadcast));
+        if let Some(found) = found.filter(|found| found.batch == batch.number) {
+            let mut broadcast = CatalogBroadcast::clone(found);
+            copy_progress(&mut broadcast, batch);
+            self.put(broadcast);
+        }
+    }
+
+    /// Pauses the broadcasts of a deleted workspace, and removes those of an erased one.
+    pub(super) fn follow_workspace(&mut self, workspace: &Workspace) {
+        match workspace.state() {
+            WorkspaceState::Erased => {
+                Arc::make_mut(&mut self.0).retain(|(space, _), _| *space != workspace.name);
+            }
+            WorkspaceState::Deleted => {
+                let unfinished: Vec<_> = self.unfinished(&workspace.name).cloned().collect();
+                for mut broadcast in unfinished {
+                    broadcast.set_state(BroadcastState::Paused);
+                    broadcast.note = "it was paused when its workspace was deleted".to_owned();
+                    self.put(broadcast);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn to_stored(&self) -> Vec<CatalogBroadcast> {
+        self.all().map(|broadcast| (**broadcast).clone()).collect()
+    }
+
+    pub(super) fn from_stored(stored: Vec<CatalogBroadcast>) -> Broadcasts {
+        let mut broadcasts = Broadcasts::default();
+        for broadcast in stored {
+            broadcasts.put(broadcast);
+        }
+        broadcasts
+    }
+}
+
+impl CatalogState {
+    /// The name of an unfinished broadcast to an audience.
+    pub fn broadcast_using(&self, workspace: &str, audience: &str) -> Option<&str> {
+        let mut unfinished = self.broadcasts.unfinished(workspace);
+        let found = unfinished.find(|b| b.content.iter().any(|c| c.audience == audience));
+        found.map(|broadcast| broadcast.name.as_str())
+    }
+
+    /// The name of an unfinished broadcast that sends a template.
+    pub fn broadcast_sending(&self, workspace: &str, template: &str) -> Option<&str> {
+        let mut unfinished = self.broadcasts.unfinished(workspace);
+        let found = unfinished.find(|b| b.content.iter().any(|c| c.template == template));
+        found.map(|broadcast| broadcast.name.as_str())
+    }
+
+    pub(super) fn change_broadcast(&mut self, change: BroadcastChange) {
+        if let Some(broadcast) = change.broadcast {
+            self.broadcasts.put(broadcast);
+        }
+        if let Some(batch) = change.batch {
+            self.broadcasts.follow_batch(&batch);
+            self.batches.put(batch);
+        }
+    }
+}
+
+fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
+    if batch.state() == BatchState::Failed {
+        // Nobody has entered, so resuming starts a new batch.
+        broadcast.set_state(BroadcastState::Paused);
+        broadcast.note.clone_from(&batch.note);
+        (broadcast.needs_attention, broadcast.batch) = (true, 0);
+    } else {
+        (broadcast.listed, broadcast.entries) = (batch.total, batch.counts);
+        broadcast.reasons.clone_from(&batch.reasons);
+    }
+}
+
+/// When a broadcast's emails are due.
+pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
+    let content = broadcast.content.as_ref();
+    let (at, is_local) = content.map_or(("", false), |c| (c.at.as_str(), c.local));
+    Schedule::stored(
+        at,
+        is_local,
+        &broadcast.time_zone,
+        Time(broadcast.starts_at),
+    )
+}
+
+/// Whether something that was due at a time is too late. Whoever resumes a broadcast wants it sent, so that restarts the
+/// period.
+pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
+    now > due.max(Time(broadcast.resumed_at)).plus(LATE_AFTER)
+}
+
+/// Why a broadcast's pending email must never be sent.
+pub(crate) fn withdrawal(
+    broadcast: &CatalogBroadcast,
+    customer: &Customer,
+    execution: &Execution,
+    now: Time,
+) -> Option<&'static str> {
+    let runs = customer.runs.iter();
+    let latest = runs
+        .filter(|r| r.journey == execution.journey)
+        .map(|r| r.run)
+        .max();
+    match broadcast.state() {
+        BroadcastState::Cancelled => Some("withdrawn: the broadcast was cancelled"),
+        BroadcastState::Dropped => Some(TOO_LATE),
+        _ if broadcast.closed => Some("withdrawn: the broadcast had ended before the restore"),
+        _ if latest.is_some_and(|latest| latest != execution.run) => {
+            Some("withdrawn: the customer was merged with another recipient")
+        }
+        BroadcastState::Paused => None,
+        _ => is_late(broadcast, schedule(broadcast).due(customer), now).then_some(TOO_LATE),
+    }
+}
+
+/// A change of a broadcast's state.
+#[derive(Clone, Copy, Debug)]
+pub enum Step {
+    /// Start its batch, if it is due and has none.
+    Start,
+    /// Stop entering members, and hold the emails of those who have entered.
+    Pause,
+    /// Continue, optionally with a new ceiling.
+    Resume(Option<u64>),
+    /// End it at a user's request.
+    Cancel,
+    /// End it, because nothing is left to send.
+    Finish,
+    /// End it, because it is too late.
+    Drop,
+}
+
+impl Step {
+    /// Returns the change to the broadcast and its batch, or `None` if there is nothing to change.
+    ///
+    /// # Errors
+    /// The broadcast has ended, or its list is longer than a new ceiling.
+    pub fn apply(
+        self,
+        old: &CatalogBroadcast,
+        batches: &Batches,
+        now: Time,
+    ) -> Result<Option<BroadcastChange>, String> {
+        let name = &old.name;
+        match (self, old.state()) {
+            (Step::Cancel, BroadcastState::Cancelled) => return Ok(None),
+            _ if old.ended_at.is_some() => {
+                return Err(format!("broadcast {name} has already ended"));
+            }
+            (Step::Pause, BroadcastState::Paused) => return Ok(None),
+            _ => {}
+        }
+        let mut new = old.clone();
+        let running = batches.get(old.batch).filter(|b| !batches::has_ended(b));
+        let control = |control: Control| running.map_or(Ok(None), |b| control.apply(b, now));
+        let mut enter = |state: BroadcastState| {
+            new.set_state(state);
+            new.note.clear();
+            new.needs_attention = false;
+        };
+        let batch = match self {
+            Step::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
+                new.batch = batches.last() + 1;
+                Some(batch_of(&new, now))
+            }
+            Step::Start => None,
+            Step::Pause => {
+                enter(BroadcastState::Paused);
+                control(Control::Pause)?
+            }
+            Step::Resume(at_most) => {
+                enter(BroadcastState::Sending);
+                if old.state() == BroadcastState::Paused {
+                    new.resumed_at = now.0;
+                }
+                new.at_most = at_most.unwrap_or(old.at_most);
+                if let Some(listed) = old.listed.filter(|listed| *listed > new.at_most) {
+                    return Err(format!(
+                        "broadcast {name} has already listed {listed} members; cancel it if that is too many"
+                    ));
+                }
+                let batch = control(Control::Resume(0))?.or_else(|| running.cloned());
+                batch.map(|batch| CatalogBatch {
+                    operation: batch_of(&new, now).operation,
+                    ..batch
+                })
+            }
+            Step::Cancel => {
+                enter(BroadcastState::Cancelled);
+                control(Control::Cancel)?
+            }
+            Step::Finish => {
+                enter(BroadcastState::Sent);
+                None
+            }
+            Step::Drop => {
+                enter(BroadcastState::Dropped);
+                new.note = "emails that were more than 24 hours late were not sent".to_owned();
+                new.needs_attention = true;
+                control(Control::Cancel)?
+            }
+        };
+        if matches!(self, Step::Cancel | Step::Finish | Step::Drop) {
+            new.ended_at = Some(now.0);
+        }
+        let has_changed = new != *old || batch.iter().any(|batch| Some(batch) != running);
+        let broadcast = Some(new);
+        Ok(has_changed.then_some(BroadcastChange { broadcast, batch }))
+    }
+}
+
+/// Whether a broadcast's time has come, and it has no batch yet.
+pub fn is_due(broadcast: &CatalogBroadcast, now: Time) -> bool {
+    broadcast.batch == 0 && broadcast.starts_at <= now.0
+}
+
+fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
+    let content = broadcast.content.clone().unwrap_or_default();
+    let enrol = Enrol {
+        audience: content.audience,
+        journey: journey_name(&broadcast.name),
+        again: false,
+        at_most: broadcast.at_most,
+        broadcast: broadcast.name.clone(),
+    };
+    CatalogBatch {
+        number: broadcast.batch,
+        actor: broadcast.actor.clone(),
+        reason: format!("broadcast {}", broadcast.name),
+        rate: broadcast.rate,
+        ..batches::enrolling(&broadcast.workspace, enrol, now)
+    }
+}
+
+/// Pauses the unfinished broadcasts of a restored catalog, whose batches have just been paused.
+///
+/// A backup's shards are older than its catalog, so they may still have members or emails of a broadcast that has ended.
+/// Those were dealt with before the restore.
+pub fn restore(
+    broadcasts: &mut [CatalogBroadcast],
+    batches: &mut Option<CatalogBatches>,
+    now: Time,
+) {
+    for broadcast in broadcasts {
+        let mut all = batches.iter_mut().flat_map(|stored| &mut stored.batches);
+        let batch = all.find(|batch| batch.number == broadcast.batch);
+        if broadcast.ended_at.is_none() {
+            if let Some(batch) = batch {
+                copy_progress(broadcast, batch);
+            }
+            broadcast.set_state(BroadcastState::Paused);
+            broadcast.note = "it was paused because the cluster was restored".to_owned();
+            continue;
+        }
+        broadcast.closed = true;
+        if let Some(batch) = batch
+            && let Ok(Some(cancelled)) = Control::Cancel.apply(batch, now)
+        {
+            *batch = cancelled;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,108 @@
+use super::*;
+use sojourn_journey::event::{Event, EventKind};
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::v1::BroadcastContent;
+
+const HOUR: i64 = 3_600_000_000;
+
+/// A catalog with the broadcast `news`, which is due after one hour.
+fn scheduled() -> CatalogState {
+    let mut state = CatalogState::default();
+    state.broadcasts.put(CatalogBroadcast {
+        workspace: "shop".into(),
+        name: "news".into(),
+        content: Some(BroadcastContent {
+            audience: "pro".into(),
+            ..BroadcastContent::default()
+        }),
+        at_most: 10,
+        starts_at: HOUR,
+        state: BroadcastState::Sending.into(),
+        ..CatalogBroadcast::default()
+    });
+    state
+}
+
+fn news(state: &CatalogState) -> CatalogBroadcast {
+    CatalogBroadcast::clone(state.broadcasts.get("shop", "news").unwrap())
+}
+
+/// Takes a step at an hour, and returns whether it changed anything.
+fn take(state: &mut CatalogState, step: Step, hour: i64) -> bool {
+    let change = step.apply(&news(state), &state.batches, Time(hour * HOUR));
+    let change = change.unwrap();
+    change
+        .map(|change| state.change_broadcast(change))
+        .is_some()
+}
+
+fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<&'static str> {
+    let customer = Customer::new(Identifier::new("email", "ada@example.com").unwrap());
+    let started = Event {
+        number: 0,
+        at: Time(HOUR),
+        occurred: Time(HOUR),
+        what: EventKind::Started {
+            journey: journey_name("news"),
+            version: 1,
+            customer: customer.key.clone(),
+            instance: None,
+            run: 1,
+            stage: "sent".into(),
+        },
+    };
+    let execution = Execution::begin(&started).unwrap();
+    withdrawal(broadcast, &customer, &execution, Time(hour * HOUR))
+}
+
+#[test]
+fn a_broadcast_starts_one_batch_when_it_is_due() {
+    let mut state = scheduled();
+    assert!(!take(&mut state, Step::Start, 0));
+    assert!(take(&mut state, Step::Pause, 0));
+    assert!(!take(&mut state, Step::Start, 1));
+    assert!(take(&mut state, Step::Resume(None), 1));
+    assert!(take(&mut state, Step::Start, 1));
+    assert!(!take(&mut state, Step::Start, 2));
+    assert!(!take(&mut state, Step::Resume(None), 2));
+    assert_eq!(state.broadcast_using("shop", "pro"), Some("news"));
+    assert_eq!(state.broadcast_using("sho", "pro"), None);
+
+    assert!(take(&mut state, Step::Cancel, 2));
+    assert!(!take(&mut state, Step::Cancel, 2));
+    assert_eq!(state.batches.get(1).unwrap().state(), BatchState::Cancelled);
+    assert_eq!(state.broadcast_using("shop", "pro"), None);
+    let resumed = Step::Resume(None).apply(&news(&state), &state.batches, Time(0));
+    assert!(resumed.is_err());
+}
+
+#[test]
+fn emails_are_late_a_day_after_their_time_or_the_last_resume() {
+    let mut state = scheduled();
+    assert_eq!(withdrawn_at(&news(&state), 25), None);
+    assert_eq!(withdrawn_at(&news(&state), 26), Some(TOO_LATE));
+    take(&mut state, Step::Pause, 2);
+    assert_eq!(withdrawn_at(&news(&state), 99), None);
+    take(&mut state, Step::Resume(None), 100);
+    assert_eq!(withdrawn_at(&news(&state), 124), None);
+    assert_eq!(withdrawn_at(&news(&state), 125), Some(TOO_LATE));
+}
+
+#[test]
+fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
+    let mut state = scheduled();
+    take(&mut state, Step::Start, 1);
+    take(&mut state, Step::Finish, 2);
+    let mut reopened = state.batches.get(1).unwrap().clone();
+    reopened.set_state(BatchState::Paused);
+    reopened.total = Some(5);
+    let mut batches = Some(CatalogBatches {
+        batches: vec![reopened],
+        last: 1,
+    });
+    let mut broadcasts = [news(&state)];
+    restore(&mut broadcasts, &mut batches, Time(3 * HOUR));
+    assert_eq!(broadcasts[0].state(), BroadcastState::Sent);
+    assert!(withdrawn_at(&broadcasts[0], 3).is_some());
+    assert_eq!(batches.unwrap().batches[0].state(), BatchState::Cancelling);
+}

@@ -1,0 +1,78 @@
+//! Adds each workspace's index of audiences and date entries to a view.
+
+use super::{JourneyView, View, WorkspaceView};
+use crate::catalog::machine::CatalogState;
+use sojourn_journey::audience::{Audience, Audiences, DateEntries, Saved, notice_of};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::CatalogDraft;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Builds the indexes, once the view has its journeys. Revisions that `old` has parsed are taken from it.
+pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
+    for text in state.audiences.all() {
+        view.workspaces.entry(text.workspace.clone()).or_default();
+    }
+    let resumed = state.resumed.map(|r| (r.position, Time(r.at)));
+    for (name, workspace) in &mut view.workspaces {
+        let heard = heard(workspace);
+        let saved = state.audiences.of(name).filter_map(|text| {
+            Some(Saved {
+                audience: parse(text, old)?,
+                revision: text.revision,
+                at: Time(text.at),
+                is_heard: heard.contains(text.journey.as_str()),
+            })
+        });
+        let dates = date_entries(name, workspace, state);
+        workspace.audiences = Arc::new(Audiences::new(saved.collect(), dates, resumed));
+    }
+}
+
+fn parse(text: &CatalogDraft, old: &View) -> Option<Arc<Audience>> {
+    let (workspace, name) = (&text.workspace, &text.journey);
+    let before = old.workspace(workspace).and_then(|w| w.audiences.get(name));
+    if let Some(before) = before.filter(|before| before.revision == text.revision) {
+        return Some(before.audience.clone());
+    }
+    let parsed = Audience::parse(&text.text).map_err(|problems| {
+        tracing::error!(workspace, name, ?problems, "an audience cannot be read");
+    });
+    parsed.ok().map(Arc::new)
+}
+
+/// The audiences whose notices any version listens for. Executions may still be on an earlier version.
+fn heard(workspace: &WorkspaceView) -> BTreeSet<&str> {
+    let is_in_use =
+        |journey: &&Arc<JourneyView>| !journey.deleted || journey.is_unfinished_broadcast();
+    let journeys = workspace.journeys.values().filter(is_in_use);
+    let versions = journeys.flat_map(|journey| journey.versions.values());
+    let compiled = versions.filter_map(|v| v.compiled.as_ref().ok().filter(|_| !v.deleted));
+    let notices = compiled.flat_map(|compiled| &compiled.listens);
+    notices
+        .filter_map(|kind| Some(notice_of(kind)?.0))
+        .collect()
+}
+
+fn date_entries(name: &str, workspace: &WorkspaceView, state: &CatalogState) -> DateEntries {
+    let mut dated: Vec<(Arc<Compiled>, u64, Time)> = Vec::new();
+    for journey in workspace.journeys.values().filter(|j| !j.deleted) {
+        let open = journey
+            .open_versions()
+            .filter_map(|v| v.compiled.as_ref().ok());
+        for compiled in open.filter(|compiled| compiled.has_date_entries()) {
+            if let Some(stored) = state.journeys.get(&(name.to_owned(), journey.name.clone())) {
+                dated.push((compiled.clone(), stored.live_position, Time(stored.live_at)));
+            }
+        }
+    }
+    let mut entries = DateEntries::new(dated);
+    for journey in workspace.journeys.values() {
+        let live = journey.live().and_then(|v| v.compiled.as_ref().ok());
+        if let Some((live, rollout)) = live.zip(journey.rollout) {
+            entries.roll_out(live, journey.live, rollout.share);
+        }
+    }
+    entries
+}

@@ -1,0 +1,66 @@
+//! Adds broadcasts and their generated journeys to a view.
+
+use super::{JourneyView, View, compile, journey_view};
+use crate::catalog::CatalogState;
+use sojourn_journey::broadcast::{journey_name, of_journey};
+use sojourn_journey::plan::JourneyState;
+use sojourn_proto::stored::{CatalogBroadcast, CatalogJourney, CatalogVersion};
+use sojourn_proto::v1::{self, BroadcastState};
+use std::sync::Arc;
+
+/// Like deleted journeys, these are in no list, and no signal's type leads to them.
+pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
+    for broadcast in state.broadcasts.all() {
+        let (workspace, name) = (&broadcast.workspace, journey_name(&broadcast.name));
+        let to = view.workspaces.entry(workspace.clone()).or_default();
+        let earlier = old.workspace(workspace).filter(|w| w.formats == to.formats);
+        let before = earlier.and_then(|w| w.journeys.get(&name));
+        let record = earlier.and_then(|w| w.broadcasts.get(&broadcast.name));
+        let journey = match before.zip(record) {
+            Some((before, record)) if Arc::ptr_eq(record, broadcast) => before.clone(),
+            _ => {
+                let named = |version: &CatalogVersion| {
+                    let mut compiled = compile(workspace, &old.console_url, &to.formats, version)?;
+                    let own = Arc::get_mut(&mut compiled).ok_or("it cannot be renamed")?;
+                    own.name.clone_from(&name);
+                    Ok(compiled)
+                };
+                Arc::new(journey_view(&name, &generated(broadcast), before, named))
+            }
+        };
+        to.journeys.insert(name, journey);
+        to.broadcasts
+            .insert(broadcast.name.clone(), broadcast.clone());
+    }
+}
+
+fn generated(broadcast: &CatalogBroadcast) -> CatalogJourney {
+    let state = match broadcast.state() {
+        BroadcastState::Sending => v1::JourneyState::Active,
+        BroadcastState::Paused => v1::JourneyState::Held,
+        // Executions that wait for their local time run to their end, where the check before sending stops their email.
+        _ => v1::JourneyState::Draining,
+    };
+    let version = CatalogVersion {
+        version: 1,
+        text: broadcast.journey_text.clone(),
+        at: broadcast.created_at,
+        actor: broadcast.actor.clone(),
+        liquid: true,
+        ..CatalogVersion::default()
+    };
+    CatalogJourney {
+        state: state as u32,
+        versions: vec![version],
+        live: 1,
+        deleted: true,
+        ..CatalogJourney::default()
+    }
+}
+
+impl JourneyView {
+    /// Whether this is the journey of a broadcast that is scheduled, sending or paused.
+    pub fn is_unfinished_broadcast(&self) -> bool {
+        of_journey(&self.name).is_some() && self.state != JourneyState::Draining
+    }
+}

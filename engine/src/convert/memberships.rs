@@ -1,0 +1,175 @@
+//! Converts a customer's memberships, which are stored in columns to keep them small.
+
+use super::{Unreadable, need};
+use sojourn_journey::audience::{ArmedDate, Cause, Key, Membership, Memberships, Record, Tally};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored;
+
+const MEMBER: u8 = 1;
+const ANNOUNCED: u8 = 2;
+/// The causes by their stored numbers.
+const CAUSES: [Cause; 7] = [
+    Cause::Live,
+    Cause::Unheard,
+    Cause::Definition,
+    Cause::Past,
+    Cause::Merge,
+    Cause::Late,
+    Cause::Refused,
+];
+
+fn flags(entry: &Membership) -> u8 {
+    let cause = CAUSES.iter().position(|cause| *cause == entry.cause);
+    let cause = cause.unwrap_or_default() as u8;
+    (u8::from(entry.member) * MEMBER) | (u8::from(entry.announced) * ANNOUNCED) | (cause << 4)
+}
+
+/// Converts to the stored form.
+pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
+    let record = memberships.record();
+    let relative = |time: Time| time.0.wrapping_sub(record.at.0);
+    let nonzero = |offset: i64| offset.saturating_add(i64::from(offset >= 0));
+    let entries = || record.entries.iter();
+    let next = entries().map(|entry| entry.next.map_or(0, |next| nonzero(relative(next))));
+    let dates = record.dates.iter().map(|date| stored::ArmedDate {
+        key: date.key,
+        next: date.next.map(|time| time.0),
+        fired: date.fired.map(|time| time.0),
+    });
+    stored::Memberships {
+        definitions: record.definitions,
+        position: record.position,
+        at: record.at.0,
+        known_since: record.known_since.map(|time| time.0),
+        keys: entries().map(|entry| entry.key.0).collect(),
+        flags: entries().map(flags).collect(),
+        since: entries().map(|entry| relative(entry.since)).collect(),
+        next: next.collect(),
+        tallies: record.tallies.iter().map(tally_to).collect(),
+        dates: dates.collect(),
+        due: record.due.map(|time| time.0),
+        dropped: record.dropped,
+    }
+}
+
+/// Converts from the stored form.
+///
+/// # Errors
+/// A column is too short, or a cause is unknown.
+pub fn memberships_from(from: stored::Memberships) -> Result<Memberships, Unreadable> {
+    let absolute = |offset: i64| Time(from.at.wrapping_add(offset));
+    let entry = |(place, key): (usize, &u32)| {
+        let (flags, next) = (*from.flags.get(place)?, *from.next.get(place)?);
+        Some(Membership {
+            key: Key(*key),
+            member: flags & MEMBER != 0,
+            announced: flags & ANNOUNCED != 0,
+            since: absolute(*from.since.get(place)?),
+            next: (next != 0).then(|| absolute(next - i64::from(next > 0))),
+            cause: *CAUSES.get(usize::from(flags >> 4))?,
+        })
+    };
+    let entries = from.keys.iter().enumerate().map(entry).collect();
+    let dates = from.dates.iter().map(|date| ArmedDate {
+        key: date.key,
+        next: date.next.map(Time),
+        fired: date.fired.map(Time),
+    });
+    Ok(Memberships::from(Record {
+        definitions: from.definitions,
+        position: from.position,
+        at: Time(from.at),
+        known_since: from.known_since.map(Time),
+        entries: need(entries, "a customer's memberships")?,
+        tallies: from.tallies.iter().map(tally_from).collect(),
+        dates: dates.collect(),
+        due: from.due.map(Time),
+        dropped: from.dropped,
+    }))
+}
+
+fn tally_to(tally: &Tally) -> stored::MeasureTally {
+    let numbers = tally.slots.iter().map(|slot| slot.0);
+    let before = std::iter::once(0).chain(numbers.clone());
+    stored::MeasureTally {
+        key: tally.key,
+        gap: tally.gap.map(|time| time.0),
+        slots: numbers
+            .zip(before)
+            .map(|(n, b)| n.wrapping_sub(b))
+            .collect(),
+        totals: tally.slots.iter().map(|slot| slot.1).collect(),
+    }
+}
+
+fn tally_from(tally: &stored::MeasureTally) -> Tally {
+    let numbers = tally.slots.iter().scan(0_i64, |number, step| {
+        *number = number.wrapping_add(*step);
+        Some(*number)
+    });
+    Tally {
+        key: tally.key,
+        gap: tally.gap.map(Time),
+        slots: numbers.zip(tally.totals.iter().copied()).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use prost::Message;
+
+    const NOW: i64 = 1_800_000_000_000_000;
+    const DAY: i64 = 86_400_000_000;
+
+    fn in_ten_audiences() -> Record {
+        let entry = |n: u32| Membership {
+            key: Key(n << 20),
+            member: n != 3,
+            announced: n > 4,
+            since: Time(NOW - i64::from(n) * DAY),
+            next: [(2, -1), (3, 0), (4, 14 * DAY)]
+                .into_iter()
+                .find(|(timed, _)| *timed == n)
+                .map(|(_, offset)| Time(NOW + offset)),
+            cause: CAUSES[n as usize % CAUSES.len()],
+        };
+        Record {
+            definitions: u64::MAX,
+            position: 5_000,
+            at: Time(NOW),
+            known_since: Some(Time(NOW - 400 * DAY)),
+            entries: (0..10).map(entry).collect(),
+            due: Some(Time(NOW)),
+            ..Record::default()
+        }
+    }
+
+    #[test]
+    fn memberships_survive_storage() {
+        let memberships = Memberships::from(Record {
+            tallies: vec![Tally {
+                key: 7,
+                gap: Some(Time(-5)),
+                slots: vec![(-3, 1), (23_148, -2_500_000), (23_150, 0)],
+            }],
+            dates: vec![ArmedDate {
+                key: 9,
+                next: None,
+                fired: Some(Time(NOW)),
+            }],
+            dropped: 2,
+            ..in_ten_audiences()
+        });
+        for memberships in [memberships, Memberships::default()] {
+            let read = memberships_from(memberships_to(&memberships));
+            assert_eq!(read.unwrap(), memberships);
+        }
+    }
+
+    #[test]
+    fn ten_memberships_take_under_200_bytes() {
+        let bytes = memberships_to(&in_ten_audiences().into()).encoded_len();
+        assert!(bytes < 200, "{bytes}");
+    }
+}

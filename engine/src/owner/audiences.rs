@@ -1,0 +1,147 @@
+//! Wakes the records whose memberships, notices or dates are due, including evicted ones.
+
+mod sweep;
+
+use super::Shard;
+use crate::limits;
+use crate::request::{CustomerKey, Input, Reply, Responder};
+use crate::shard::context::ShardContext;
+use crate::shard::customer::CustomerState;
+use crate::shard::read::{self, ReadError};
+use sojourn_journey::time::{Span, Time};
+use std::ops::Bound;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::oneshot;
+
+/// How far ahead due times are queued.
+const HORIZON: Span = Span::from_seconds(3_600);
+/// The shard is scanned again this long before the horizon.
+const RESCAN_MARGIN: Span = Span::from_seconds(600);
+/// How many buckets are scanned under one lock.
+const SCAN: usize = 4_096;
+/// How many records of a shard are updated at a time. Signals share the same log entries, so more would delay them.
+const AT_ONCE: usize = 128;
+/// How long a record that could not be updated is left alone.
+const RETRY: Span = Span::from_seconds(1);
+/// The longest sleep, because the confirmed time can jump.
+const SLEEP_MAX: Duration = Duration::from_secs(5);
+
+/// Stops queueing due times when the leadership ends.
+struct Queueing<'a>(&'a ShardContext);
+
+impl Drop for Queueing<'_> {
+    fn drop(&mut self) {
+        self.0.state.lock().audiences_due.set_horizon(None);
+    }
+}
+
+/// Runs while this node owns the shard.
+pub(super) async fn run(shard: &Shard) {
+    let context = &shard.context;
+    let mut catalog = context.decides_with();
+    let is_needed = || {
+        let view = context.view();
+        let defined = view.workspaces.values().any(|w| !w.audiences.is_empty());
+        !view.suspended && (defined || !context.state.lock().audiences.0.is_empty())
+    };
+    while !is_needed() {
+        // The context holds the sender.
+        let _ = catalog.changed().await;
+    }
+    futures::future::join(wake_due(shard), sweep::run(shard)).await;
+}
+
+async fn wake_due(shard: &Shard) {
+    let context = &shard.context;
+    let _queueing = Queueing(context);
+    let earlier = context.state.lock().audiences_due.earlier.clone();
+    let mut horizon = Time(i64::MIN);
+    loop {
+        let now = context.env.clock.now();
+        if now.plus(RESCAN_MARGIN) >= horizon {
+            horizon = now.plus(HORIZON);
+            scan(context, horizon).await;
+        }
+        let (hashes, first) = {
+            let due = &mut context.state.lock().audiences_due;
+            (due.take(now, AT_ONCE, now.plus(RETRY)), due.first())
+        };
+        if hashes.is_empty() {
+            let until_first = first.map(|first| first.since(now).0.unsigned_abs());
+            let sleep = until_first.map_or(SLEEP_MAX, Duration::from_micros);
+            let _ = tokio::time::timeout(sleep.min(SLEEP_MAX), earlier.notified()).await;
+            continue;
+        }
+        let reader = context.clone();
+        let read = move || records_due(&reader, &hashes, now);
+        match context.env.executor.blocking(read).await {
+            Ok(records) => _ = refresh(shard, records).await,
+            Err(error) => tracing::error!(shard = shard.number, error, "cannot read due records"),
+        }
+    }
+}
+
+/// Queues every bucket that is due by `horizon`. Apply queues those that change meanwhile.
+async fn scan(context: &ShardContext, horizon: Time) {
+    let mut from = Bound::Unbounded;
+    loop {
+        {
+            let state = &mut *context.state.lock();
+            state.audiences_due.set_horizon(Some(horizon));
+            let mut last = None;
+            for (hash, slot) in state.buckets.iter_from(from).take(SCAN) {
+                if let Some(due) = slot.audiences_due() {
+                    state.audiences_due.note(*hash, Some(due));
+                }
+                last = Some(*hash);
+            }
+            let Some(last) = last else { return };
+            from = Bound::Excluded(last);
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+fn key_of(hash: u64, record: &CustomerState) -> CustomerKey {
+    CustomerKey {
+        hash,
+        workspace: record.workspace.as_str().into(),
+        key: record.customer.key.clone(),
+    }
+}
+
+/// The records under these hashes that are due. One that cannot be read does not hold up the others. Blocks.
+fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<CustomerKey> {
+    let report = |error: &ReadError| {
+        tracing::error!(shard = context.shard, %error, "cannot read a record whose audiences are due");
+    };
+    let is_due = |r: &&CustomerState| r.customer.audiences.due().is_some_and(|due| due <= now);
+    let mut found = Vec::new();
+    for &hash in hashes {
+        if let Ok((bucket, _)) = read::bucket(context, hash).inspect_err(report) {
+            found.extend(bucket.iter().filter(is_due).map(|r| key_of(hash, r)));
+        }
+    }
+    found
+}
+
+/// Has each record store its changes, and returns whether all of them did.
+async fn refresh(shard: &Shard, records: Vec<CustomerKey>) -> bool {
+    let context = &shard.context;
+    // Each decision on an evicted record carries the whole record, so checkpoints must keep up.
+    while context.state.lock().waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    let input = Arc::new(Input::Audiences);
+    let replies = records.into_iter().map(|customer| {
+        let (sender, reply) = oneshot::channel();
+        // A request that is not taken drops its responder, which answers that the outcome is unknown.
+        let _ = shard
+            .customers
+            .submit_inner(customer, input.clone(), Responder::once(sender));
+        reply
+    });
+    let replies = futures::future::join_all(replies.collect::<Vec<_>>()).await;
+    replies.iter().all(|r| matches!(r, Ok(Reply::Receipt(_))))
+}

@@ -1,0 +1,144 @@
+//! Brings a shard's records up to date after a workspace's audiences or date entries have changed.
+//!
+//! The sweep reads every record, and asks for a decision only where something changes. It commits its cursor, so that a new
+//! owner continues where it stopped.
+
+use super::{AT_ONCE, Shard, key_of, refresh};
+use crate::audience;
+use crate::limits;
+use crate::request::CustomerKey;
+use crate::shard::context::ShardContext;
+use crate::shard::read::ReadError;
+use prost::Message;
+use sojourn_cluster::EntryKind;
+use sojourn_journey::audience::Audiences;
+use sojourn_journey::customer::Customer;
+use sojourn_proto::stored::{self, AudienceSweep};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How many buckets are read at a time.
+const PAGE: usize = 512;
+/// How often the cursor is committed.
+const COMMIT_EVERY: Duration = Duration::from_secs(2);
+/// The pause before a page is tried again.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// The workspaces that need a sweep, with their definitions.
+type Wanted = BTreeMap<String, Arc<Audiences>>;
+
+pub(super) async fn run(shard: &Shard) {
+    let mut catalog = shard.context.decides_with();
+    loop {
+        catalog.mark_unchanged();
+        let (wanted, from) = wanted(&shard.context);
+        if wanted.is_empty() {
+            // The context holds the sender.
+            let _ = catalog.changed().await;
+        } else if let Err(error) = sweep(shard, Arc::new(wanted), from).await {
+            tracing::warn!(
+                shard = shard.number,
+                error,
+                "the audience sweep will be retried"
+            );
+            tokio::time::sleep(PAUSE * 4).await;
+        }
+    }
+}
+
+/// The workspaces whose sweep is not complete, and the hash from which one pass serves them all.
+fn wanted(context: &ShardContext) -> (Wanted, u64) {
+    let (view, state) = (context.view(), context.state.lock());
+    let names = view.workspaces.keys().chain(state.audiences.0.keys());
+    let (mut wanted, mut from) = (Wanted::new(), u64::MAX);
+    for name in names.collect::<BTreeSet<_>>() {
+        let audiences = view.workspace(name).map(|w| w.audiences.clone());
+        let audiences = audiences.unwrap_or_default();
+        let sweep = state.audiences.sweep(name);
+        let is_same = sweep.definitions == audiences.fingerprint();
+        if let Some(next) = if is_same { sweep.next } else { Some(0) } {
+            from = from.min(next);
+            wanted.insert(name.clone(), audiences);
+        }
+    }
+    (wanted, from)
+}
+
+/// Sweeps to the end of the shard, or until the definitions change again.
+async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), String> {
+    let context = &shard.context;
+    // A decision that was made with the earlier definitions could otherwise change a record behind the cursor.
+    shard.customers.finish_decisions().await;
+    commit(shard, &wanted, Some(from)).await?;
+    let (mut next, mut committed) = (Some(from), Instant::now());
+    while let Some(from) = next {
+        let view = context.view();
+        let is_outdated = |(name, audiences): (&String, &Arc<Audiences>)| {
+            let current = view.workspace(name).map(|w| w.audiences.fingerprint());
+            current.unwrap_or(0) != audiences.fingerprint()
+        };
+        if wanted.iter().any(is_outdated) {
+            return Ok(());
+        }
+        let (reader, definitions) = (context.clone(), wanted.clone());
+        let read = move || records_behind(&reader, &definitions, from).map_err(|e| e.to_string());
+        let (behind, after) = context.env.executor.blocking(read).await.flatten()?;
+        let mut is_done = true;
+        for records in behind.chunks(AT_ONCE) {
+            is_done &= refresh(shard, records.to_vec()).await;
+        }
+        if !is_done {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        }
+        next = after;
+        if next.is_none() || committed.elapsed() >= COMMIT_EVERY {
+            commit(shard, &wanted, next).await?;
+            committed = Instant::now();
+        }
+    }
+    Ok(())
+}
+
+/// The records of one page that catching up would change, and the start of the next page. Blocks.
+fn records_behind(
+    context: &ShardContext,
+    wanted: &Wanted,
+    from: u64,
+) -> Result<(Vec<CustomerKey>, Option<u64>), ReadError> {
+    let (now, mut behind) = (context.env.clock.now(), Vec::new());
+    let next = audience::scan_all(context, from, PAGE, &mut |hash, record| {
+        let audiences = wanted.get(&record.workspace);
+        if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
+            let fill = audience::fill(context, audiences, hash, record)?;
+            let mut customer = Customer::clone(&record.customer);
+            if audiences.catch_up(&mut customer, fill, now) {
+                behind.push(key_of(hash, record));
+            }
+        }
+        Ok(())
+    })?;
+    Ok((behind, next))
+}
+
+async fn commit(shard: &Shard, wanted: &Wanted, next: Option<u64>) -> Result<(), String> {
+    let sweeps = wanted.iter().map(|(workspace, audiences)| {
+        let sweep = AudienceSweep {
+            definitions: audiences.fingerprint(),
+            position: audiences.position(),
+            next,
+        };
+        (workspace.clone(), sweep)
+    });
+    let entry = stored::CatalogAt {
+        audience_sweeps: sweeps.collect(),
+        ..stored::CatalogAt::default()
+    };
+    let (body, until) = (entry.encode_to_vec(), Instant::now() + limits::DEADLINE);
+    let proposed = shard
+        .group
+        .propose(EntryKind::CatalogAt, body.into(), until);
+    proposed.await.map(drop).map_err(|error| error.to_string())
+}

@@ -1,0 +1,143 @@
+//! A shard's replicated state for audiences: the number of members, and the progress of the sweep. Apply also keeps the
+//! owner's queue of records that are due.
+
+use crate::hashing::HashMap;
+use prost::Message;
+use sojourn_journey::audience::Memberships;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{AudienceSweep, ShardAudiences};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::sync::Notify;
+
+/// Counts and sweeps by workspace.
+#[derive(Clone, Debug, Default)]
+pub struct AudienceState(pub BTreeMap<String, ShardAudiences>);
+
+impl AudienceState {
+    /// Counts a change of a record's memberships.
+    pub(crate) fn count(
+        &mut self,
+        workspace: &str,
+        before: &Memberships,
+        after: &Memberships,
+        at: Time,
+    ) {
+        let dropped = after.record().dropped;
+        let dropped = dropped.saturating_sub(before.record().dropped);
+        if dropped == 0 && before.counted_in().eq(after.counted_in()) {
+            return;
+        }
+        let counts = self.0.entry(workspace.to_owned()).or_default();
+        for key in after.counted_in() {
+            *counts.members.entry(key.0).or_default() += 1;
+        }
+        if dropped > 0 {
+            counts.dropped += u64::from(dropped);
+            counts.dropped_at = at.0;
+        }
+        self.remove(workspace, before.counted_in().map(|key| key.0));
+    }
+
+    /// Takes one member out of each of these audiences.
+    pub(crate) fn remove(&mut self, workspace: &str, keys: impl Iterator<Item = u32>) {
+        let Some(counts) = self.0.get_mut(workspace) else {
+            return;
+        };
+        for key in keys {
+            match counts.members.get_mut(&key) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => {
+                    counts.members.remove(&key);
+                }
+            }
+        }
+    }
+
+    /// Records the progress of sweeps.
+    pub(crate) fn record_sweeps(&mut self, sweeps: BTreeMap<String, AudienceSweep>) {
+        for (workspace, sweep) in sweeps {
+            let state = self.0.entry(workspace).or_default();
+            if sweep.next.is_none() {
+                state.computed = state.computed.max(sweep.position);
+            }
+            state.sweep = Some(sweep);
+        }
+    }
+
+    /// The latest sweep of a workspace. One that never had definitions counts as swept.
+    pub fn sweep(&self, workspace: &str) -> AudienceSweep {
+        let state = self.0.get(workspace);
+        state.and_then(|state| state.sweep).unwrap_or_default()
+    }
+
+    /// Whether every record of a workspace is right for these definitions, even if it does not have their stamp.
+    pub fn is_swept(&self, workspace: &str, definitions: u64) -> bool {
+        let sweep = self.sweep(workspace);
+        sweep.definitions == definitions && sweep.next.is_none()
+    }
+
+    /// Feeds the state to a hash. Without audiences, it adds nothing.
+    pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
+        for (workspace, state) in &self.0 {
+            update(workspace.as_bytes());
+            update(&state.encode_to_vec());
+        }
+    }
+}
+
+/// The buckets whose memberships are due soon. Most of them are idle or evicted, so later times are not queued, and the
+/// owner scans for them as it moves the horizon on.
+#[derive(Default)]
+pub struct DueRecords {
+    /// Times after this are ignored; `None` unless this node owns the shard.
+    horizon: Option<Time>,
+    queue: BTreeSet<(Time, u64)>,
+    times: HashMap<u64, Time>,
+    /// Notified when the earliest time moves forward.
+    pub earlier: Arc<Notify>,
+}
+
+impl DueRecords {
+    /// Queues times up to `horizon` from now on. `None` empties the queue.
+    pub fn set_horizon(&mut self, horizon: Option<Time>) {
+        self.horizon = horizon;
+        if horizon.is_none() {
+            (self.queue, self.times) = Default::default();
+        }
+    }
+
+    /// Whether anything is being queued.
+    pub fn is_open(&self) -> bool {
+        self.horizon.is_some()
+    }
+
+    /// Replaces a bucket's due time.
+    pub fn note(&mut self, hash: u64, due: Option<Time>) {
+        if let Some(old) = self.times.remove(&hash) {
+            self.queue.remove(&(old, hash));
+        }
+        if let Some(due) = due.filter(|due| Some(*due) <= self.horizon) {
+            if self.first().is_none_or(|first| due < first) {
+                self.earlier.notify_one();
+            }
+            self.times.insert(hash, due);
+            self.queue.insert((due, hash));
+        }
+    }
+
+    /// The earliest queued time.
+    pub fn first(&self) -> Option<Time> {
+        self.queue.first().map(|(due, _)| *due)
+    }
+
+    /// Takes up to `limit` buckets that are due by `now`. Each is queued again for `retry`, in case no decision replaces that.
+    pub fn take(&mut self, now: Time, limit: usize, retry: Time) -> Vec<u64> {
+        let due = self.queue.iter().take_while(|(due, _)| *due <= now);
+        let hashes: Vec<u64> = due.take(limit).map(|(_, hash)| *hash).collect();
+        for hash in &hashes {
+            self.note(*hash, Some(retry));
+        }
+        hashes
+    }
+}

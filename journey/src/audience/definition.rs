@@ -1,0 +1,207 @@
+//! Reads an audience file.
+
+use super::{Key, Measure};
+use crate::document::{self, Kind, Node};
+use crate::expr::{Base, Expression};
+use crate::problem::{Problem, Severity, nearest, short};
+use crate::time::Span;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+const KEYS: [&str; 6] = [
+    "audience",
+    "title",
+    "description",
+    "when",
+    "settle",
+    "time_zone",
+];
+/// The largest audience file. Every node keeps all of them in memory.
+const MAX_BYTES: usize = 16 * 1024;
+const DEFAULT_SETTLE: Span = Span::from_seconds(60);
+const MAX_SETTLE: Span = Span::from_seconds(7 * 86_400);
+
+/// A valid audience.
+#[derive(Debug)]
+pub struct Audience {
+    /// The name that journeys and commands use.
+    pub name: String,
+    /// The name that people see.
+    pub title: Option<String>,
+    /// What it is for.
+    pub description: Option<String>,
+    /// The condition that members meet.
+    pub when: Expression,
+    /// How long a change must last before journeys hear of it.
+    pub settle: Span,
+    pub(super) base: Base,
+    key: Key,
+    attributes: BTreeSet<String>,
+    /// Whether the condition uses `customer` as a whole, and so depends on every attribute.
+    pub(super) reads_everything: bool,
+}
+
+/// Whether a text is a valid name for an audience.
+pub fn is_valid_name(name: &str) -> bool {
+    crate::definition::is_slug(name)
+}
+
+impl Audience {
+    /// Parses an audience file.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    pub fn parse(text: &str) -> Result<Audience, Vec<Problem>> {
+        let at_start = |message: String| vec![problem((1, 1), "", message)];
+        if text.len() > MAX_BYTES {
+            return Err(at_start(format!(
+                "the file has {} bytes; the limit for an audience is {MAX_BYTES}",
+                text.len()
+            )));
+        }
+        let read = crate::compile::on_large_stack(|| read(text));
+        read.unwrap_or_else(|| {
+            let why = "could not be parsed because of a bug in Sojourn; please report it";
+            Err(at_start(why.to_owned()))
+        })
+    }
+
+    /// The key under which records store memberships.
+    pub fn key(&self) -> Key {
+        self.key
+    }
+
+    /// The condition's calls of `happened`, `count` and `sum`.
+    pub fn measures(&self) -> &[Arc<Measure>] {
+        self.when.measures()
+    }
+
+    /// The signal types that the condition asks about.
+    pub fn signal_types(&self) -> BTreeSet<&str> {
+        let measures = self.measures().iter();
+        measures.map(|m| m.signal_type.as_str()).collect()
+    }
+
+    /// The attributes and identifiers that the condition names.
+    pub fn attributes(&self) -> &BTreeSet<String> {
+        &self.attributes
+    }
+}
+
+fn problem((line, column): (u32, u32), path: &str, message: String) -> Problem {
+    Problem {
+        path: path.to_owned(),
+        line,
+        column,
+        message,
+        help: None,
+        severity: Severity::Error,
+    }
+}
+
+/// A file's top-level values, and the problems found in them so far.
+struct Fields<'a> {
+    values: BTreeMap<&'a str, &'a Node>,
+    problems: Vec<Problem>,
+}
+
+impl<'a> Fields<'a> {
+    fn of(entries: &'a [(document::Key, Node)]) -> Fields<'a> {
+        let (mut values, mut problems) = (BTreeMap::new(), Vec::new());
+        for (key, node) in entries {
+            let name = short(&key.name);
+            let message = if !KEYS.contains(&key.name.as_str()) {
+                match nearest(&key.name, KEYS) {
+                    Some(near) => format!("unknown key `{name}`; did you mean `{near}`?"),
+                    None => format!("unknown key `{name}`; the keys are {}", KEYS.join(", ")),
+                }
+            } else if values.insert(key.name.as_str(), node).is_some() {
+                format!("the key `{name}` appears twice")
+            } else {
+                continue;
+            };
+            problems.push(problem((key.line, key.column), "", message));
+        }
+        Fields { values, problems }
+    }
+
+    fn optional<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+        let node = *self.values.get(key)?;
+        let parsed = match (&node.kind, &node.plain) {
+            (Kind::Null, _) => return None,
+            (Kind::Text(text), _) | (_, Some(text)) => parse(text),
+            _ => Err(format!("expected text, found {}", node.describe())),
+        };
+        let place = (node.line, node.column);
+        let report = |message| self.problems.push(problem(place, key, message));
+        parsed.map_err(report).ok()
+    }
+
+    fn required<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+        let node = self.values.get(key);
+        if node.is_none_or(|node| matches!(node.kind, Kind::Null)) {
+            let message = format!("the key `{key}` is missing");
+            self.problems.push(problem((1, 1), "", message));
+        }
+        self.optional(key, parse)
+    }
+}
+
+fn read(text: &str) -> Result<Audience, Vec<Problem>> {
+    let root = document::read(text);
+    let root = root.map_err(|e| vec![problem((e.line, e.column), "", e.message)])?;
+    let Kind::Map(entries) = &root.kind else {
+        let found = root.describe();
+        let message = format!("expected the keys `audience` and `when`, found {found}");
+        return Err(vec![problem((root.line, root.column), "", message)]);
+    };
+    let mut fields = Fields::of(entries);
+    let name = fields.required("audience", name);
+    let when = fields.required("when", |source| {
+        Expression::read_audience(source).map_err(|refused| refused.message)
+    });
+    let title = fields.optional("title", |text| Ok(text.to_owned()));
+    let description = fields.optional("description", |text| Ok(text.to_owned()));
+    let settle = fields.optional("settle", settle);
+    let zone = fields.optional("time_zone", crate::wait::zone);
+    let (Some(name), Some(when), []) = (name, when, fields.problems.as_slice()) else {
+        return Err(fields.problems);
+    };
+    let paths = when.builtins().iter().map(|path| path.0.as_slice());
+    let of_customer = paths.filter(|path| path.first().is_some_and(|root| root == "customer"));
+    let names: Vec<Option<&String>> = of_customer.map(|path| path.get(1)).collect();
+    let reads_everything = names.contains(&None);
+    let attributes = names.into_iter().flatten().cloned().collect();
+    Ok(Audience {
+        key: Key::of(&name),
+        name,
+        title,
+        description,
+        settle: settle.unwrap_or(DEFAULT_SETTLE),
+        base: Base {
+            zone: zone.unwrap_or(jiff::tz::TimeZone::UTC),
+            ..Base::default()
+        },
+        attributes,
+        reads_everything,
+        when,
+    })
+}
+
+fn name(text: &str) -> Result<String, String> {
+    match is_valid_name(text) {
+        true => Ok(text.to_owned()),
+        false => Err(format!(
+            "`{}` is not a valid name; use up to 32 lowercase letters, digits and underscores, starting with a letter",
+            short(text)
+        )),
+    }
+}
+
+fn settle(text: &str) -> Result<Span, String> {
+    let span = crate::wait::exact(text)?;
+    match (Span(0)..=MAX_SETTLE).contains(&span) {
+        true => Ok(span),
+        false => Err(format!("must be between 0s and {MAX_SETTLE}")),
+    }
+}

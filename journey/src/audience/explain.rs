@@ -1,0 +1,98 @@
+//! Evaluates an audience's condition for one customer, finds when the result will change, and explains it.
+
+use super::{Audience, Audiences, Membership, Reading};
+use crate::customer::Customer;
+use crate::expr::{ConditionPart, Miss, Scope};
+use crate::time::Time;
+use std::collections::BTreeSet;
+
+/// The result of an audience's condition. Only [`Verdict::Member`] includes the customer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// The condition holds.
+    Member,
+    /// The condition does not hold.
+    NotMember,
+    /// The condition depends on these unknown values.
+    Unknown(Vec<String>),
+    /// The condition cannot be computed, for this reason.
+    Error(String),
+}
+
+/// Why a customer is or is not in an audience.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Explanation {
+    /// The result of the whole condition.
+    pub verdict: Verdict,
+    /// The results of its parts.
+    pub parts: Vec<ConditionPart>,
+    /// Whether the parts are joined by `||`.
+    pub any_part_is_enough: bool,
+    /// The record's entry, with the last and the next change.
+    pub membership: Option<Membership>,
+    /// Since when the customer has been known.
+    pub known_since: Option<Time>,
+}
+
+fn scope(customer: &Customer, now: Time) -> Scope<'_> {
+    Scope {
+        signal: None,
+        customer,
+        execution: None,
+        now,
+    }
+}
+
+impl Audience {
+    /// Evaluates the condition on a record that has caught up with this audience.
+    pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
+        let holds = |reading| {
+            self.when
+                .holds_with(reading, &self.base, &scope(customer, now))
+        };
+        match holds(Reading::Lowest) {
+            Ok(true) => {}
+            Ok(false) => return Verdict::NotMember,
+            Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
+            Err(Miss::Error(error)) => return Verdict::Error(error),
+        }
+        // An incomplete count proves "at least two orders", but not "at most two". Two of them could combine in any way.
+        let measures = self.measures().iter();
+        let incomplete = measures.filter(|measure| measure.has_gap(&customer.audiences, now));
+        let incomplete: BTreeSet<&String> = incomplete.map(|measure| &measure.text).collect();
+        match incomplete.len() {
+            0 => Verdict::Member,
+            1 if holds(Reading::Highest) == Ok(true) => Verdict::Member,
+            _ => Verdict::Unknown(incomplete.into_iter().cloned().collect()),
+        }
+    }
+
+    /// Whether the customer is a member at `now`, and when that will change without any input.
+    pub(super) fn assess(&self, customer: &Customer, now: Time) -> (bool, Option<Time>) {
+        let is_member = |time| self.verdict(customer, time) == Verdict::Member;
+        let member = is_member(now);
+        let mut times = self.when.turning_points(&self.base, &scope(customer, now));
+        for measure in self.measures() {
+            measure.turning_points(&customer.audiences, &mut times);
+        }
+        times.retain(|time| *time > now);
+        times.sort_unstable();
+        times.dedup();
+        let next = times.into_iter().find(|time| is_member(*time) != member);
+        (member, next)
+    }
+}
+
+impl Audiences {
+    /// Explains a membership, for a record that has caught up. Returns `None` if there is no such audience.
+    pub fn explain(&self, name: &str, customer: &Customer, now: Time) -> Option<Explanation> {
+        let audience = &self.get(name)?.audience;
+        Some(Explanation {
+            verdict: audience.verdict(customer, now),
+            parts: audience.when.parts(&audience.base, &scope(customer, now)),
+            any_part_is_enough: audience.when.any_part_is_enough(),
+            membership: customer.audiences.get(audience.key()).copied(),
+            known_since: customer.audiences.record().known_since,
+        })
+    }
+}

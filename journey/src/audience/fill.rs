@@ -1,0 +1,116 @@
+//! Collects a customer's earlier signals for the measures that their record does not have yet.
+
+use super::{Audiences, Measure, Tally};
+use crate::customer::Customer;
+use crate::signal::Signal;
+use crate::time::Time;
+use std::sync::Arc;
+
+/// New tallies that are being filled, and the earliest time at which the customer is seen.
+#[derive(Debug, Default)]
+pub struct Fill {
+    pub(super) tallies: Vec<(Arc<Measure>, Tally)>,
+    pub(super) known_since: Option<Time>,
+    /// The earliest time as of which a new revision will be evaluated.
+    from: Time,
+}
+
+impl Audiences {
+    /// Starts the fill for [`Audiences::catch_up`] with what the record itself remembers. Unless the record
+    /// [is current](Audiences::is_current), the caller must then [add](Fill::add) its earlier signals.
+    pub fn fill(&self, customer: &Customer) -> Fill {
+        if self.is_current(customer) {
+            return Fill::default();
+        }
+        let memberships = &customer.audiences;
+        let position = memberships.record().position;
+        let new = self.tracked.iter().filter(|(key, tracked)| {
+            tracked.revision > position && memberships.tally(**key).is_none()
+        });
+        let unseen = self.all().iter().filter(|saved| saved.revision > position);
+        let mut fill = Fill {
+            tallies: new
+                .map(|(key, tracked)| (tracked.measure.clone(), Tally::new(*key)))
+                .collect(),
+            known_since: earliest_time(customer),
+            from: unseen.map(|saved| saved.at).min().unwrap_or_default(),
+        };
+        for (measure, tally) in &mut fill.tallies {
+            let seen = customer.activity.signals.get(&measure.signal_type);
+            if let Some(seen) = seen.filter(|_| !measure.is_total()) {
+                measure.add(tally, seen.last.0, 1);
+            }
+        }
+        // A merge brings the first and last time of each signal type, but not the signals.
+        if let Some(merged) = customer.links.linked.iter().map(|link| link.at).max() {
+            fill.lacks_signals(customer, merged);
+        }
+        fill
+    }
+}
+
+fn earliest_time(customer: &Customer) -> Option<Time> {
+    let attributes = customer.attributes.values().map(|a| a.occurred);
+    let signals = customer.activity.signals.values().map(|seen| seen.first);
+    let runs = customer.runs.iter().map(|run| run.started);
+    let links = customer.links.linked.iter().map(|link| link.at);
+    attributes.chain(signals).chain(runs).chain(links).min()
+}
+
+impl Fill {
+    /// Whether any signal type is wanted. If not, only the time of the earliest signal matters.
+    pub fn wants_any(&self) -> bool {
+        !self.tallies.is_empty()
+    }
+
+    /// Whether a measure needs the data of signals of this type.
+    pub fn wants_data(&self, signal_type: &str) -> bool {
+        self.wants_data_at(signal_type, Time(i64::MAX))
+    }
+
+    /// Whether a measure needs the data of a signal that occurred at `time`.
+    pub fn wants_data_at(&self, signal_type: &str, time: Time) -> bool {
+        self.tallies.iter().any(|(measure, _)| {
+            measure.signal_type == signal_type
+                && measure.reads_data()
+                && measure.keeps(time, self.from)
+        })
+    }
+
+    /// Adds one of the customer's earlier signals. `signal` may be omitted unless its [data is wanted](Fill::wants_data_at).
+    pub fn add(&mut self, signal_type: &str, time: Time, signal: Option<&Signal>) {
+        self.known_at(time);
+        for (measure, tally) in &mut self.tallies {
+            if measure.signal_type == signal_type
+                && measure.keeps(time, self.from)
+                && let Some(amount) = measure.amount(signal, time)
+            {
+                measure.add(tally, measure.slot_of(time), amount);
+            }
+        }
+    }
+
+    /// Notes that the customer was known at a time.
+    pub fn known_at(&mut self, time: Time) {
+        self.known_since = Some(self.known_since.map_or(time, |known| known.min(time)));
+    }
+
+    /// Notes that signals of any type up to `time` may have been deleted.
+    pub fn cut_at(&mut self, time: Time) {
+        if self.known_since.is_some_and(|known| known <= time) {
+            for (_, tally) in &mut self.tallies {
+                tally.gap = tally.gap.max(Some(time));
+            }
+        }
+    }
+
+    /// Notes that the signals which the record's activity summarises up to `time` cannot be added one by one.
+    pub(super) fn lacks_signals(&mut self, customer: &Customer, time: Time) {
+        for (measure, tally) in &mut self.tallies {
+            let seen = customer.activity.signals.get(&measure.signal_type);
+            if let Some(seen) = seen.filter(|seen| measure.is_total() && seen.first <= time) {
+                tally.gap = tally.gap.max(Some(seen.last.min(time)));
+            }
+        }
+    }
+}

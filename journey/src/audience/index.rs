@@ -1,0 +1,221 @@
+//! A workspace's audiences and date entries, indexed by the attributes and signal types that they depend on.
+
+use super::{Audience, DateEntries, Key, Measure};
+use crate::contact::consent;
+use crate::customer::Customer;
+use crate::signal::Signal;
+use crate::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, LazyLock};
+
+/// The most audiences that a workspace may have.
+pub const MAX_AUDIENCES: usize = 200;
+/// The most distinct calls of `count` and `sum` that a workspace's audiences may have.
+pub const MAX_MEASURES: usize = 50;
+
+/// The current revision of an audience.
+#[derive(Clone, Debug)]
+pub struct Saved {
+    /// The definition.
+    pub audience: Arc<Audience>,
+    /// The catalog position at which it was saved.
+    pub revision: u64,
+    /// When it was saved.
+    pub at: Time,
+    /// Whether a journey listens for customers who join or leave it.
+    pub is_heard: bool,
+}
+
+/// One tally that records keep, and the oldest revision that needs it.
+#[derive(Debug)]
+pub(super) struct Tracked {
+    pub(super) measure: Arc<Measure>,
+    pub(super) revision: u64,
+}
+
+/// What depends on one signal type.
+#[derive(Debug, Default)]
+pub(super) struct Readers {
+    /// Places in [`Audiences::all`].
+    pub(super) audiences: BTreeSet<usize>,
+    /// Keys of tallies.
+    pub(super) tallies: BTreeSet<u64>,
+}
+
+/// A workspace's audiences and date entries.
+#[derive(Debug, Default)]
+pub struct Audiences {
+    saved: Vec<Saved>,
+    pub(super) dates: Arc<DateEntries>,
+    /// The catalog position and time at which a restored cluster began.
+    pub(super) resumed: Option<(u64, Time)>,
+    by_key: BTreeMap<Key, usize>,
+    pub(super) by_attribute: BTreeMap<String, Vec<usize>>,
+    pub(super) by_type: BTreeMap<String, Readers>,
+    /// The audiences that depend on every attribute.
+    pub(super) by_any_attribute: Vec<usize>,
+    pub(super) tracked: BTreeMap<u64, Tracked>,
+    /// Whether an audience reads an attribute that a signal can set by its type alone, such as `unsubscribed`.
+    reads_consent: bool,
+    fingerprint: u64,
+    position: u64,
+}
+
+impl Audiences {
+    /// Indexes definitions. `resumed` is the catalog position and time at which a restored cluster began: every audience is
+    /// computed again as of then, and earlier notices and dates are dropped.
+    pub fn new(saved: Vec<Saved>, dates: DateEntries, resumed: Option<(u64, Time)>) -> Audiences {
+        Audiences::build(saved, Arc::new(dates), resumed)
+    }
+
+    /// The index of a workspace that has none.
+    pub fn none() -> &'static Audiences {
+        static NONE: LazyLock<Audiences> = LazyLock::new(Audiences::default);
+        &NONE
+    }
+
+    fn build(
+        mut saved: Vec<Saved>,
+        dates: Arc<DateEntries>,
+        resumed: Option<(u64, Time)>,
+    ) -> Audiences {
+        if saved.is_empty() && dates.is_empty() {
+            return Audiences::default();
+        }
+        saved.sort_by(|a, b| a.audience.name.cmp(&b.audience.name));
+        let resumed_at = resumed.map_or(0, |(position, _)| position);
+        let mut identity = vec![dates.fingerprint(), resumed_at];
+        let mut index = Audiences {
+            position: dates.newest().max(resumed_at),
+            dates,
+            resumed,
+            ..Audiences::default()
+        };
+        for (place, one) in saved.iter().enumerate() {
+            index.add(place, one);
+            identity.extend([u64::from(one.audience.key().0), one.revision]);
+        }
+        let bytes: Vec<u8> = identity.iter().flat_map(|n| n.to_be_bytes()).collect();
+        index.fingerprint = xxhash_rust::xxh3::xxh3_64(&bytes).max(1);
+        index.saved = saved;
+        index
+    }
+
+    fn add(&mut self, place: usize, saved: &Saved) {
+        let audience = &saved.audience;
+        self.position = self.position.max(saved.revision);
+        self.by_key.insert(audience.key(), place);
+        for name in audience.attributes() {
+            self.reads_consent |= consent::is_reserved(name);
+            let readers = self.by_attribute.entry(name.clone()).or_default();
+            readers.push(place);
+        }
+        if audience.reads_everything {
+            self.by_any_attribute.push(place);
+        }
+        for measure in audience.measures() {
+            let readers = self.by_type.entry(measure.signal_type.clone()).or_default();
+            readers.audiences.insert(place);
+            readers.tallies.insert(measure.key);
+            let tracked = self.tracked.entry(measure.key).or_insert_with(|| Tracked {
+                measure: measure.clone(),
+                revision: saved.revision,
+            });
+            tracked.revision = tracked.revision.min(saved.revision);
+        }
+    }
+
+    /// The index as it would be if an audience were saved at `now`, for a preview.
+    pub fn with(&self, audience: Arc<Audience>, now: Time) -> Audiences {
+        let mut saved = self.saved.clone();
+        saved.retain(|other| other.audience.name != audience.name);
+        saved.push(Saved {
+            audience,
+            revision: u64::MAX,
+            at: now,
+            is_heard: false,
+        });
+        Audiences::build(saved, self.dates.clone(), self.resumed)
+    }
+
+    /// The audience with a name.
+    pub fn get(&self, name: &str) -> Option<&Saved> {
+        self.by_key(Key::of(name))
+            .filter(|saved| saved.audience.name == name)
+    }
+
+    /// The audience with a key.
+    pub fn by_key(&self, key: Key) -> Option<&Saved> {
+        self.by_key.get(&key).map(|place| &self.saved[*place])
+    }
+
+    /// All audiences, in name order.
+    pub fn all(&self) -> &[Saved] {
+        &self.saved
+    }
+
+    /// Whether there are neither audiences nor date entries.
+    pub fn is_empty(&self) -> bool {
+        self.fingerprint == 0
+    }
+
+    /// A number that changes with the definitions, and is 0 without any.
+    pub fn fingerprint(&self) -> u64 {
+        self.fingerprint
+    }
+
+    /// The catalog position of the newest definition.
+    pub fn position(&self) -> u64 {
+        self.position
+    }
+
+    /// Whether a record has caught up with these definitions.
+    pub fn is_current(&self, customer: &Customer) -> bool {
+        customer.audiences.record().definitions == self.fingerprint
+    }
+
+    /// Whether an audience asks about a signal type.
+    pub fn asks_about(&self, signal_type: &str) -> bool {
+        self.by_type.contains_key(signal_type)
+    }
+
+    /// Whether a signal could change a membership or a date, other than by showing that the customer was known earlier.
+    pub fn may_concern(&self, signal: &Signal) -> bool {
+        let identifiers = signal.identifiers.iter().map(|i| &i.name);
+        let mut names = signal.attributes.keys().chain(identifiers);
+        self.reads_consent
+            || !self.by_any_attribute.is_empty()
+            || self.asks_about(&signal.kind)
+            || names.any(|name| self.by_attribute.contains_key(name) || self.dates.reads(name))
+    }
+
+    /// Checks that an audience can be added, or can replace the one with its name.
+    ///
+    /// # Errors
+    /// The limit that it would exceed.
+    pub fn check_room(&self, new: &Audience) -> Result<(), String> {
+        let all = self.saved.iter().map(|saved| &*saved.audience);
+        let others: Vec<&Audience> = all.filter(|other| other.name != new.name).collect();
+        if others.len() >= MAX_AUDIENCES {
+            return Err(format!(
+                "a workspace can have at most {MAX_AUDIENCES} audiences; delete one first"
+            ));
+        }
+        if let Some(other) = others.iter().find(|other| other.key() == new.key()) {
+            return Err(format!(
+                "the name {} has the same hash as audience {}; choose another name",
+                new.name, other.name
+            ));
+        }
+        let measures = others.into_iter().chain([new]).flat_map(Audience::measures);
+        let totals: BTreeSet<u64> = measures.filter(|m| m.is_total()).map(|m| m.key).collect();
+        if totals.len() > MAX_MEASURES {
+            return Err(format!(
+                "the workspace's audiences would have {} different calls of `count` and `sum`, but the limit is \
+                 {MAX_MEASURES}; reuse one, or delete an audience",
+                totals.len()
+            ));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,69 @@
+//! Combines the memberships of two records that are merged.
+
+use super::{Audiences, Cause, Membership};
+use crate::customer::Customer;
+use crate::time::Time;
+
+impl Audiences {
+    /// Adds `other`'s measures to a record that has caught up and [absorbed](Customer::absorb) it, and evaluates everything
+    /// again. Pending notices that still hold survive, even if the merge itself is quiet.
+    pub fn merge(&self, merged: &mut Customer, other: &Customer, is_quiet: bool, now: Time) {
+        if self.is_empty() {
+            return;
+        }
+        let other = self.caught_up_without_history(other, now);
+        let (before, theirs) = (merged.audiences.clone(), other.audiences.record());
+        self.stamp(merged);
+        let record = merged.audiences.edit();
+        let known = record.known_since.into_iter().chain(theirs.known_since);
+        record.known_since = Some(known.min().unwrap_or(now));
+        for tally in &theirs.tallies {
+            let Some(tracked) = self.tracked.get(&tally.key) else {
+                continue;
+            };
+            let ours = record.tally_mut(tally.key);
+            ours.gap = ours.gap.max(tally.gap);
+            for (slot, amount) in &tally.slots {
+                tracked.measure.add(ours, *slot, *amount);
+            }
+        }
+        for saved in self.all() {
+            let key = saved.audience.key();
+            let (member, next) = saved.audience.assess(merged, now);
+            let sides = [before.get(key), other.audiences.get(key)];
+            let sides = || sides.into_iter().flatten();
+            // The executions of both records continue, so what either was told has been announced.
+            let announced = sides().any(|side| side.announced);
+            let agreeing =
+                sides().filter(|side| side.member == member && side.announced == announced);
+            let mut entry = Membership::outside(key, now);
+            if let Some(unchanged) = agreeing.min_by_key(|side| side.since) {
+                entry = *unchanged;
+            } else if member || announced {
+                entry.announced = announced;
+                let cause = if is_quiet { Cause::Merge } else { Cause::Live };
+                entry.change(member, saved.cause(cause), now);
+            }
+            merged.audiences.edit().store(Membership { next, ..entry });
+        }
+        let mut dates = before.dates().to_vec();
+        self.dates.merge(merged, &mut dates, &theirs.dates, now);
+        merged.audiences.edit().dates = dates;
+        self.finish(merged, &before, now);
+    }
+
+    /// Brings the other record of a merge up to date. Its history is on another shard, which matters only if an audience was
+    /// saved after the merge began.
+    fn caught_up_without_history(&self, other: &Customer, now: Time) -> Customer {
+        let mut other = other.clone();
+        let is_blank = other.audiences.is_empty()
+            && other.attributes.is_empty()
+            && other.activity.signals.is_empty();
+        if !is_blank {
+            let mut fill = self.fill(&other);
+            fill.lacks_signals(&other, now);
+            self.catch_up(&mut other, fill, now);
+        }
+        other
+    }
+}

@@ -1,0 +1,113 @@
+//! Notices: the signals that tell journeys that a customer has joined or left an audience.
+
+use super::{Audiences, Cause, Key, Membership};
+use crate::customer::Customer;
+use crate::signal::Signal;
+use crate::time::{Span, Time};
+use crate::value::Value;
+use std::collections::BTreeMap;
+
+/// The source of notices.
+pub const SOURCE: &str = "sojourn";
+/// A notice or date that is overdue by more than this is dropped, so that an outage does not end in a burst of messages.
+pub const LATEST_NOTICE: Span = Span::from_seconds(86_400);
+
+/// The signal type that says that a customer has joined an audience. Senders cannot use its prefix.
+pub fn joined(audience: &str) -> String {
+    format!("customer.{audience}.joined")
+}
+
+/// The signal type that says that a customer has left an audience.
+pub fn left(audience: &str) -> String {
+    format!("customer.{audience}.left")
+}
+
+/// The audience that a notice's type names, and whether the customer joined it.
+pub fn notice_of(signal_type: &str) -> Option<(&str, bool)> {
+    match signal_type.strip_prefix("customer.")?.split_once('.')? {
+        (audience, "joined") => Some((audience, true)),
+        (audience, "left") => Some((audience, false)),
+        _ => None,
+    }
+}
+
+impl Audiences {
+    /// When an entry's pending notice is due.
+    pub fn notice_due(&self, entry: &Membership) -> Option<Time> {
+        let saved = self.by_key(entry.key).filter(|_| entry.is_pending())?;
+        Some(entry.since.plus(saved.audience.settle))
+    }
+
+    /// Takes the next notice or date that is due from a record that has caught up, and marks it as announced. The caller
+    /// must store the record together with the signal's effects. Those that are too late are dropped instead.
+    pub fn take_notice(&self, customer: &mut Customer, now: Time) -> Option<Signal> {
+        let before = customer.audiences.clone();
+        if before.due().is_none_or(|due| due > now) {
+            return None;
+        }
+        let resumed = self.resumed.map_or(Time(i64::MIN), |(_, at)| at);
+        let drop_before = now.plus(Span(-LATEST_NOTICE.0)).max(resumed);
+        let pending = before.entries().iter();
+        let pending = pending.filter_map(|entry| Some((self.notice_due(entry)?, *entry)));
+        let mut due: Vec<(Time, Membership)> = pending.filter(|(due, _)| *due <= now).collect();
+        // A customer who moves from one audience to another leaves first, so that a journey can end before it starts again.
+        due.sort_by_key(|(due, entry)| (*due, entry.member));
+        let record = customer.audiences.edit();
+        let mut signal = None;
+        for (due, mut entry) in due {
+            entry.announced = entry.member;
+            if due < drop_before {
+                entry.cause = Cause::Late;
+                record.dropped = record.dropped.saturating_add(1);
+                record.store(entry);
+                continue;
+            }
+            record.store(entry);
+            signal = self
+                .by_key(entry.key)
+                .map(|saved| notice(&saved.audience.name, &entry));
+            break;
+        }
+        if signal.is_none() {
+            let (mut dates, mut dropped) = (before.dates().to_vec(), record.dropped);
+            signal = self
+                .dates
+                .take_due(customer, &mut dates, now, drop_before, &mut dropped);
+            let record = customer.audiences.edit();
+            (record.dates, record.dropped) = (dates, dropped);
+        }
+        self.finish(customer, &before, now);
+        // An identifier would count as the customer's newest, and so could become their address again.
+        signal.map(|signal| Signal {
+            identifiers: Vec::new(),
+            ..signal
+        })
+    }
+
+    /// Records that a journey refused the entry that a notice would have caused.
+    pub fn note_refusal(customer: &mut Customer, notice: &Signal) {
+        let key = notice_of(&notice.kind).map(|(audience, _)| Key::of(audience));
+        if let Some(entry) = key.and_then(|key| customer.audiences.get(key)).copied() {
+            let cause = Cause::Refused;
+            let record = customer.audiences.edit();
+            record.store(Membership { cause, ..entry });
+        }
+    }
+}
+
+fn notice(audience: &str, entry: &Membership) -> Signal {
+    let kind = match entry.member {
+        true => joined(audience),
+        false => left(audience),
+    };
+    Signal {
+        id: format!("{kind}/{}", entry.since.0),
+        source: SOURCE.to_owned(),
+        kind,
+        time: None,
+        identifiers: Vec::new(),
+        data: BTreeMap::from([("audience".to_owned(), Value::String(audience.to_owned()))]),
+        attributes: BTreeMap::new(),
+        history: false,
+    }
+}

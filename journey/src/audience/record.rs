@@ -1,0 +1,225 @@
+//! The part of a customer's record that belongs to audiences and date entries.
+
+use super::Tally;
+use crate::time::Time;
+use std::sync::Arc;
+
+/// The hash of an audience's name, which records store in its place. A workspace's audiences have different keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Key(pub u32);
+
+impl Key {
+    /// The key of the audience with this name.
+    pub fn of(name: &str) -> Key {
+        Key(xxhash_rust::xxh3::xxh3_64(name.as_bytes()) as u32)
+    }
+}
+
+/// A customer's place in an audience that they are in, have just left or will join.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Membership {
+    /// The audience.
+    pub key: Key,
+    /// Whether the condition held when the record was last updated.
+    pub member: bool,
+    /// What journeys take `member` to be. A notice is pending while the two differ.
+    pub announced: bool,
+    /// When `member` last changed or, if it never has, when this entry was made.
+    pub since: Time,
+    /// When `member` will change without any input.
+    pub next: Option<Time>,
+    /// Why journeys did or did not hear of the last change.
+    pub cause: Cause,
+}
+
+impl Membership {
+    pub(super) fn outside(key: Key, since: Time) -> Membership {
+        Membership {
+            key,
+            member: false,
+            announced: false,
+            since,
+            next: None,
+            cause: Cause::Live,
+        }
+    }
+
+    /// Records a change. Unless its cause is [`Cause::Live`], journeys will not hear of it.
+    pub(super) fn change(&mut self, member: bool, cause: Cause, at: Time) {
+        (self.member, self.cause, self.since) = (member, cause, at);
+        if cause != Cause::Live {
+            self.announced = member;
+        }
+    }
+
+    /// Whether journeys have yet to hear of the last change.
+    pub fn is_pending(&self) -> bool {
+        self.member != self.announced
+    }
+}
+
+/// Why journeys did or did not hear of a change of membership.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// A live signal or the passing of time caused it, so it is announced.
+    Live,
+    /// No journey was listening.
+    Unheard,
+    /// The audience was saved, or the cluster was restored or its time repaired.
+    Definition,
+    /// Imported history or a signal more than a day old caused it.
+    Past,
+    /// A manual or backfilled merge, or an unlink, caused it.
+    Merge,
+    /// Its notice was dropped for being too late.
+    Late,
+    /// It was announced, but a journey refused the entry.
+    Refused,
+}
+
+/// The state of one date entry rule for one customer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ArmedDate {
+    /// Identifies the rule.
+    pub key: u32,
+    /// When it fires next.
+    pub next: Option<Time>,
+    /// The day of the last occurrence that fired, without the rule's offset, as midnight in UTC.
+    pub fired: Option<Time>,
+}
+
+/// The contents of [`Memberships`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Record {
+    /// The [fingerprint](super::Audiences::fingerprint) of the definitions that it is current with.
+    pub definitions: u64,
+    /// The catalog position of the newest of them.
+    pub position: u64,
+    /// When it last changed.
+    pub at: Time,
+    /// Since when the customer has been known; `None` until their first evaluation.
+    pub known_since: Option<Time>,
+    /// The memberships, in key order.
+    pub entries: Vec<Membership>,
+    /// The signals that periods cover, in key order. Empty tallies are omitted.
+    pub tallies: Vec<Tally>,
+    /// The state of date entries.
+    pub dates: Vec<ArmedDate>,
+    /// The earliest change, notice or date.
+    pub due: Option<Time>,
+    /// How many of the customer's notices and dates have been dropped for being too late.
+    pub dropped: u32,
+}
+
+/// A customer's memberships, measures and armed dates. Cloning is cheap, and the default takes no memory.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Memberships(Option<Arc<Record>>);
+
+static EMPTY: Record = Record {
+    definitions: 0,
+    position: 0,
+    at: Time(0),
+    known_since: None,
+    entries: Vec::new(),
+    tallies: Vec::new(),
+    dates: Vec::new(),
+    due: None,
+    dropped: 0,
+};
+
+impl From<Record> for Memberships {
+    fn from(record: Record) -> Memberships {
+        Memberships((record != EMPTY).then(|| Arc::new(record)))
+    }
+}
+
+impl Memberships {
+    /// The contents.
+    pub fn record(&self) -> &Record {
+        self.0.as_deref().unwrap_or(&EMPTY)
+    }
+
+    pub(super) fn edit(&mut self) -> &mut Record {
+        Arc::make_mut(self.0.get_or_insert_default())
+    }
+
+    /// Whether nothing is stored.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// Whether the customer is in an audience, including a change that is due but has not been decided yet.
+    pub fn is_member(&self, key: Key, now: Time) -> bool {
+        self.get(key)
+            .is_some_and(|entry| entry.member != entry.next.is_some_and(|next| next <= now))
+    }
+
+    /// The entry for an audience.
+    pub fn get(&self, key: Key) -> Option<&Membership> {
+        let entries = self.entries();
+        let place = entries.binary_search_by_key(&key, |entry| entry.key);
+        place.ok().map(|place| &entries[place])
+    }
+
+    /// All entries, in key order.
+    pub fn entries(&self) -> &[Membership] {
+        &self.record().entries
+    }
+
+    /// The audiences whose counts include the customer.
+    pub fn counted_in(&self) -> impl Iterator<Item = Key> {
+        let members = self.entries().iter().filter(|entry| entry.member);
+        members.map(|entry| entry.key)
+    }
+
+    /// The state of date entries.
+    pub fn dates(&self) -> &[ArmedDate] {
+        &self.record().dates
+    }
+
+    /// When the record next needs to catch up, or has a notice to take.
+    pub fn due(&self) -> Option<Time> {
+        self.record().due
+    }
+
+    pub(super) fn tally(&self, key: u64) -> Option<&Tally> {
+        let tallies = &self.record().tallies;
+        let place = tallies.binary_search_by_key(&key, |tally| tally.key);
+        place.ok().map(|place| &tallies[place])
+    }
+}
+
+impl Record {
+    /// The tally with a key, which is added if it is missing.
+    pub(super) fn tally_mut(&mut self, key: u64) -> &mut Tally {
+        let place = self.tallies.binary_search_by_key(&key, |tally| tally.key);
+        let place = place.unwrap_or_else(|place| {
+            self.tallies.insert(place, Tally::new(key));
+            place
+        });
+        &mut self.tallies[place]
+    }
+
+    /// Stores an entry, or removes it if there is nothing to remember.
+    pub(super) fn store(&mut self, entry: Membership) {
+        let is_needed = entry.member || entry.announced || entry.next.is_some();
+        let place = self.entries.binary_search_by_key(&entry.key, |e| e.key);
+        match (place, is_needed) {
+            (Ok(place), true) => self.entries[place] = entry,
+            (Ok(place), false) => {
+                self.entries.remove(place);
+            }
+            (Err(place), true) => self.entries.insert(place, entry),
+            (Err(_), false) => {}
+        }
+    }
+
+    /// Whether two records differ in nothing but their stamps.
+    pub(super) fn has_same_contents(&self, other: &Record) -> bool {
+        self.entries == other.entries
+            && self.tallies == other.tallies
+            && self.dates == other.dates
+            && self.due == other.due
+            && self.dropped == other.dropped
+    }
+}

@@ -1,0 +1,261 @@
+//! Updates a record's memberships for new definitions, the passing of time and signals.
+
+use super::{Audiences, Cause, Fill, Membership, Memberships, Saved};
+use crate::customer::{Customer, CustomerChange};
+use crate::signal::Signal;
+use crate::time::{Span, Time};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// A signal that arrives later than this after it occurred changes memberships quietly.
+const LIVE: Span = Span::from_seconds(86_400);
+
+/// Whether a signal arrives soon enough after it occurred for the changes that it causes to be announced.
+pub fn is_recent(occurred: Time, now: Time) -> bool {
+    now.since(occurred) <= LIVE
+}
+
+impl Audiences {
+    /// Brings a record up to date: first with new revisions, quietly and as of the time that each was saved, and then with
+    /// the time up to `now`. The result therefore does not depend on when this is called.
+    ///
+    /// Returns `false` if the record only gained the stamp of the definitions, which need not be stored.
+    pub fn catch_up(&self, customer: &mut Customer, fill: Fill, now: Time) -> bool {
+        let before = customer.audiences.clone();
+        let is_current = self.is_current(customer);
+        if is_current && before.due().is_none_or(|due| due > now) {
+            return false;
+        }
+        if self.is_empty() {
+            customer.audiences = Memberships::default();
+            return !before
+                .record()
+                .has_same_contents(customer.audiences.record());
+        }
+        if !is_current {
+            self.take_definitions(customer, fill, now);
+        }
+        let had_entries = customer.audiences.entries() != before.entries();
+        self.advance(customer, now);
+        self.finish(customer, &before, now);
+        had_entries
+            || !before
+                .record()
+                .has_same_contents(customer.audiences.record())
+    }
+
+    /// Marks a record that has no past as current, so that its first signal evaluates every audience.
+    pub fn begin(&self, customer: &mut Customer) {
+        customer.audiences = Memberships::default();
+        if !self.is_empty() {
+            self.stamp(customer);
+        }
+    }
+
+    /// Evaluates everything again, quietly, after something other than a signal has changed a record that has caught up.
+    pub fn reevaluate(&self, customer: &mut Customer, cause: Cause, now: Time) {
+        if self.is_empty() {
+            return;
+        }
+        let before = customer.audiences.clone();
+        customer.audiences.edit().known_since.get_or_insert(now);
+        for saved in self.all() {
+            evaluate(saved, customer, cause, now);
+        }
+        self.rearm(customer, now);
+        self.finish(customer, &before, now);
+    }
+
+    /// Moves the times that a wrong clock left in the future back to `now`, in a record that has caught up.
+    pub fn rewind(&self, customer: &mut Customer, now: Time) {
+        if self.is_empty() {
+            return;
+        }
+        let record = customer.audiences.edit();
+        record.at = record.at.min(now);
+        record.known_since = record.known_since.map(|since| since.min(now));
+        for entry in &mut record.entries {
+            entry.since = entry.since.min(now);
+        }
+        for tally in &mut record.tallies {
+            let Some(tracked) = self.tracked.get(&tally.key) else {
+                continue;
+            };
+            tally.gap = tally.gap.map(|gap| gap.min(now));
+            let present = tracked.measure.slot_of(now);
+            for (slot, amount) in std::mem::take(&mut tally.slots) {
+                tracked.measure.add(tally, slot.min(present), amount);
+            }
+        }
+        self.reevaluate(customer, Cause::Definition, now);
+    }
+
+    /// Updates a record for a signal, whose `change` has been applied. Returns whether the memberships changed.
+    ///
+    /// A record that is not current is left alone: the caller has established that the signal does not concern it.
+    pub(crate) fn observe(
+        &self,
+        customer: &mut Arc<Customer>,
+        signal: &Signal,
+        change: &CustomerChange,
+        now: Time,
+    ) -> bool {
+        if self.is_empty() || !self.is_current(customer) {
+            return false;
+        }
+        let occurred = signal.time.map_or(now, |time| time.min(now));
+        let known_since = customer.audiences.record().known_since;
+        let is_earliest = known_since.is_none_or(|since| occurred < since);
+        let mut affected = BTreeSet::new();
+        let mut moves_dates = known_since.is_none();
+        let identifiers = change.identifiers.iter().map(|identifier| &identifier.name);
+        let names = change.attributes.keys().chain(change.latest.keys());
+        for name in names.chain(identifiers) {
+            affected.extend(self.by_attribute.get(name).into_iter().flatten().copied());
+            affected.extend(self.by_any_attribute.iter().copied());
+            moves_dates |= self.dates.reads(name);
+        }
+        let readers = self.by_type.get(&signal.kind);
+        affected.extend(readers.iter().flat_map(|r| &r.audiences).copied());
+        if is_earliest {
+            let has_period =
+                |saved: &Saved| saved.audience.measures().iter().any(|m| m.has_period());
+            let places = 0..self.all().len();
+            affected
+                .extend(places.filter(|p| known_since.is_none() || has_period(&self.all()[*p])));
+        } else if affected.is_empty() && !moves_dates {
+            return false;
+        }
+        let customer = Arc::make_mut(customer);
+        let before = customer.audiences.clone();
+        let record = customer.audiences.edit();
+        if is_earliest {
+            record.known_since = Some(occurred);
+        }
+        for key in readers.iter().flat_map(|r| &r.tallies) {
+            let measure = &self.tracked[key].measure;
+            if let Some(amount) = measure.amount(Some(signal), occurred) {
+                measure.add(record.tally_mut(*key), measure.slot_of(occurred), amount);
+            }
+        }
+        let is_live = !signal.history && is_recent(occurred, now);
+        let cause = if is_live { Cause::Live } else { Cause::Past };
+        for place in affected {
+            evaluate(&self.all()[place], customer, cause, now);
+        }
+        if moves_dates {
+            self.rearm(customer, now);
+        }
+        self.finish(customer, &before, now)
+    }
+
+    pub(super) fn stamp(&self, customer: &mut Customer) {
+        let record = customer.audiences.edit();
+        record.definitions = self.fingerprint();
+        record.position = record.position.max(self.position());
+    }
+
+    fn take_definitions(&self, customer: &mut Customer, fill: Fill, now: Time) {
+        let record = customer.audiences.edit();
+        let position = record.position;
+        let known_since = record.known_since.or(fill.known_since);
+        record.known_since = Some(known_since.unwrap_or(now));
+        record.entries.retain(|e| self.by_key(e.key).is_some());
+        record.tallies.retain(|t| self.tracked.contains_key(&t.key));
+        for (_, tally) in fill.tallies {
+            let key = tally.key;
+            *record.tally_mut(key) = tally;
+        }
+        for saved in self.all() {
+            let newest = self.resumed.max(Some((saved.revision, saved.at)));
+            let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
+                continue;
+            };
+            let at = at.min(now);
+            // A change that the previous revision had due before then is not caused by this one.
+            let entry = customer.audiences.get(saved.audience.key()).copied();
+            if let Some(entry) = entry
+                && let Some(due) = entry.next.filter(|due| *due <= at)
+            {
+                set(saved, customer, (!entry.member, None), Cause::Live, due);
+            }
+            evaluate(saved, customer, Cause::Definition, at);
+        }
+        let mut dates = customer.audiences.dates().to_vec();
+        self.dates.catch_up(customer, &mut dates, position);
+        customer.audiences.edit().dates = dates;
+        self.stamp(customer);
+    }
+
+    /// Makes the changes that were due by `now`, each as of its own time.
+    fn advance(&self, customer: &mut Customer, now: Time) {
+        let overdue = |entry: &Membership| {
+            let due = entry.next.filter(|due| *due <= now)?;
+            Some((self.by_key(entry.key)?, due))
+        };
+        while let Some((saved, due)) = customer.audiences.entries().iter().find_map(overdue) {
+            evaluate(saved, customer, Cause::Live, due);
+        }
+    }
+
+    fn rearm(&self, customer: &mut Customer, now: Time) {
+        let mut dates = customer.audiences.dates().to_vec();
+        self.dates.rearm(customer, &mut dates, now);
+        customer.audiences.edit().dates = dates;
+    }
+
+    /// Prunes the tallies and computes the due time. Returns whether the record differs from `before`.
+    pub(super) fn finish(&self, customer: &mut Customer, before: &Memberships, now: Time) -> bool {
+        let record = customer.audiences.edit();
+        record.tallies.retain_mut(|tally| {
+            if let Some(tracked) = self.tracked.get(&tally.key) {
+                tracked.measure.prune(tally, now);
+            }
+            !tally.is_empty()
+        });
+        let entries = record.entries.iter();
+        let changes = entries.flat_map(|entry| [entry.next, self.notice_due(entry)]);
+        let dates = record.dates.iter().map(|date| date.next);
+        record.due = changes.chain(dates).flatten().min();
+        if *record == *before.record() {
+            customer.audiences = before.clone();
+            return false;
+        }
+        record.at = now;
+        true
+    }
+}
+
+/// Evaluates one audience as of `at`, and records the result.
+fn evaluate(saved: &Saved, customer: &mut Customer, cause: Cause, at: Time) {
+    let assessed = saved.audience.assess(customer, at);
+    set(saved, customer, assessed, cause, at);
+}
+
+/// Records whether the customer is a member, and when that will change. Only a live change leaves a notice pending.
+fn set(
+    saved: &Saved,
+    customer: &mut Customer,
+    (member, next): (bool, Option<Time>),
+    cause: Cause,
+    at: Time,
+) {
+    let key = saved.audience.key();
+    let known = customer.audiences.get(key).copied();
+    let mut entry = known.unwrap_or(Membership::outside(key, at));
+    entry.next = next;
+    if entry.member != member {
+        entry.change(member, saved.cause(cause), at);
+    }
+    customer.audiences.edit().store(entry);
+}
+
+impl Saved {
+    /// The cause to record for a change.
+    pub(super) fn cause(&self, cause: Cause) -> Cause {
+        match cause {
+            Cause::Live if !self.is_heard => Cause::Unheard,
+            other => other,
+        }
+    }
+}

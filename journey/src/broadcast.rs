@@ -1,0 +1,206 @@
+//! The rules of broadcasts: the journey that is generated for each, when its emails are due, and who is left out.
+
+use crate::contact::{EMAIL, TIME_ZONE, consent};
+use crate::customer::Customer;
+use crate::time::{Span, Time};
+use crate::value::Value;
+use crate::wait;
+use jiff::civil::DateTime;
+use jiff::tz::{Offset, TimeZone};
+
+/// The start of every generated journey's name. A published journey's name cannot contain a dot.
+const PREFIX: &str = "broadcast.";
+/// The longest name of a broadcast.
+pub const NAME_BYTES: usize = 48;
+/// The type of the signal that starts the execution of an enrolled member.
+pub const ENROLLED: &str = "audience.enrolled";
+/// The type of the signal that counts a reader who has used a broadcast's unsubscribe link.
+pub const OPTED_OUT: &str = "email.opted_out";
+/// The stage that sends the email.
+pub const SENDING_STAGE: &str = "sent";
+/// The reason with which a late email is withdrawn. Replicas count by it, so it must not change.
+pub const TOO_LATE: &str = "withdrawn: the broadcast is more than 24 hours late";
+/// How late an email may be.
+pub const LATE_AFTER: Span = Span::from_seconds(24 * 3_600);
+/// How long after their local time a member can still enter, which allows for a long list.
+const ENTRY_GRACE: Span = Span::from_seconds(3_600);
+/// The offsets of the first and the last time zone to reach a local time.
+const FIRST_ZONE: Offset = Offset::constant(14);
+const LAST_ZONE: Offset = Offset::constant(-12);
+
+/// Whether a broadcast can have this name.
+pub fn is_valid_name(name: &str) -> bool {
+    let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"_-".contains(&b);
+    name.len() <= NAME_BYTES
+        && name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name.bytes().all(is_allowed)
+}
+
+/// The name of a broadcast's journey.
+pub fn journey_name(broadcast: &str) -> String {
+    format!("{PREFIX}{broadcast}")
+}
+
+/// The broadcast that a journey was generated for, if any.
+pub fn of_journey(journey: &str) -> Option<&str> {
+    journey.strip_prefix(PREFIX)
+}
+
+/// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be written in a journey.
+pub fn journey_text(
+    name: &str,
+    audience: &str,
+    template: &str,
+    topic: &str,
+    is_local: bool,
+) -> String {
+    let quoted = |text: &str| Value::String(text.to_owned()).to_json();
+    let mut lines = vec![
+        "journey: broadcast".to_owned(),
+        format!("title: {}", quoted(&format!("Broadcast {name}"))),
+        "reentry: { mode: never }".to_owned(),
+        format!("entry: [{{ on: {ENROLLED} }}]"),
+        format!("exit: [{{ leaves: {} }}]", quoted(audience)),
+    ];
+    if !topic.is_empty() {
+        lines.push(format!("topic: {}", quoted(topic)));
+    }
+    if is_local {
+        lines.push("variables: { send_at: { type: time, from: signal.data.send_at } }".to_owned());
+    }
+    lines.push("stages:".to_owned());
+    if is_local {
+        lines.push(format!(
+            "  - {{ stage: waiting, transitions: [{{ to: {SENDING_STAGE}, at: vars.send_at }}] }}"
+        ));
+    }
+    lines.push(format!(
+        "  - stage: {SENDING_STAGE}\n    end: {SENDING_STAGE}\n    enter:\n      \
+         - email: {{ to: \"{{{{ customer.email }}}}\", template: {} }}\n",
+        quoted(template)
+    ));
+    lines.join("\n")
+}
+
+/// Why a member gets no email, as far as their record shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exclusion {
+    /// They have no email address.
+    NoAddress,
+    /// They have opted out of all messages.
+    Unsubscribed,
+    /// Their local time has passed.
+    TimePassed,
+}
+
+impl Exclusion {
+    /// The name in the API.
+    pub fn code(self) -> &'static str {
+        match self {
+            Exclusion::NoAddress => "no_address",
+            Exclusion::Unsubscribed => "unsubscribed",
+            Exclusion::TimePassed => "time_passed",
+        }
+    }
+
+    /// The explanation. Batches count their results by it.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Exclusion::NoAddress => "no email address",
+            Exclusion::Unsubscribed => "unsubscribed",
+            Exclusion::TimePassed => "their local time has passed",
+        }
+    }
+}
+
+/// When a broadcast's emails are due.
+#[derive(Clone, Debug)]
+pub struct Schedule {
+    /// When the list is made.
+    pub starts_at: Time,
+    /// A time of day for each customer's own zone, and the zone of those who have none.
+    local: Option<(DateTime, TimeZone)>,
+}
+
+/// The instant of a local time. A skipped time moves forward by the gap, and a repeated one is the first.
+fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
+    let timestamp = zone.to_timestamp(local).ok()?;
+    Some(Time(timestamp.as_microsecond()))
+}
+
+fn zone_or_utc(name: &str) -> TimeZone {
+    wait::zone(name).unwrap_or(TimeZone::UTC)
+}
+
+impl Schedule {
+    /// The schedule of a new broadcast. `at` is empty to send now, and `zone` is the workspace's.
+    ///
+    /// # Errors
+    /// `at` is not a date and time, or has passed.
+    pub fn new(at: &str, is_local: bool, zone: &str, now: Time) -> Result<Schedule, String> {
+        let invalid = || "expected a date and time such as 2027-01-05T09:00".to_owned();
+        let wall = || {
+            let is_plain = at.contains(':') && !at.contains('[');
+            let parsed = at.parse::<DateTime>().ok();
+            parsed.filter(|_| is_plain).ok_or_else(invalid)
+        };
+        let in_zone = |zone: TimeZone| instant(wall()?, &zone).ok_or_else(invalid);
+        let (first, last) = match (Time::parse(at), is_local) {
+            (_, false) if at.is_empty() => (now, now),
+            (Ok(time), false) => (time, time),
+            (Ok(_), true) => return Err("a local time cannot have a UTC offset".to_owned()),
+            (Err(_), false) => in_zone(zone_or_utc(zone)).map(|time| (time, time))?,
+            (Err(_), true) => (
+                in_zone(TimeZone::fixed(FIRST_ZONE))?,
+                in_zone(TimeZone::fixed(LAST_ZONE))?,
+            ),
+        };
+        if last < now {
+            let place = if is_local { " in every time zone" } else { "" };
+            return Err(format!("{at} has already passed{place}"));
+        }
+        Ok(Schedule::stored(at, is_local, zone, first.max(now)))
+    }
+
+    /// The schedule of an existing broadcast.
+    pub fn stored(at: &str, is_local: bool, zone: &str, starts_at: Time) -> Schedule {
+        let wall = is_local.then(|| at.parse().ok()).flatten();
+        let local = wall.map(|wall| (wall, zone_or_utc(zone)));
+        Schedule { starts_at, local }
+    }
+
+    /// When a customer's email is due.
+    pub fn due(&self, customer: &Customer) -> Time {
+        let local = self.local.as_ref().and_then(|(wall, default)| {
+            let own = customer.attributes.get(TIME_ZONE);
+            let own = own.and_then(|zone| wait::zone(&zone.value.to_text()).ok());
+            instant(*wall, own.as_ref().unwrap_or(default))
+        });
+        local.unwrap_or(self.starts_at)
+    }
+
+    /// When the last email can be due.
+    pub fn last_due(&self) -> Time {
+        let last = TimeZone::fixed(LAST_ZONE);
+        let local = self.local.as_ref();
+        let due = local.and_then(|(wall, _)| instant(*wall, &last));
+        due.unwrap_or(self.starts_at)
+    }
+
+    /// Why a member whose turn comes at `now` is left out. The check before sending decides about the others.
+    pub fn exclusion(&self, customer: &Customer, now: Time) -> Option<Exclusion> {
+        let has_passed = |due: Time| due < self.starts_at || due.plus(ENTRY_GRACE) < now;
+        if !customer.address(EMAIL).is_some_and(|to| to.contains('@')) {
+            Some(Exclusion::NoAddress)
+        } else if consent::unsubscribed_at(customer).is_some() {
+            Some(Exclusion::Unsubscribed)
+        } else if self.local.is_some() && has_passed(self.due(customer)) {
+            Some(Exclusion::TimePassed)
+        } else {
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,89 @@
+//! Compiles `joins` and `leaves` to the types of their notices, and checks that the audiences exist.
+
+use super::Builder;
+use crate::audience;
+use crate::definition::{Location, Several, SignalType, Slug, Step};
+use crate::feature::Feature;
+use crate::problem::{nearest, short};
+
+impl Builder<'_> {
+    /// The signal types of a rule's `on`, `joins` or `leaves`.
+    pub(super) fn triggers(
+        &mut self,
+        on: Option<&Several<SignalType>>,
+        (joins, leaves): (Option<&Several<Slug>>, Option<&Several<Slug>>),
+        place: &Location,
+    ) -> Vec<String> {
+        self.only_one([on.is_some(), joins.is_some(), leaves.is_some()], place);
+        let mut kinds = on.map(|on| self.kinds(&on.0)).unwrap_or_default();
+        for (names, joined) in [(joins, true), (leaves, false)] {
+            for name in names.iter().flat_map(|names| &names.0) {
+                let kind = self.notice(name, joined);
+                if kinds.contains(&kind) {
+                    let message = format!("the audience `{}` is named twice", name.text);
+                    self.problems.error(&name.place, message);
+                }
+                kinds.push(kind);
+            }
+        }
+        kinds
+    }
+
+    /// The signal type of an entry of `all` or `sequence`.
+    pub(super) fn step_trigger(&mut self, step: &Step) -> Option<String> {
+        let present = [
+            step.on.is_some(),
+            step.joins.is_some(),
+            step.leaves.is_some(),
+        ];
+        self.only_one(present, &step.place);
+        match (&step.on, &step.joins, &step.leaves) {
+            (Some(on), ..) => self.kinds(std::slice::from_ref(on)).pop(),
+            (_, Some(name), _) => Some(self.notice(name, true)),
+            (.., Some(name)) => Some(self.notice(name, false)),
+            (None, None, None) => {
+                if !self.problems.reported_below(&step.place.path) {
+                    let message = "a signal with a condition needs `on`, `joins` or `leaves`";
+                    self.problems.error(&step.place, message);
+                }
+                None
+            }
+        }
+    }
+
+    /// Notes that the journey uses an audience.
+    pub(super) fn audience(&mut self, name: &str, place: &Location) {
+        self.features.insert(Feature::Audiences);
+        self.texts.audiences.insert(name.to_owned());
+        let known = self.known.audiences.as_ref();
+        let Some(known) = known.filter(|known| !known.contains(name)) else {
+            return;
+        };
+        let help = match nearest(name, known.iter().map(String::as_str)) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => "create it with `sojourn audience put`".to_owned(),
+        };
+        let message = format!("there is no audience `{}`", short(name));
+        self.problems.error_with_help(place, message, help);
+    }
+
+    fn notice(&mut self, name: &Slug, joined: bool) -> String {
+        self.audience(&name.text, &name.place);
+        let kind = match joined {
+            true => audience::joined(&name.text),
+            false => audience::left(&name.text),
+        };
+        self.listens.insert(kind.clone());
+        kind
+    }
+
+    fn only_one(&mut self, present: [bool; 3], place: &Location) {
+        if present.into_iter().filter(|present| *present).count() > 1 {
+            self.problems.error_with_help(
+                place,
+                "`on`, `joins` and `leaves` cannot be combined",
+                "write one rule for each",
+            );
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Compiles the schedule of an entry rule with `date`.
+
+use super::Builder;
+use super::wait::clock;
+use crate::date_rule::{DateRule, Every};
+use crate::definition::{self, Condition, Prose};
+use crate::expr::Expression;
+use crate::feature::Feature;
+use crate::identifier::hash_of;
+use crate::problem::short;
+use crate::reminder::Zone;
+use crate::time::Span;
+use crate::wait;
+use std::sync::Arc;
+
+const DAY: Span = Span::from_seconds(86_400);
+
+impl Builder<'_> {
+    /// Compiles a rule's schedule, if it has one. `earlier` collects the journey's schedules. Rules with the same schedule
+    /// share a signal, so the first of them that matches admits the customer.
+    pub(super) fn date_rule(
+        &mut self,
+        journey: &str,
+        rule: &definition::Entry,
+        earlier: &mut Vec<Arc<DateRule>>,
+    ) -> Option<Arc<DateRule>> {
+        let Some(written) = &rule.date else {
+            self.refuse_schedule(rule);
+            return None;
+        };
+        self.features.insert(Feature::Audiences);
+        if rule.on.is_some() || rule.joins.is_some() || rule.leaves.is_some() {
+            self.problems.error_with_help(
+                &written.place,
+                "`date` cannot be combined with `on`, `joins` or `leaves`",
+                "write one rule for each",
+            );
+        }
+        let date = self.customer_value(written, "date", "customer.birthday");
+        let every = self.read(rule.every.as_ref(), every);
+        let (days, exact) = self.read(rule.offset.as_ref(), offset).unwrap_or_default();
+        let at = self.read(rule.at.as_ref(), clock);
+        if let Some(offset) = rule
+            .offset
+            .as_ref()
+            .filter(|_| at.is_some() && exact.0 != 0)
+        {
+            self.problems.error_with_help(
+                &offset.place,
+                "with `at`, `offset` must be in days or weeks",
+                "write an offset such as `-3d`, or remove `at` to count from the date's own time",
+            );
+        }
+        let zone = rule.zone.as_ref().and_then(|zone| self.date_zone(zone));
+        let source = written.text.trim();
+        let same_date = earlier.iter().filter(|r| r.date.source.trim() == source);
+        let number = same_date.count().to_string();
+        let key = hash_of(&[journey, source, &number]) as u32;
+        let made = DateRule {
+            key,
+            signal_type: format!("customer.{journey}.date.{key:08x}"),
+            date: date?,
+            every,
+            days,
+            exact,
+            at,
+            zone,
+        };
+        if let Some(same) = earlier.iter().find(|r| r.describe() == made.describe()) {
+            return Some(same.clone());
+        }
+        earlier.push(Arc::new(made));
+        earlier.last().cloned()
+    }
+
+    fn refuse_schedule(&mut self, rule: &definition::Entry) {
+        let date = format!("{}.date", rule.place.path);
+        for (key, value) in [
+            ("every", &rule.every),
+            ("offset", &rule.offset),
+            ("at", &rule.at),
+            ("zone", &rule.zone),
+        ] {
+            if let Some(value) = value.as_ref().filter(|_| !self.problems.reported_at(&date)) {
+                let message = format!("`{key}` applies only to an entry rule with `date`");
+                self.problems.error(&value.place, message);
+            }
+        }
+    }
+
+    /// An expression over named fields of the customer. Times are armed again only when one of those changes.
+    fn customer_value(
+        &mut self,
+        written: &Condition,
+        key: &str,
+        example: &str,
+    ) -> Option<Expression> {
+        let value = self.expression(written)?;
+        let mut paths = value.builtins().iter();
+        let reads_only_fields = !value.builtins().is_empty()
+            && paths.all(|path| path.0.len() > 1 && path.0[0] == "customer")
+            && value.mentions().is_empty()
+            && value.names_alone().is_empty()
+            && value.happened().is_empty()
+            && value.audiences().is_empty();
+        if !reads_only_fields {
+            self.problems.error_with_help(
+                &written.place,
+                format!(
+                    "the `{key}` of an entry rule must read the customer's fields and nothing else"
+                ),
+                format!("write a field such as `{example}`"),
+            );
+        }
+        Some(value)
+    }
+
+    fn date_zone(&mut self, written: &Prose) -> Option<Zone> {
+        // The names of zones have no dots, and every field of the customer has one, or brackets.
+        if !written.text.contains(['.', '[']) {
+            let zone = self.read(Some(written), wait::zone_or_offset)?;
+            return Some(Zone::Fixed(written.text.clone(), zone));
+        }
+        let written = Condition {
+            text: written.text.clone(),
+            place: written.place.clone(),
+        };
+        let zone = self.customer_value(&written, "zone", "customer.time_zone")?;
+        Some(Zone::Computed(Box::new(zone)))
+    }
+}
+
+fn every(text: &str) -> Result<Every, String> {
+    match text {
+        "year" => Ok(Every::Year),
+        "month" => Ok(Every::Month),
+        other => Err(format!(
+            "`every` is `{}`; expected year or month",
+            short(other)
+        )),
+    }
+}
+
+/// Splits an offset into calendar days and the rest: `-1d12h` is a day and twelve hours earlier.
+fn offset(text: &str) -> Result<(i64, Span), String> {
+    let total = wait::exact(text)?;
+    let days = match text.rfind(['d', 'w']) {
+        Some(end) => wait::exact(&text[..=end])?,
+        None => Span(0),
+    };
+    Ok((days.0 / DAY.0, Span(total.0 - days.0)))
+}

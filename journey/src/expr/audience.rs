@@ -1,0 +1,261 @@
+//! The parts of expressions that concern audiences: `in_audience` in journeys, and `count`, `sum` and the rules for `now` in
+//! an audience's own condition.
+
+use super::division::operands;
+use super::eval::Eval;
+use super::happened::{self, Happened};
+use super::split::after_text;
+use super::tree::{Node, Op, Root};
+use super::{Base, Expression, Miss, Refused, Scope, refused};
+use crate::audience::{Measure, MeasureKind, Reading, is_valid_name};
+use crate::problem::short;
+use crate::time::{Span, Time};
+use crate::value::Value;
+use cel::common::ast::{CallExpr, Expr, LiteralValue};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub(super) const IN_AUDIENCE: &str = "in_audience";
+pub(super) const TOTALS: [&str; 2] = ["count", "sum"];
+
+/// Turns every argument of these functions into a string literal. Types and periods are not valid CEL, and the other
+/// arguments are expressions of their own, whose text identifies the measure.
+pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
+    let names = [IN_AUDIENCE, TOTALS[0], TOTALS[1]];
+    if !names.iter().any(|name| source.contains(name)) {
+        return Cow::Borrowed(source);
+    }
+    let bytes = source.as_bytes();
+    let mut quoted = String::new();
+    let (mut copied, mut at) = (0, 0);
+    while at < bytes.len() {
+        if matches!(bytes[at], b'"' | b'\'') {
+            at = after_text(bytes, at);
+            continue;
+        }
+        let starts_name =
+            at == 0 || !(bytes[at - 1].is_ascii_alphanumeric() || b"_.".contains(&bytes[at - 1]));
+        let rest = source.get(at..).filter(|_| starts_name);
+        let inside = rest.and_then(|rest| {
+            let after_name = names.iter().find_map(|name| rest.strip_prefix(name))?;
+            after_name.trim_start().strip_prefix('(')
+        });
+        let Some((inside, (arguments, length))) = inside.zip(inside.and_then(arguments)) else {
+            at += 1;
+            continue;
+        };
+        let start = source.len() - inside.len();
+        let literals = arguments.into_iter().map(|argument| argument.trim());
+        let literals = literals.map(|argument| serde_json::Value::from(argument).to_string());
+        quoted.push_str(&source[copied..start]);
+        quoted.push_str(&literals.collect::<Vec<_>>().join(","));
+        (copied, at) = (start + length, start + length);
+    }
+    quoted.push_str(&source[copied..]);
+    Cow::Owned(quoted)
+}
+
+/// Splits the text after an opening parenthesis into arguments, and returns the offset of the closing one.
+fn arguments(inside: &str) -> Option<(Vec<&str>, usize)> {
+    let bytes = inside.as_bytes();
+    let (mut found, mut start, mut at, mut depth) = (Vec::new(), 0, 0, 0_usize);
+    loop {
+        match *bytes.get(at)? {
+            b'"' | b'\'' => {
+                at = after_text(bytes, at);
+                continue;
+            }
+            end @ (b',' | b')') if depth == 0 => {
+                found.push(&inside[start..at]);
+                if end == b')' {
+                    return Some((found, at));
+                }
+                start = at + 1;
+            }
+            b'(' | b'[' | b'{' => depth += 1,
+            b')' | b']' | b'}' => depth = depth.checked_sub(1)?,
+            _ => {}
+        }
+        at += 1;
+    }
+}
+
+/// The arguments of a call that [`quote_arguments`] has prepared; empty for any other.
+fn texts(call: &CallExpr) -> Vec<&str> {
+    let literals = call.args.iter().map(|argument| match &argument.expr {
+        Expr::Literal(LiteralValue::String(text)) if call.target.is_none() => Some(text.inner()),
+        _ => None,
+    });
+    literals.collect::<Option<_>>().unwrap_or_default()
+}
+
+fn unquoted(text: &str) -> &str {
+    text.trim_matches(['"', '\''])
+}
+
+/// The name in a call of `in_audience`.
+pub(super) fn audience_name(call: &CallExpr) -> Result<String, String> {
+    match texts(call).as_slice() {
+        [name] if is_valid_name(unquoted(name)) => Ok(unquoted(name).to_owned()),
+        _ => Err("calls `in_audience` incorrectly: it takes an audience's name, as in `in_audience(dormant)`".to_owned()),
+    }
+}
+
+/// The measure for `happened` in an audience's condition.
+pub(super) fn occurrence(call: Happened) -> Measure {
+    Measure::new(MeasureKind::Happened, call.kind, call.within, None)
+}
+
+/// The measure for a call of `count` or `sum`.
+pub(super) fn total(call: &CallExpr) -> Result<Measure, String> {
+    let name = call.func_name.as_str();
+    let of_signal = |source: &str| of_signal(name, source);
+    let texts = texts(call);
+    let (signal_type, period, kind, condition) = match (name, texts.as_slice()) {
+        ("count", [signal_type, period, condition @ ..]) if condition.len() <= 1 => {
+            (signal_type, period, MeasureKind::Count, condition.first())
+        }
+        ("sum", [signal_type, period, value, condition @ ..]) if condition.len() <= 1 => {
+            let kind = MeasureKind::Sum(of_signal(value)?);
+            (signal_type, period, kind, condition.first())
+        }
+        ("count", _) => {
+            return Err("calls `count` incorrectly: it takes a signal type, a period and an optional condition, as in \
+                 `count(shop.order, 90d, signal.data.total > 100)`"
+                .to_owned());
+        }
+        _ => {
+            return Err("calls `sum` incorrectly: it takes a signal type, a period, a value and an optional condition, as \
+                 in `sum(shop.order, 90d, signal.data.total)`"
+                .to_owned());
+        }
+    };
+    Ok(Measure::new(
+        kind,
+        happened::signal_type(name, unquoted(signal_type))?,
+        Some(happened::period(name, unquoted(period))?),
+        condition.map(|source| of_signal(source)).transpose()?,
+    ))
+}
+
+/// Parses an argument that is evaluated once for each signal, and so may read nothing else.
+fn of_signal(function: &str, source: &str) -> Result<Expression, String> {
+    let problem = |why: &str| format!("calls `{function}` with `{}`, which {why}", short(source));
+    let read = Expression::read(source).map_err(|refused| problem(&refused.message))?;
+    let other = read.roots().into_iter().find(|root| *root != "signal");
+    match other {
+        Some(root) => Err(problem(&format!(
+            "reads `{root}`; only `signal` is available there, as in `signal.data.total`"
+        ))),
+        None => Ok(read),
+    }
+}
+
+fn is_now(node: &Node) -> bool {
+    matches!(node, Node::Path(path) if path.root == Root::Now && path.fields.is_empty())
+}
+
+/// The other side of a comparison with `now`.
+fn compared_with_now(node: &Node) -> Option<&Node> {
+    let Node::Binary(Op::Less | Op::LessOrEqual | Op::Greater | Op::GreaterOrEqual, sides) = node
+    else {
+        return None;
+    };
+    match sides.as_ref() {
+        [now, other] | [other, now] if is_now(now) => Some(other),
+        _ => None,
+    }
+}
+
+/// Whether a value is the same at all times, and for all elements of an enclosing macro.
+fn is_fixed(node: &Node) -> bool {
+    match node {
+        Node::Path(path) => path.root != Root::Now,
+        Node::Local | Node::Measure(_) => false,
+        other => operands(other).into_iter().all(is_fixed),
+    }
+}
+
+/// Whether `now` is only compared with fixed values, so that the times at which the result can change are known.
+fn uses_now_simply(node: &Node) -> bool {
+    match (compared_with_now(node), node) {
+        (Some(other), _) => is_fixed(other),
+        (None, Node::Path(path)) => path.root != Root::Now,
+        (None, other) => operands(other).into_iter().all(uses_now_simply),
+    }
+}
+
+/// An attribute that is compared with `now` as it is. Attributes hold times as text, so the comparison would always fail.
+fn bare_time(node: &Node) -> Option<&str> {
+    match compared_with_now(node) {
+        Some(Node::Path(path)) => Some(&path.text),
+        _ => operands(node).into_iter().find_map(bare_time),
+    }
+}
+
+impl Expression {
+    /// Parses an audience's condition, for a caller that is on a large stack.
+    pub(crate) fn read_audience(source: &str) -> Result<Expression, Refused> {
+        let read = Expression::read_with(source, super::lower::Lowering::for_audience())?;
+        let is_foreign = |root: &&str| !["customer", "now"].contains(root);
+        let foreign = read.roots().into_iter().find(is_foreign);
+        if let Some(root) = foreign {
+            let root = short(root);
+            return Err(refused(format!(
+                "reads `{root}`, but an audience can only use `customer`, `now`, `happened`, `count` and `sum`; for an \
+                 attribute, write `customer.{root}`"
+            )));
+        }
+        if !uses_now_simply(&read.node) {
+            return Err(refused(
+                "must have `now` alone on one side of `<` or `>`, and a single time on the other, as in \
+                 `timestamp(customer.signed_up) + duration(\"720h\") < now`",
+            ));
+        }
+        if let Some(path) = bare_time(&read.node).map(short) {
+            return Err(refused(format!(
+                "compares `{path}` with `now`, but attributes hold times as text; write `timestamp({path})`"
+            )));
+        }
+        Ok(read)
+    }
+
+    /// The audiences that it asks about with `in_audience`.
+    pub fn audiences(&self) -> &BTreeSet<String> {
+        &self.found.audiences
+    }
+
+    /// The calls of `happened`, `count` and `sum` in an audience's condition.
+    pub(crate) fn measures(&self) -> &[Arc<Measure>] {
+        &self.found.measures
+    }
+
+    /// Whether an audience's condition holds, given a way to read incomplete measures.
+    pub(crate) fn holds_with(
+        &self,
+        reading: Reading,
+        base: &Base,
+        scope: &Scope<'_>,
+    ) -> Result<bool, Miss> {
+        let mut eval = Eval::new(base, scope);
+        eval.reading = reading;
+        eval.condition(&self.node, "when")
+    }
+
+    /// The times at which a comparison with `now` may change its result.
+    pub(crate) fn turning_points(&self, base: &Base, scope: &Scope<'_>) -> Vec<Time> {
+        let mut times = Vec::new();
+        let mut pending = Vec::from_iter(self.uses("now").then_some(&self.node));
+        while let Some(node) = pending.pop() {
+            let Some(other) = compared_with_now(node) else {
+                pending.extend(operands(node));
+                continue;
+            };
+            if let Ok(Value::Timestamp(time)) = Eval::new(base, scope).eval(other).as_deref() {
+                times.extend([*time, time.plus(Span(1))]);
+            }
+        }
+        times
+    }
+}

@@ -1,0 +1,52 @@
+//! The signals that Sojourn raises about a customer, as journeys see them: notices of `joins` and `leaves`, and the signals of
+//! date entry rules.
+
+use crate::audience::notice_of;
+use crate::compiled::{Compiled, Trigger};
+use std::collections::BTreeSet;
+
+/// Whether this is the type of a notice or a date signal. Senders cannot use these types, and paths do not contain them.
+pub fn is_internal(signal_type: &str) -> bool {
+    signal_type.starts_with("customer.")
+}
+
+/// A signal type as diagrams and previews show it: a notice is `joining NAME` or `leaving NAME`.
+pub(crate) fn describe(signal_type: &str) -> String {
+    match notice_of(signal_type) {
+        Some((audience, true)) => format!("joining {audience}"),
+        Some((audience, false)) => format!("leaving {audience}"),
+        None => signal_type.to_owned(),
+    }
+}
+
+/// Describes a trigger that any of these types fires.
+pub(crate) fn describe_any(signal_types: &[String]) -> String {
+    Vec::from_iter(signal_types.iter().map(|kind| describe(kind))).join(" or ")
+}
+
+impl Compiled {
+    /// Whether an entry rule has `date`.
+    pub fn has_date_entries(&self) -> bool {
+        self.entry.iter().any(|rule| rule.date.is_some())
+    }
+
+    /// Every audience that it names in `joins`, `leaves` or `in_audience`.
+    pub fn audiences(&self) -> BTreeSet<&str> {
+        self.audiences.iter().map(String::as_str).collect()
+    }
+
+    /// Whether its executions need a notice: an exit rule or a transition names it.
+    pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
+        let is_in = |kinds: &[String]| kinds.iter().any(|kind| kind == signal_type);
+        let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
+        self.listens.contains(signal_type)
+            && (self.exit.iter().any(|exit| is_in(&exit.on))
+                || transitions.any(|way| match &way.trigger {
+                    Trigger::Any(kinds)
+                    | Trigger::All { kinds, .. }
+                    | Trigger::Sequence { kinds, .. } => is_in(kinds),
+                    // No other trigger can name a notice.
+                    _ => false,
+                }))
+    }
+}

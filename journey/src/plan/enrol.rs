@@ -1,0 +1,139 @@
+//! Decides whether a member of an audience can be enrolled in a journey.
+
+use super::entry::{Admission, admission};
+use super::{Catalog, IsFull, JourneyState, PlanPart, reentry_refuses};
+use crate::audience::joined;
+use crate::customer::Customer;
+use crate::limits;
+use crate::signal::Signal;
+use crate::time::Time;
+use std::collections::BTreeMap;
+
+/// The enrolment of an audience's members in a journey.
+#[derive(Clone, Copy, Debug)]
+pub struct Enrolment<'a> {
+    /// The audience.
+    pub audience: &'a str,
+    /// The journey.
+    pub journey: &'a str,
+    /// Whether members who have left the journey may enter again, as far as its re-entry rule allows.
+    pub again: bool,
+}
+
+/// Why a member is not enrolled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// They are in the journey now.
+    InJourney,
+    /// They have been in the journey, and `again` is not set.
+    WasInJourney,
+    /// The journey's `reentry` does not allow another run yet.
+    Reentry,
+    /// They do not meet the conditions of its `joins` rules.
+    Conditions,
+    /// The journey, or each rule that they meet, is closed or full.
+    Closed,
+    /// They have too many active executions.
+    TooManyExecutions,
+}
+
+impl Obstacle {
+    /// The name in the API.
+    pub fn code(self) -> &'static str {
+        match self {
+            Obstacle::InJourney => "in_journey",
+            Obstacle::WasInJourney | Obstacle::Reentry => "was_in_journey",
+            Obstacle::Conditions | Obstacle::Closed | Obstacle::TooManyExecutions => "not_admitted",
+        }
+    }
+
+    /// The explanation. Batches store it, so it quotes no customer data.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Obstacle::InJourney => "already in the journey",
+            Obstacle::WasInJourney => "has been in the journey before",
+            Obstacle::Reentry => "not allowed to enter again by the journey's `reentry`",
+            Obstacle::Conditions => "does not meet the journey's entry conditions",
+            Obstacle::Closed => "the journey or its entry rule is closed or full",
+            Obstacle::TooManyExecutions => "has too many active executions",
+        }
+    }
+}
+
+impl Enrolment<'_> {
+    /// Returns the [`PlanPart::Enter`] of a member, and concerns none of their other executions.
+    ///
+    /// The journey's `joins` rules for the audience apply, except for `per_day`. A journey without one starts in its first
+    /// stage.
+    ///
+    /// # Errors
+    /// The member cannot enter.
+    pub fn plan(
+        &self,
+        catalog: &dyn Catalog,
+        customer: &Customer,
+        at: Time,
+        is_full: IsFull<'_>,
+    ) -> Result<PlanPart, Obstacle> {
+        let runs = || {
+            customer
+                .runs
+                .iter()
+                .filter(|run| run.journey == self.journey)
+        };
+        if runs().any(|run| run.is_active()) {
+            return Err(Obstacle::InJourney);
+        }
+        if !self.again && runs().next().is_some() {
+            return Err(Obstacle::WasInJourney);
+        }
+        let live = catalog.entering(self.journey, &customer.key);
+        let (version, compiled) = live
+            .filter(|_| catalog.state(self.journey) == JourneyState::Active)
+            .ok_or(Obstacle::Closed)?;
+        let notice = Signal {
+            id: String::new(),
+            source: String::new(),
+            kind: joined(self.audience),
+            time: None,
+            identifiers: vec![customer.key.clone()],
+            data: BTreeMap::new(),
+            attributes: BTreeMap::new(),
+            history: false,
+        };
+        let has_rule = compiled
+            .entry
+            .iter()
+            .any(|rule| rule.on.contains(&notice.kind));
+        let (stage, cap) = match admission(&compiled, customer, &notice, at, is_full) {
+            Ok(Admission::By(rule)) => (rule.stage, rule.cap.clone()),
+            Ok(Admission::Closed(_)) => return Err(Obstacle::Closed),
+            Ok(Admission::NoMatch) if !has_rule => (0, None),
+            Ok(Admission::NoMatch) | Err(_) => return Err(Obstacle::Conditions),
+        };
+        let instance = match super::instance_of(&compiled, customer, &notice, at) {
+            super::Instance::Known(instance) => instance,
+            super::Instance::Unknown => None,
+            super::Instance::Wrong(_) => return Err(Obstacle::Conditions),
+        };
+        let last = runs()
+            .filter(|run| run.instance == instance)
+            .max_by_key(|run| run.run);
+        if last.is_some_and(|last| reentry_refuses(compiled.reentry, last, at).is_some()) {
+            return Err(Obstacle::Reentry);
+        }
+        if customer.runs.iter().filter(|run| run.is_active()).count() >= limits::ACTIVE_EXECUTIONS {
+            return Err(Obstacle::TooManyExecutions);
+        }
+        let known = last.map_or(0, |last| last.run);
+        Ok(PlanPart::Enter {
+            journey: self.journey.to_owned(),
+            version,
+            instance,
+            run: known.max(customer.forgotten).saturating_add(1),
+            stage,
+            cap,
+            daily: None,
+        })
+    }
+}

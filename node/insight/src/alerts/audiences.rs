@@ -1,0 +1,57 @@
+//! Finds customers who missed a journey: entries that `per_day` refused, and notices and dates that were too late.
+
+use super::counts::{Count, Subject};
+use sojourn_engine::audience::summary;
+use sojourn_engine::catalog::{CatalogState, View};
+use sojourn_engine::owner::Shard;
+use sojourn_journey::time::{Span, Time};
+use sojourn_proto::v1::{AlertCount, AlertKind};
+
+/// How long a day's refusals still count after midnight, so that the last of them outlast the delay before firing.
+const AFTER_MIDNIGHT: Span = Span::from_seconds(3_600);
+/// How long a dropped notice or date counts as a problem.
+const DROPPED_FOR: Span = Span::from_seconds(86_400);
+/// A workspace has one alert for all of them.
+const LATE_SUBJECT: &str = "audiences";
+
+/// The journeys that have refused entries today, each with the number of entries that it admitted first.
+pub(super) fn ceilings(
+    state: &CatalogState,
+    view: &View,
+    workspace: &str,
+    now: Time,
+) -> Vec<(Subject, Count)> {
+    let spaces = view.workspace(workspace).into_iter();
+    let journeys = spaces.flat_map(|space| space.journeys.values());
+    let full = journeys.filter(|j| !j.deleted).filter_map(|journey| {
+        let open = journey.open_versions().flat_map(|v| &v.compiled);
+        let days = open.flat_map(|compiled| {
+            [now, Time(now.0 - AFTER_MIDNIGHT.0)]
+                .map(|day| state.entry_caps.today(workspace, compiled, day))
+        });
+        let refusing = days.flatten().filter(|rule| rule.has_refused);
+        let count = Count {
+            count: refusing.map(|rule| rule.taken.max(1) as u64).max()?,
+            unverified: false,
+        };
+        Some(((AlertKind::Ceiling, journey.name.clone()), count))
+    });
+    full.collect()
+}
+
+/// A count of one for each workspace in which a shard has recently dropped a notice or date.
+pub(super) fn late(shard: &Shard, now: Time) -> Vec<AlertCount> {
+    let view = shard.context.view();
+    let affected = view.workspaces.iter().filter(|(name, space)| {
+        let dropped_at = || summary(&shard.context, name).dropped_at;
+        !space.audiences.is_empty() && dropped_at().is_some_and(|at| now < at.plus(DROPPED_FOR))
+    });
+    let counts = affected.map(|(name, _)| AlertCount {
+        workspace: name.clone(),
+        kind: AlertKind::Late.into(),
+        subject: LATE_SUBJECT.to_owned(),
+        count: 1,
+        unverified: false,
+    });
+    counts.collect()
+}

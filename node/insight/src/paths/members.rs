@@ -1,0 +1,80 @@
+//! The members of the audiences that reports are limited to. Finding them reads every customer, so the reports of a page
+//! share one list, which is read in the background if it takes longer than a request.
+
+use super::snapshot::Snapshot;
+use super::{PathsService, background};
+use crate::limits;
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, Shared};
+use parking_lot::Mutex;
+use sojourn_journey::feature::Feature;
+use sojourn_node_journeys::audiences::{member_hashes, revision_of};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use tokio::time::{sleep, timeout_at};
+use tonic::{Code, Status};
+
+/// The hashes of an audience's members.
+pub(super) type Members = Arc<HashSet<u64>>;
+type Reading = Shared<BoxFuture<'static, Result<Members, Status>>>;
+
+/// The lists that are being read or are still fresh, by the revision of their audience, which is unique in the cluster.
+#[derive(Default)]
+pub struct MemberLists(Mutex<HashMap<u64, Reading>>);
+
+/// Returns an audience's members.
+pub(super) async fn of(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    audience: &str,
+) -> Result<Members, Status> {
+    api.require(Feature::Audiences)?;
+    let reading = start(api, space, audience)?;
+    timeout_at(call.until, reading).await.unwrap_or_else(|_| {
+        let text = format!("the members of {audience} are still being read; try again shortly");
+        Err(errors::with_reason(Code::Unavailable, "preparing", text))
+    })
+}
+
+fn start(api: &PathsService, space: &str, audience: &str) -> Result<Reading, Status> {
+    let revision = revision_of(api, space, audience)?;
+    let mut lists = api.members.0.lock();
+    if let Some(reading) = lists.get(&revision) {
+        return Ok(reading.clone());
+    }
+    if lists.len() >= limits::CACHED_AUDIENCES {
+        let text = "too many audiences are being used in path reports; try again shortly";
+        return Err(errors::with_reason(Code::Unavailable, "overloaded", text));
+    }
+    let (context, space, audience) = (api.api.clone(), space.to_owned(), audience.to_owned());
+    let read = async move {
+        member_hashes(&context, &space, &audience)
+            .await
+            .map(Arc::new)
+    };
+    let reading = read.boxed().shared();
+    lists.insert(revision, reading.clone());
+    let (api, running) = (api.clone(), reading.clone());
+    tokio::spawn(async move {
+        let keep = async {
+            if running.await.is_ok() {
+                sleep(limits::CACHED_AUDIENCE_TIME).await;
+            }
+        };
+        tokio::select! {
+            () = keep => {}
+            () = api.closing.cancelled() => {}
+        }
+        api.members.0.lock().remove(&revision);
+    });
+    Ok(reading)
+}
+
+/// Returns a snapshot with only the members' paths.
+pub(super) async fn only(all: Arc<Snapshot>, members: Members) -> Result<Arc<Snapshot>, Status> {
+    let narrow = move || all.log.updated(|key| !members.contains(&key), |_| {});
+    background::run(move || Arc::new(Snapshot::new(narrow()))).await
+}

@@ -1,0 +1,226 @@
+//! Saves and deletes audiences, on the catalog's owner.
+
+use super::{AudiencesService, index, status, usage};
+use crate::executions::reading;
+use sojourn_engine::catalog::{CatalogState, View};
+use sojourn_engine::convert::api::problem_to;
+use sojourn_journey::audience::Audience;
+use sojourn_journey::seen::is_built_in;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::{self, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::wait;
+use sojourn_node_runtime::live::lagging;
+use sojourn_node_runtime::signal_types;
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::stored::{CatalogDraft, DraftChange};
+use sojourn_proto::v1;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+/// How long a change waits for the shards to receive it, so that the caller's next request sees it.
+const SPREAD_TIME: Duration = Duration::from_secs(2);
+
+/// Parses a definition. The inner error lists its problems.
+pub(super) async fn parse(text: &str) -> Result<Result<Arc<Audience>, Vec<v1::Problem>>, Status> {
+    let text = text.to_owned();
+    let parsed = reading(move || Ok(Audience::parse(&text))).await?;
+    Ok(match parsed {
+        Ok(audience) => Ok(Arc::new(audience)),
+        Err(problems) => Err(problems.iter().map(problem_to).collect()),
+    })
+}
+
+/// The signal types in an audience's condition that the workspace has never received.
+pub(super) async fn unseen_types(
+    api: &ApiContext,
+    space: &str,
+    audience: &Audience,
+) -> Vec<String> {
+    let seen = &api.shards.signal_types;
+    let unseen = || -> Vec<String> {
+        let types = audience.signal_types().into_iter();
+        types
+            .filter(|kind| !is_built_in(kind) && seen.last_seen(space, kind).is_none())
+            .map(str::to_owned)
+            .collect()
+    };
+    if unseen().is_empty() {
+        return Vec::new();
+    }
+    // Another node may have received them.
+    signal_types::sync::refresh(&api.membership).await;
+    unseen()
+}
+
+pub(super) fn unseen_warnings(types: &[String]) -> Vec<v1::Problem> {
+    let warning = |kind| v1::Problem {
+        path: "when".to_owned(),
+        message: format!("no signal of type `{kind}` has been received"),
+        help: "check its spelling with `sojourn signal types`".to_owned(),
+        warning: true,
+        ..Default::default()
+    };
+    types.iter().map(warning).collect()
+}
+
+/// What a request does with the catalog as it is now.
+enum Step {
+    Change(Box<DraftChange>),
+    Keep,
+    /// The view lacks a change that matters to the request.
+    Retry,
+}
+
+/// Commits the change that `decide` asks for, and returns whether there was one.
+async fn commit(
+    api: &ApiContext,
+    call: &CallContext,
+    by: &str,
+    decide: impl Fn(&CatalogState, &View) -> Result<Step, Status> + Sync,
+) -> Result<bool, Status> {
+    let mut views = api.catalog.watch();
+    loop {
+        let (mut is_changed, mut must_retry, mut refusal) = (false, false, None);
+        let changed = api.catalog.change(by, call.left(), |state| {
+            match decide(state, &api.catalog.newest()) {
+                Ok(Step::Change(change)) => {
+                    is_changed = true;
+                    return Ok(Some(Change::Audience(*change)));
+                }
+                Ok(Step::Keep) => {}
+                Ok(Step::Retry) => must_retry = true,
+                Err(status) => refusal = Some(status),
+            }
+            Ok(None)
+        });
+        let position = changed.await.map_err(errors::not_changed)?;
+        if let Some(status) = refusal {
+            return Err(status);
+        }
+        if is_changed {
+            // A shard that is still behind after this shows as computing.
+            lagging(api, position, call.until.min(Instant::now() + SPREAD_TIME)).await;
+        }
+        if !must_retry {
+            return Ok(is_changed);
+        }
+        if !wait(call, views.changed()).await {
+            let text = "another catalog update is in progress; try again";
+            return Err(with_reason(Code::Unavailable, "lagging", text));
+        }
+    }
+}
+
+fn in_use(text: String) -> Status {
+    with_reason(Code::FailedPrecondition, "in_use", text)
+}
+
+fn require_no_broadcast(state: &CatalogState, space: &str, name: &str) -> Result<(), Status> {
+    match state.broadcast_using(space, name) {
+        Some(broadcast) => Err(in_use(format!(
+            "audience {name} cannot change until broadcast {broadcast} ends; wait for it, or run \
+             `sojourn broadcast cancel {broadcast}`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+pub(super) async fn put(
+    service: &AudiencesService,
+    call: &CallContext,
+    request: &v1::PutAudienceRequest,
+) -> Result<v1::PutAudienceResponse, Status> {
+    let api = &*service.api;
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let audience = match parse(&request.text).await? {
+        Ok(audience) => audience,
+        Err(problems) => {
+            return Ok(v1::PutAudienceResponse {
+                problems,
+                ..Default::default()
+            });
+        }
+    };
+    let name = audience.name.as_str();
+    let unseen = unseen_types(api, space, &audience).await;
+    let decide = |state: &CatalogState, view: &View| {
+        let mut all = state.audiences.of(space);
+        if all.any(|saved| saved.revision > view.position) {
+            return Ok(Step::Retry);
+        }
+        let saved = state.audiences.get(space, name);
+        if saved.is_some_and(|saved| saved.text == request.text) {
+            return Ok(Step::Keep);
+        }
+        let revision = saved.map_or(0, |saved| saved.revision);
+        if let Some(expected) = request.expected_revision.filter(|r| *r != revision) {
+            let text = match (expected, revision) {
+                (0, _) => format!("audience {name} already exists; choose another name"),
+                (_, 0) => format!("audience {name} has been deleted in the meantime"),
+                _ => format!("audience {name} has been edited in the meantime; reload it first"),
+            };
+            return Err(with_reason(Code::Aborted, "conflict", text));
+        }
+        require_no_broadcast(state, space, name)?;
+        let room = index(view, space).check_room(&audience);
+        room.map_err(|why| with_reason(Code::FailedPrecondition, "refused", why))?;
+        Ok(Step::Change(Box::new(DraftChange {
+            workspace: space.to_owned(),
+            journey: name.to_owned(),
+            expected: revision,
+            save: Some(CatalogDraft {
+                text: request.text.clone(),
+                ..Default::default()
+            }),
+        })))
+    };
+    let changed = commit(api, call, by, decide).await?;
+    Ok(v1::PutAudienceResponse {
+        audience: Some(status::definition(api, space, name)?),
+        changed,
+        problems: unseen_warnings(&unseen),
+    })
+}
+
+pub(super) async fn delete(
+    service: &AudiencesService,
+    call: &CallContext,
+    request: &v1::DeleteAudienceRequest,
+) -> Result<v1::DeleteAudienceResponse, Status> {
+    let (api, name) = (&*service.api, request.name.as_str());
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let running = usage::journeys_with_executions(api, call, space, name).await?;
+    let decide = |state: &CatalogState, view: &View| {
+        let Some(saved) = state.audiences.get(space, name) else {
+            return Ok(Step::Keep);
+        };
+        require_no_broadcast(state, space, name)?;
+        if !usage::is_up_to_date(state, view, space) {
+            return Ok(Step::Retry);
+        }
+        if let Some(journeys) = usage::by_audience(view, space).get(name) {
+            return Err(in_use(format!(
+                "audience {name} is used by {}; publish a version that does not use it, or delete the journey",
+                journeys.join(", ")
+            )));
+        }
+        if !running.is_empty() {
+            return Err(in_use(format!(
+                "audience {name} is used by executions on an earlier version of {}; let them finish, or migrate or stop them",
+                running.join(", ")
+            )));
+        }
+        Ok(Step::Change(Box::new(DraftChange {
+            workspace: space.to_owned(),
+            journey: name.to_owned(),
+            expected: saved.revision,
+            save: None,
+        })))
+    };
+    let deleted = commit(api, call, by, decide).await?;
+    Ok(v1::DeleteAudienceResponse { deleted })
+}

@@ -1,0 +1,90 @@
+//! Reads a customer's memberships, and converts them to the public form.
+
+use crate::customers::list::{name, shorten};
+use sojourn_engine::audience::caught_up;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::customer::CustomerState;
+use sojourn_engine::shard::read::ReadError;
+use sojourn_journey::audience::{Audiences, Cause, Membership};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::time::Time;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1::{self, MembershipCause};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// The customer with their memberships as of `now`, even if the sweep or a due time has yet to reach them. This blocks.
+pub(crate) fn current<'a>(
+    shard: &Shard,
+    index: &Audiences,
+    hash: u64,
+    record: &'a CustomerState,
+    now: Time,
+) -> Result<Cow<'a, Customer>, ReadError> {
+    let customer: &Customer = &record.customer;
+    // The sweep does not stamp the records in which nothing changes.
+    let is_swept = || {
+        let state = shard.context.state.lock();
+        state
+            .audiences
+            .is_swept(&record.workspace, index.fingerprint())
+    };
+    let is_due = customer.audiences.due().is_some_and(|due| due <= now);
+    if !is_due && (index.is_current(customer) || is_swept()) {
+        return Ok(Cow::Borrowed(customer));
+    }
+    caught_up(&shard.context, index, hash, record, now).map(Cow::Owned)
+}
+
+pub(super) fn to_proto(audience: &str, membership: &Membership) -> v1::AudienceMembership {
+    let cause = match membership.cause {
+        Cause::Live => MembershipCause::Live,
+        Cause::Unheard => MembershipCause::Unheard,
+        Cause::Definition => MembershipCause::Definition,
+        Cause::Past => MembershipCause::Past,
+        Cause::Merge => MembershipCause::Merge,
+        Cause::Late => MembershipCause::Late,
+        Cause::Refused => MembershipCause::Refused,
+    };
+    v1::AudienceMembership {
+        audience: audience.to_owned(),
+        member: membership.member,
+        since: membership.since.0,
+        changes_at: membership.next.map(|next| next.0),
+        settling: membership.member != membership.announced,
+        cause: cause.into(),
+    }
+}
+
+/// All of a customer's memberships, sorted by audience.
+pub(crate) fn all_to_proto(index: &Audiences, customer: &Customer) -> Vec<v1::AudienceMembership> {
+    let all = index.all().iter().filter_map(|saved| {
+        let membership = customer.audiences.get(saved.audience.key())?;
+        Some(to_proto(&saved.audience.name, membership))
+    });
+    let mut all: Vec<_> = all.collect();
+    all.sort_by(|a, b| a.audience.cmp(&b.audience));
+    all
+}
+
+/// The catalog to read consent from. A replica that is out of touch could miss any number of opt-outs.
+pub(super) fn consent_source(api: &ApiContext) -> Option<Arc<CatalogState>> {
+    let is_current = api.catalog.group().is_current();
+    is_current.then(|| api.catalog.state())
+}
+
+/// A member without their times and attributes.
+pub(super) fn customer_to(
+    catalog: Option<&CatalogState>,
+    workspace: &str,
+    customer: &Customer,
+) -> v1::AudienceCustomer {
+    v1::AudienceCustomer {
+        identifiers: customer.identifiers.iter().map(identifier_to).collect(),
+        name: shorten(&name(customer)),
+        consent: catalog.map(|catalog| catalog.consent(workspace, customer)),
+        ..Default::default()
+    }
+}

@@ -1,0 +1,167 @@
+//! Counts the members that a definition would have, without storing anything.
+
+use super::definitions::{parse, unseen_types, unseen_warnings};
+use super::membership::{consent_source, current, customer_to};
+use super::walk::{Walk, progress};
+use super::{AudiencesService, index};
+use crate::executions::reading;
+use crate::limits;
+use sojourn_engine::audience::caught_up;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::clock;
+use sojourn_engine::owner::Shard;
+use sojourn_journey::audience::{Audience, Audiences, Verdict};
+use sojourn_journey::time::Time;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_proto::{rpc, v1};
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use tonic::Status;
+
+/// A workspace's audiences before and after saving a definition.
+struct Comparison {
+    workspace: String,
+    audience: Arc<Audience>,
+    before: Arc<Audiences>,
+    after: Audiences,
+    now: Time,
+    catalog: Option<Arc<CatalogState>>,
+}
+
+pub(super) async fn preview(
+    service: &AudiencesService,
+    call: CallContext,
+    request: v1::PreviewAudienceRequest,
+) -> Result<v1::PreviewAudienceResponse, Status> {
+    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    if request.samples > limits::AUDIENCE_SAMPLES {
+        let why = format!("expected at most {}", limits::AUDIENCE_SAMPLES);
+        return Err(errors::invalid_field("samples", why));
+    }
+    let invalid = |problems| v1::PreviewAudienceResponse {
+        problems,
+        ..Default::default()
+    };
+    let audience = match parse(&request.text).await? {
+        Ok(audience) => audience,
+        Err(problems) => return Ok(invalid(problems)),
+    };
+    let before = index(&api.catalog.newest(), space);
+    if let Err(message) = before.check_room(&audience) {
+        return Ok(invalid(vec![v1::Problem {
+            message,
+            ..Default::default()
+        }]));
+    }
+    let mut page = v1::PreviewAudienceResponse {
+        name: audience.name.clone(),
+        ..Default::default()
+    };
+    if request.page_token.is_empty() {
+        page.unseen_types = unseen_types(api, space, &audience).await;
+        page.problems = unseen_warnings(&page.unseen_types);
+    }
+    let now = clock::wall();
+    let comparison = Arc::new(Comparison {
+        workspace: space.to_owned(),
+        after: before.with(audience.clone(), now),
+        audience,
+        before,
+        now,
+        catalog: consent_source(api),
+    });
+    let subject = format!("{space} {}", request.text);
+    let start = Walk::new(&call, &subject, &request.page_token)?;
+    let (first, count) = (api.shards.of(start.from), api.shards.count());
+    for number in call.shards(first, count) {
+        let walk = start.in_shard(number, count);
+        if number > first && walk.is_late() {
+            page.next_page_token = walk.token();
+            break;
+        }
+        let samples = request.samples.saturating_sub(page.samples.len() as u32);
+        let request = v1::PreviewAudienceRequest {
+            samples,
+            page_token: walk.token(),
+            ..request.clone()
+        };
+        let here = |shard: Arc<Shard>, _: ReadFreshness| {
+            let comparison = comparison.clone();
+            reading(move || comparison.of_shard(&shard, walk, samples as usize))
+        };
+        let (call, method) = (call.of_shard(number), rpc::audiences::Preview);
+        let part = api.owners.read(&call, number, &request, None, here, method);
+        add(&mut page, part.await?)?;
+        if !page.next_page_token.is_empty() {
+            break;
+        }
+    }
+    page.progress = progress(&page.next_page_token);
+    Ok(page)
+}
+
+fn add(
+    page: &mut v1::PreviewAudienceResponse,
+    part: v1::PreviewAudienceResponse,
+) -> Result<(), Status> {
+    // An owner that has a newer catalog can reject the definition, and has then counted nothing.
+    if let Some(problem) = part.problems.into_iter().find(|problem| !problem.warning) {
+        return Err(errors::invalid_field("text", problem.message));
+    }
+    page.customers += part.customers;
+    page.members += part.members;
+    page.unknown += part.unknown;
+    page.errors += part.errors;
+    page.added += part.added;
+    page.removed += part.removed;
+    if page.error.is_empty() {
+        page.error = part.error;
+    }
+    page.samples.extend(part.samples);
+    page.next_page_token = part.next_page_token;
+    Ok(())
+}
+
+impl Comparison {
+    fn of_shard(
+        &self,
+        shard: &Shard,
+        walk: Walk,
+        samples: usize,
+    ) -> Result<v1::PreviewAudienceResponse, Status> {
+        let (key, now) = (self.audience.key(), self.now);
+        let is_saved = self.before.by_key(key).is_some();
+        let mut page = v1::PreviewAudienceResponse::default();
+        let token = walk.visit(shard, &self.workspace, |hash, record| {
+            let was_member = is_saved && {
+                let before = current(shard, &self.before, hash, record, now)?;
+                before.audiences.is_member(key, now)
+            };
+            let customer = caught_up(&shard.context, &self.after, hash, record, now)?;
+            let verdict = self.audience.verdict(&customer, now);
+            let is_member = verdict == Verdict::Member;
+            page.customers += 1;
+            page.members += u64::from(is_member);
+            page.added += u64::from(is_member && !was_member);
+            page.removed += u64::from(was_member && !is_member);
+            match verdict {
+                Verdict::Member if page.samples.len() < samples => {
+                    let sample = customer_to(self.catalog.as_deref(), &self.workspace, &customer);
+                    page.samples.push(sample);
+                }
+                Verdict::Member | Verdict::NotMember => {}
+                Verdict::Unknown(_) => page.unknown += 1,
+                Verdict::Error(error) => {
+                    page.errors += 1;
+                    page.error = error;
+                }
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        page.next_page_token = token;
+        Ok(page)
+    }
+}

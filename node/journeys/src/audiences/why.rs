@@ -1,0 +1,144 @@
+//! Explains why a customer is or is not a member of an audience.
+
+use super::{AudiencesService, index, membership, not_found};
+use crate::executions::target::Known;
+use crate::executions::{Target, find_customer, read_target, unreadable};
+use sojourn_engine::audience::caught_up;
+use sojourn_engine::clock;
+use sojourn_engine::convert::api::condition_to;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::shard::decision::Decision;
+use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_journey::audience::{Audience, Cause, Explanation, Membership, Verdict, notice_of};
+use sojourn_node_runtime::fields::{identifier, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::forward::to_owner::ReadFreshness;
+use sojourn_proto::v1::condition::State;
+use sojourn_proto::v1::fate::Fate;
+use sojourn_proto::{rpc, stored, v1};
+use tonic::Status;
+
+pub(super) async fn why(
+    service: &AudiencesService,
+    call: CallContext,
+    request: v1::WhyAudienceRequest,
+) -> Result<v1::WhyAudienceResponse, Status> {
+    let (api, space) = (&*service.api, workspace(&request.workspace)?);
+    let target = Target::of_customer(space, identifier("customer", request.customer.clone())?);
+    super::revision_of(api, space, &request.name)?;
+    let name = request.name.clone();
+    let read = move |shard, seen: ReadFreshness, target: &Target| {
+        explain(&find_customer(shard, &seen, target)?, &name)
+    };
+    let method = rpc::audiences::Why;
+    read_target(api, &call, &target, (method, &request), None, read).await
+}
+
+fn explain(known: &Known, name: &str) -> Result<v1::WhyAudienceResponse, Status> {
+    let (context, now) = (&known.shard.context, clock::wall());
+    let index = index(&context.view(), &known.workspace);
+    let customer = caught_up(context, &index, known.hash, &known.customer, now);
+    let customer = customer.map_err(|error| unreadable(&error))?;
+    let found = index.get(name).zip(index.explain(name, &customer, now));
+    let (saved, explanation) = found.ok_or_else(|| not_found(&known.workspace, name))?;
+    let (state, missing, error) = match explanation.verdict.clone() {
+        Verdict::Member => (State::Holds, Vec::new(), String::new()),
+        Verdict::NotMember => (State::DoesNotHold, Vec::new(), String::new()),
+        Verdict::Unknown(missing) => (State::Unknown, missing, String::new()),
+        Verdict::Error(error) => (State::Error, Vec::new(), error),
+    };
+    let membership = explanation.membership.as_ref();
+    Ok(v1::WhyAudienceResponse {
+        customer: Some(identifier_to(&customer.key)),
+        member: state == State::Holds,
+        condition: Some(v1::Condition {
+            source: saved.audience.when.source.clone(),
+            state: state.into(),
+            missing,
+            error,
+            ..Default::default()
+        }),
+        parts: explanation.parts.iter().map(condition_to).collect(),
+        any_part_is_enough: explanation.any_part_is_enough,
+        membership: membership.map(|membership| membership::to_proto(name, membership)),
+        known_since: explanation.known_since.map(|since| since.0),
+        summary: summary(&saved.audience, &explanation),
+        refused_entry: refused_entry(known, name).map_err(|error| unreadable(&error))?,
+    })
+}
+
+fn summary(audience: &Audience, explanation: &Explanation) -> String {
+    let membership = explanation.membership.as_ref();
+    let mut sentences = vec![match (&explanation.verdict, membership) {
+        (Verdict::Member, Some(membership)) => format!("A member since {}.", membership.since),
+        (Verdict::Member, None) => "A member.".to_owned(),
+        (Verdict::NotMember, _) => "Not a member, because the condition is false.".to_owned(),
+        (Verdict::Unknown(missing), _) => format!(
+            "Not a member, because this is not known yet: {}.",
+            missing.join(", ")
+        ),
+        (Verdict::Error(error), _) => {
+            format!("Not a member, because the condition failed: {error}.")
+        }
+    }];
+    if let Some(membership) = membership {
+        sentences.extend(announcement(audience, membership));
+        if let Some(next) = membership.next {
+            let verb = if membership.member { "Leaves" } else { "Joins" };
+            sentences.push(format!("{verb} at {next}, unless a signal changes that."));
+        }
+    }
+    sentences.join(" ")
+}
+
+/// Whether journeys heard of the last change, and if not, why.
+fn announcement(audience: &Audience, membership: &Membership) -> Option<String> {
+    if membership.member != membership.announced {
+        return Some(format!(
+            "Journeys will hear of the change once it has lasted {}.",
+            audience.settle
+        ));
+    }
+    // The entry of a non-member may only record that they are due to join.
+    if !membership.member {
+        return None;
+    }
+    let reason = match membership.cause {
+        Cause::Live => return Some("Journeys heard of the join.".to_owned()),
+        Cause::Refused => return Some("Journeys heard of the join, but refused entry.".to_owned()),
+        Cause::Unheard => "none was listening",
+        Cause::Definition => "it came from saving the audience",
+        Cause::Past => "it came from imported history or a signal over a day old",
+        Cause::Merge => "it came from a manual or backfilled merge",
+        Cause::Late => "its notice was overdue after an outage or a restore",
+    };
+    Some(format!("No journey heard of the join, because {reason}."))
+}
+
+/// The journeys that refused the customer's latest notice from an audience, and why.
+fn refused_entry(known: &Known, audience: &str) -> Result<String, ReadError> {
+    let (record, mut refusals) = (&known.customer, Vec::new());
+    read::records_while(&*known.shard, known.hash, record.first_index, |stored| {
+        let decision = Decision::decode(&stored.bytes)?;
+        let stored::cause::Cause::Signal(signal) = &decision.cause else {
+            return Ok(true);
+        };
+        if decision.workspace != record.workspace
+            || decision.customer != record.customer.key
+            || notice_of(&signal.r#type).is_none_or(|(name, _)| name != audience)
+        {
+            return Ok(true);
+        }
+        refusals.clear();
+        for part in decision.parts.iter().filter(|part| part.run == 0) {
+            if let Some(Fate::Refused(refused)) = part.fate().fate {
+                refusals.push(format!(
+                    "journey {} refused entry at {}: {}",
+                    part.journey, decision.at, refused.reason
+                ));
+            }
+        }
+        Ok(true)
+    })?;
+    Ok(refusals.join("; "))
+}

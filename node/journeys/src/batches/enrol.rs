@@ -1,0 +1,105 @@
+//! `Audiences.EnrolAudience`, which starts a batch over an audience's members. It runs on the catalog's owner.
+
+use super::change::{accepts_work, admit, rate_or_default};
+use super::validate::authorize_sending;
+use super::{BatchesService, reach, read};
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::batches::{enrolling, enrolment};
+use sojourn_engine::catalog::view::state_from;
+use sojourn_engine::clock;
+use sojourn_journey::plan::JourneyState;
+use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::rpc::{self, Rpc};
+use sojourn_proto::stored::{CatalogBatch, catalog_change::Change};
+use sojourn_proto::v1::{self, batch_operation::Enrol};
+use tonic::{Code, Status};
+
+pub(super) async fn enrol(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::EnrolAudienceRequest,
+) -> Result<v1::EnrolAudienceResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let enrol = Enrol {
+        audience: request.audience.clone(),
+        journey: request.journey.clone(),
+        again: request.again,
+        at_most: request.at_most(),
+        broadcast: String::new(),
+    };
+    let state = read::committed(api, call).await?;
+    if request.at_most.is_none() {
+        let mut wanted = reach::request(&state, space, &enrol.audience)?;
+        require_active(&state, space, &enrol.journey)?;
+        wanted.enrol = Some(enrol);
+        return Ok(v1::EnrolAudienceResponse {
+            reach: Some(reach::count(api, call, wanted).await?),
+            ..Default::default()
+        });
+    }
+    authorize_sending(api, call, rpc::audiences::EnrolAudience::PATH, space)?;
+    if request.id.is_empty() || request.id.len() > 128 {
+        return Err(invalid_field("id", "expected 1 to 128 bytes"));
+    }
+    let mut batch = CatalogBatch {
+        id: request.id.clone(),
+        actor: actor(&request.actor)?.to_owned(),
+        reason: format!("enrolment of audience {}", enrol.audience),
+        rate: rate_or_default(request.rate)?,
+        ..enrolling(space, enrol.clone(), clock::wall())
+    };
+    let with_id = |state: &CatalogState| {
+        state
+            .batches
+            .of(space)
+            .find(|b| b.id == request.id)
+            .cloned()
+    };
+    // A repetition finds its batch even if it would not be valid any more.
+    let mut earlier = with_id(&state);
+    if earlier.is_none() {
+        let wanted = reach::request(&state, space, &enrol.audience)?;
+        require_active(&state, space, &enrol.journey)?;
+        accepts_work(api)?;
+        reach::check_ceiling(api, call, wanted, enrol.at_most).await?;
+        let prepare = |state: &CatalogState| {
+            earlier = with_id(state);
+            if earlier.is_some() {
+                return Ok(None);
+            }
+            admit(state, &batch)?;
+            batch.number = state.batches.last() + 1;
+            Ok(Some(Change::Batch(batch.clone())))
+        };
+        let changed = api.catalog.change(&request.actor, call.left(), prepare);
+        changed.await.map_err(errors::not_changed)?;
+    }
+    if let Some(other) = earlier.as_ref().filter(|b| enrolment(b) != Some(&enrol)) {
+        let text = format!(
+            "the ID belongs to batch {}, which does something else; use a new ID",
+            other.number
+        );
+        return Err(with_reason(Code::AlreadyExists, "exists", text));
+    }
+    Ok(v1::EnrolAudienceResponse {
+        reach: None,
+        batch: Some(read::one(api, call, earlier.as_ref().unwrap_or(&batch)).await),
+        duplicate: earlier.is_some(),
+    })
+}
+
+fn require_active(state: &CatalogState, space: &str, name: &str) -> Result<(), Status> {
+    let journey = state.journeys.get(&(space.to_owned(), name.to_owned()));
+    let Some(journey) = journey.filter(|journey| !journey.deleted) else {
+        let text = format!("there is no journey {name:?} in workspace {space}");
+        return Err(with_reason(Code::NotFound, "not_found", text));
+    };
+    if state_from(journey.state) != JourneyState::Active {
+        let text =
+            format!("journey {name} is deactivated, so nobody can enter it; activate it first");
+        return Err(with_reason(Code::FailedPrecondition, "inactive", text));
+    }
+    Ok(())
+}

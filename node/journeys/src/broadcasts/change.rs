@@ -1,0 +1,275 @@
+//! Previews, sends, pauses, resumes and cancels broadcasts, on the catalog's owner.
+
+use super::{find, read};
+use crate::batches::change::{accepts_work, rate_or_default};
+use crate::batches::read::committed;
+use crate::batches::validate::authorize_sending;
+use crate::batches::{BatchesService, reach};
+use crate::journeys::JourneysService;
+use crate::limits;
+use sojourn_engine::actions::email::template::is_layout;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::Step;
+use sojourn_engine::clock;
+use sojourn_journey::broadcast::{self, NAME_BYTES, Schedule};
+use sojourn_node_runtime::errors::{self, invalid_field, with_reason};
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_proto::rpc::{self, Rpc};
+use sojourn_proto::stored::{BroadcastChange, CatalogBroadcast, catalog_change::Change};
+use sojourn_proto::v1;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+fn check_name(name: &str) -> Result<(), Status> {
+    if broadcast::is_valid_name(name) {
+        return Ok(());
+    }
+    let expected = format!(
+        "expected up to {NAME_BYTES} lower-case letters, digits, `_` and `-`, starting with a letter"
+    );
+    Err(invalid_field("name", expected))
+}
+
+/// Checks that a broadcast's audience and template exist, and returns the field that names a missing one.
+fn check_names(
+    state: &CatalogState,
+    space: &str,
+    content: &v1::BroadcastContent,
+) -> Result<(), (&'static str, String)> {
+    let (audience, template) = (&content.audience, &content.template);
+    if state.audiences.get(space, audience).is_none() {
+        return Err((
+            "content.audience",
+            format!("there is no audience {audience:?}"),
+        ));
+    }
+    let why = match state.templates.get(space, template) {
+        None => format!("there is no template {template:?}"),
+        Some(saved) if is_layout(saved) => format!("{template} is a layout, not a template"),
+        Some(_) => return Ok(()),
+    };
+    Err(("content.template", why))
+}
+
+/// Validates a broadcast, and returns the part of its record that follows from its content, with warnings about the email.
+async fn prepare(
+    api: &BatchesService,
+    state: &CatalogState,
+    space: &str,
+    name: &str,
+    content: &v1::BroadcastContent,
+) -> Result<(CatalogBroadcast, Vec<String>), Status> {
+    check_names(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
+    if !content.topic.is_empty() {
+        let policy = api
+            .actions
+            .contacts
+            .policy(&api.actions, space)
+            .unwrap_or_default();
+        let known = policy.require_topic(&content.topic).map(drop);
+        known.map_err(|why| invalid_field("content.topic", why))?;
+    }
+    let zone = state.workspaces.get(space).map(|w| w.time_zone.as_str());
+    let zone = zone.filter(|zone| !zone.is_empty()).unwrap_or("UTC");
+    let now = clock::wall();
+    let schedule = Schedule::new(&content.at, content.local, zone, now);
+    let schedule = schedule.map_err(|why| invalid_field("content.at", why))?;
+    let v1::BroadcastContent {
+        audience,
+        template,
+        topic,
+        local,
+        ..
+    } = content;
+    let text = broadcast::journey_text(name, audience, template, topic, *local);
+    let journeys = JourneysService::from(api.api.clone());
+    let checked = journeys
+        .compile(space, text.clone())
+        .await?
+        .map_err(|problems| {
+            let messages: Vec<_> = problems
+                .into_iter()
+                .map(|problem| problem.message)
+                .collect();
+            invalid_field("content", messages.join("; "))
+        })?;
+    // Only the email is the user's choice.
+    let warnings = checked
+        .warnings
+        .into_iter()
+        .filter(|w| w.path.contains(".enter"));
+    let record = CatalogBroadcast {
+        workspace: space.to_owned(),
+        name: name.to_owned(),
+        content: Some(content.clone()),
+        created_at: now.0,
+        starts_at: schedule.starts_at.0,
+        time_zone: zone.to_owned(),
+        journey_text: text,
+        state: v1::BroadcastState::Sending.into(),
+        ..CatalogBroadcast::default()
+    };
+    Ok((record, warnings.map(|warning| warning.message).collect()))
+}
+
+pub(super) async fn preview(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::PreviewBroadcastRequest,
+) -> Result<v1::PreviewBroadcastResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let content = request.content.clone().unwrap_or_default();
+    let state = committed(api, call).await?;
+    let (record, warnings) = prepare(api, &state, space, "preview", &content).await?;
+    let mut wanted = reach::request(&state, space, &content.audience)?;
+    let (starts_at, time_zone) = (record.starts_at, record.time_zone.clone());
+    wanted.broadcast = Some(record);
+    Ok(v1::PreviewBroadcastResponse {
+        reach: Some(reach::count(api, call, wanted).await?),
+        starts_at,
+        time_zone,
+        warnings,
+    })
+}
+
+pub(super) async fn send(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::SendBroadcastRequest,
+) -> Result<v1::SendBroadcastResponse, Status> {
+    let (space, name) = (workspace(&request.workspace)?, &request.name);
+    check_name(name)?;
+    authorize_sending(api, call, rpc::audiences::SendBroadcast::PATH, space)?;
+    let state = committed(api, call).await?;
+    // A repetition finds its broadcast even if it would not be valid any more.
+    let is_new =
+        state.broadcasts.get(space, name).is_none() && create(api, call, &state, request).await?;
+    let state = api.catalog.state();
+    let found = find(&state, space, name)?;
+    if found.content != request.content {
+        let text = format!(
+            "broadcast {name} already exists with another audience, message or time, and a name is sent only once; choose a new name"
+        );
+        return Err(with_reason(Code::AlreadyExists, "exists", text));
+    }
+    Ok(v1::SendBroadcastResponse {
+        broadcast: Some(read::one(api, call, &state, found).await?),
+        duplicate: !is_new,
+    })
+}
+
+/// Stores a new broadcast. Returns false if a concurrent request has taken its name.
+async fn create(
+    api: &BatchesService,
+    call: &CallContext,
+    state: &CatalogState,
+    request: &v1::SendBroadcastRequest,
+) -> Result<bool, Status> {
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let content = request.content.clone().unwrap_or_default();
+    let (record, _) = prepare(api, state, space, &request.name, &content).await?;
+    let record = CatalogBroadcast {
+        at_most: request.at_most,
+        rate: rate_or_default(request.rate)?,
+        actor: by.to_owned(),
+        ..record
+    };
+    accepts_work(api)?;
+    let wanted = reach::request(state, space, &content.audience)?;
+    reach::check_ceiling(api, call, wanted, request.at_most).await?;
+    let mut is_new = false;
+    let add = |state: &CatalogState| {
+        if state.broadcasts.get(space, &record.name).is_some() {
+            return Ok(None);
+        }
+        check_names(state, space, &content).map_err(|(_, why)| why)?;
+        check_room(state, space)?;
+        is_new = true;
+        Ok(Some(Change::Broadcast(BroadcastChange {
+            broadcast: Some(record.clone()),
+            batch: None,
+        })))
+    };
+    let changed = api.catalog.change(by, call.left(), add).await;
+    changed.map_err(errors::not_changed)?;
+    Ok(is_new)
+}
+
+fn check_room(state: &CatalogState, space: &str) -> Result<(), String> {
+    if state.broadcasts.unfinished(space).count() >= limits::UNFINISHED_BROADCASTS {
+        return Err(format!(
+            "the workspace already has {} unfinished broadcasts; wait for one, or cancel it",
+            limits::UNFINISHED_BROADCASTS
+        ));
+    }
+    if state.broadcasts.of(space).count() >= limits::BROADCASTS {
+        return Err(format!(
+            "the workspace has reached the limit of {} broadcasts; use another workspace",
+            limits::BROADCASTS
+        ));
+    }
+    Ok(())
+}
+
+pub(super) async fn pause(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::ChangeBroadcastRequest,
+) -> Result<v1::Broadcast, Status> {
+    control(api, call, request, Step::Pause).await
+}
+
+pub(super) async fn cancel(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::ChangeBroadcastRequest,
+) -> Result<v1::Broadcast, Status> {
+    control(api, call, request, Step::Cancel).await
+}
+
+pub(super) async fn resume(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::ResumeBroadcastRequest,
+) -> Result<v1::Broadcast, Status> {
+    let space = workspace(&request.workspace)?;
+    check_name(&request.name)?;
+    authorize_sending(api, call, rpc::audiences::ResumeBroadcast::PATH, space)?;
+    accepts_work(api)?;
+    let change = v1::ChangeBroadcastRequest {
+        workspace: space.to_owned(),
+        name: request.name.clone(),
+        actor: request.actor.clone(),
+    };
+    control(api, call, &change, Step::Resume(request.at_most)).await
+}
+
+async fn control(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::ChangeBroadcastRequest,
+    step: Step,
+) -> Result<v1::Broadcast, Status> {
+    let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
+    let take = |state: &CatalogState| match state.broadcasts.get(space, &request.name) {
+        Some(old) => Ok(step
+            .apply(old, &state.batches, clock::wall())?
+            .map(Change::Broadcast)),
+        None => Ok(None),
+    };
+    let changed = api.catalog.change(by, call.left(), take).await;
+    let position = changed.map_err(errors::not_changed)?;
+    let state = api.catalog.state();
+    let found = find(&state, space, &request.name)?;
+    let behind = lagging(api, position, Instant::now() + call.left() / 3).await;
+    let mut shown = read::one(api, call, &state, found).await?;
+    // A shard that does not have the change yet may still be sending.
+    shown
+        .missing_shards
+        .extend(behind.iter().map(|behind| behind.shard));
+    shown.missing_shards.sort_unstable();
+    shown.missing_shards.dedup();
+    Ok(shown)
+}

@@ -1,0 +1,118 @@
+//! Starts broadcasts when they are due and ends them, while this node owns the catalog. Every step starts from the catalog,
+//! so a new owner simply continues.
+
+use super::progress::Progress;
+use crate::batches::BatchesService;
+use crate::journeys::figures;
+use crate::limits;
+use sojourn_engine::batch::coordinator::ask_each;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::broadcasts::{Step, is_due, is_late, schedule};
+use sojourn_engine::clock;
+use sojourn_journey::broadcast::journey_name;
+use sojourn_journey::time::Time;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::jobs::OwnerLoop;
+use sojourn_proto::stored::{CatalogBroadcast, batch_request, catalog_change::Change};
+use sojourn_proto::v1::BroadcastState;
+use std::collections::HashMap;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// How often broadcasts are checked.
+const INTERVAL: Duration = Duration::from_millis(500);
+/// How long the number of waiting emails must stay the same before the shards are scanned for them.
+const RECOUNT_AFTER: Duration = Duration::from_secs(30);
+
+/// By batch, the number of waiting emails and since when it has been the same.
+type Waiting = HashMap<u64, (u64, Instant)>;
+
+pub(super) async fn run(api: BatchesService) {
+    let mut owner = OwnerLoop::every(&api.membership, INTERVAL).and_on_catalog_changes();
+    let mut waiting = Waiting::new();
+    loop {
+        owner.turn().await;
+        let all = api.catalog.state().broadcasts.clone();
+        let sending: Vec<_> = all
+            .all()
+            .filter(|b| b.state() == BroadcastState::Sending)
+            .cloned()
+            .collect();
+        waiting.retain(|batch, _| sending.iter().any(|b| b.batch == *batch));
+        for broadcast in sending {
+            if let Some(step) = next_step(&api, &broadcast, &mut waiting).await {
+                take(&api, &broadcast, step).await;
+            }
+        }
+    }
+}
+
+async fn next_step(
+    api: &BatchesService,
+    broadcast: &CatalogBroadcast,
+    waiting: &mut Waiting,
+) -> Option<Step> {
+    let now = clock::wall();
+    if broadcast.listed.is_none() && is_late(broadcast, Time(broadcast.starts_at), now) {
+        return Some(Step::Drop);
+    }
+    if is_due(broadcast, now) {
+        return Some(Step::Start);
+    }
+    let has_expired = is_late(broadcast, schedule(broadcast).last_due(), now);
+    if broadcast.entries.is_none() {
+        return has_expired.then_some(Step::Drop);
+    }
+    let (call, journey) = (CallContext::internal(), journey_name(&broadcast.name));
+    let counted = figures::exact(api, &call, &broadcast.workspace, &journey).await;
+    let progress = Progress::of(broadcast, None, &counted.ok()?.0);
+    let count = progress.counts.waiting;
+    let is_done = count == 0
+        || (progress.before_email == 0
+            && has_stalled(waiting, broadcast.batch, count)
+            && has_no_emails(api, broadcast).await);
+    match is_done {
+        true if progress.was_late => Some(Step::Drop),
+        true => Some(Step::Finish),
+        false => has_expired.then_some(Step::Drop),
+    }
+}
+
+/// Whether a count has stayed the same for [`RECOUNT_AFTER`]. If so, the period starts again.
+fn has_stalled(waiting: &mut Waiting, batch: u64, count: u64) -> bool {
+    let seen = waiting.entry(batch).or_insert((count, Instant::now()));
+    let has_stalled = seen.0 == count && seen.1.elapsed() >= RECOUNT_AFTER;
+    if has_stalled || seen.0 != count {
+        *seen = (count, Instant::now());
+    }
+    has_stalled
+}
+
+/// Scans the shards. An erasure removes a pending email without a result, so the counters alone may never add up.
+async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bool {
+    let step = batch_request::Step::Unsent(broadcast.clone());
+    let answers = ask_each(api, 0, step, limits::DEADLINE).await;
+    answers
+        .iter()
+        .all(|answer| answer.as_ref().is_ok_and(|answer| answer.total == 0))
+}
+
+/// Takes a step, unless the broadcast has changed since it was read.
+async fn take(api: &BatchesService, read: &CatalogBroadcast, step: Step) {
+    let prepare = |state: &CatalogState| {
+        let stored = state.broadcasts.get(&read.workspace, &read.name);
+        if stored.is_none_or(|stored| **stored != *read) {
+            return Ok(None);
+        }
+        Ok(step
+            .apply(read, &state.batches, clock::wall())?
+            .map(Change::Broadcast))
+    };
+    if let Err(error) = api
+        .catalog
+        .change("sojourn", limits::DEADLINE, prepare)
+        .await
+    {
+        tracing::warn!(workspace = read.workspace, name = read.name, %error, "a broadcast could not be updated; trying again");
+    }
+}

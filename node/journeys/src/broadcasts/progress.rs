@@ -1,0 +1,68 @@
+//! Works out a broadcast's counts from the results of its batch and the counters of its journey.
+
+use sojourn_journey::broadcast::{Exclusion, SENDING_STAGE, TOO_LATE, journey_name};
+use sojourn_journey::tally::{MessageTally, Tally};
+use sojourn_proto::stored::CatalogBroadcast;
+use sojourn_proto::v1;
+
+/// How far a broadcast has got.
+pub(super) struct Progress {
+    /// The counts. Nobody is waiting for a broadcast that has ended.
+    pub counts: v1::BroadcastCounts,
+    /// Members who have yet to enter, or are waiting for their local time.
+    pub before_email: u64,
+    /// Whether any member was left out for being over a day late.
+    pub was_late: bool,
+}
+
+impl Progress {
+    /// `batch` is the broadcast's batch with its current results, unless it has ended.
+    pub fn of(broadcast: &CatalogBroadcast, batch: Option<&v1::Batch>, tally: &Tally) -> Progress {
+        let key = (
+            broadcast.workspace.clone(),
+            journey_name(&broadcast.name),
+            1,
+        );
+        let journey = tally.0.get(&key).cloned().unwrap_or_default();
+        let mut emails = MessageTally::default();
+        for counts in journey.messages.values() {
+            emails.merge(counts);
+        }
+        let reasons = batch.map_or(&broadcast.reasons, |batch| &batch.reasons);
+        let with_reason = |text: &str| -> u64 {
+            let matching = reasons.iter().filter(|one| one.reason == text);
+            matching.map(|one| one.count).sum()
+        };
+        // After a restore, members of an earlier list may have entered.
+        let listed = broadcast.listed.unwrap_or(0).max(journey.started);
+        let to_enter = batch.and_then(|batch| batch.counts).map_or(0, |results| {
+            let left_out = results.skipped + results.refused + results.cancelled;
+            listed.saturating_sub(journey.started + left_out)
+        });
+        let created = journey
+            .stages
+            .get(SENDING_STAGE)
+            .map_or(0, |stage| stage.entered);
+        let unsettled = created.saturating_sub(emails.sent + emails.skipped + emails.failed);
+        let before_email = to_enter + journey.active();
+        let waiting = match broadcast.ended_at {
+            Some(_) => 0,
+            None => before_email + unsettled,
+        };
+        Progress {
+            counts: v1::BroadcastCounts {
+                entered: journey.started,
+                waiting,
+                sent: emails.sent,
+                skipped: listed.saturating_sub(waiting + emails.sent + emails.failed),
+                failed: emails.failed,
+                opened: emails.opened,
+                clicked: emails.clicked,
+                unsubscribed: emails.opted_out,
+                time_passed: with_reason(Exclusion::TimePassed.reason()),
+            },
+            before_email,
+            was_late: emails.skipped_late + with_reason(TOO_LATE) > 0,
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Reads broadcasts with their progress, on the catalog's owner.
+
+use super::find;
+use super::progress::Progress;
+use crate::batches::BatchesService;
+use crate::batches::read::{self as batches, committed};
+use crate::journeys::figures;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::batches::has_ended;
+use sojourn_engine::clock;
+use sojourn_journey::broadcast::journey_name;
+use sojourn_journey::tally::Tally;
+use sojourn_node_runtime::fields::workspace;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::stored::CatalogBroadcast;
+use sojourn_proto::v1::{self, BroadcastState};
+use std::cmp::Reverse;
+use tonic::Status;
+
+async fn to_proto(
+    api: &BatchesService,
+    call: &CallContext,
+    state: &CatalogState,
+    broadcast: &CatalogBroadcast,
+    (tally, missing_shards): (&Tally, &[u32]),
+) -> v1::Broadcast {
+    let batch = match state.batches.get(broadcast.batch).filter(|b| !has_ended(b)) {
+        Some(batch) => Some(batches::one(api, call, batch).await),
+        None => None,
+    };
+    let is_scheduled = broadcast.batch == 0 && broadcast.starts_at > clock::wall().0;
+    let (state, note) = match (broadcast.state(), &batch) {
+        (BroadcastState::Sending, None) if is_scheduled => {
+            (BroadcastState::Scheduled, &broadcast.note)
+        }
+        (BroadcastState::Sending, Some(batch)) => (BroadcastState::Sending, &batch.note),
+        (state, _) => (state, &broadcast.note),
+    };
+    v1::Broadcast {
+        name: broadcast.name.clone(),
+        state: state.into(),
+        content: broadcast.content.clone(),
+        at_most: broadcast.at_most,
+        note: note.clone(),
+        actor: broadcast.actor.clone(),
+        created_at: broadcast.created_at,
+        starts_at: broadcast.starts_at,
+        ended_at: broadcast.ended_at,
+        time_zone: broadcast.time_zone.clone(),
+        journey: journey_name(&broadcast.name),
+        listed: broadcast.listed,
+        counts: Some(Progress::of(broadcast, batch.as_ref(), tally).counts),
+        missing_shards: missing_shards.to_vec(),
+    }
+}
+
+/// A broadcast with its current counts.
+pub(super) async fn one(
+    api: &BatchesService,
+    call: &CallContext,
+    state: &CatalogState,
+    broadcast: &CatalogBroadcast,
+) -> Result<v1::Broadcast, Status> {
+    let journey = journey_name(&broadcast.name);
+    let (tally, _, missing) = figures::present(api, call, &broadcast.workspace, &journey).await?;
+    Ok(to_proto(api, call, state, broadcast, (&tally, &missing)).await)
+}
+
+pub(super) async fn get(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::GetBroadcastRequest,
+) -> Result<v1::Broadcast, Status> {
+    let space = workspace(&request.workspace)?;
+    let state = committed(api, call).await?;
+    one(api, call, &state, find(&state, space, &request.name)?).await
+}
+
+pub(super) async fn list(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::ListBroadcastsRequest,
+) -> Result<v1::ListBroadcastsResponse, Status> {
+    let space = workspace(&request.workspace)?;
+    let state = committed(api, call).await?;
+    let (tally, _, missing) = figures::present(api, call, space, "").await?;
+    let mut all: Vec<&CatalogBroadcast> = state.broadcasts.of(space).collect();
+    all.sort_by_key(|broadcast| Reverse(broadcast.created_at));
+    let mut broadcasts = Vec::with_capacity(all.len());
+    for broadcast in all {
+        broadcasts.push(to_proto(api, call, &state, broadcast, (&tally, &missing)).await);
+    }
+    Ok(v1::ListBroadcastsResponse { broadcasts })
+}

@@ -1,0 +1,29 @@
+//! Counts the readers who unsubscribe from a broadcast's email.
+
+use super::visit::Visit;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_journey::broadcast::{self, OPTED_OUT};
+use sojourn_journey::value::Value;
+use sojourn_node_runtime::signals::send_own;
+use sojourn_proto::v1;
+
+impl Visit {
+    /// Counts the reader's opt-out, once per email, if the email is a broadcast's. A failure affects only the count.
+    pub async fn count_opt_out(&self) {
+        let is_broadcast = broadcast::of_journey(&self.link.text("journey")).is_some();
+        let recipient = self.recipient.as_ref();
+        let Some(recipient) = recipient.filter(|r| is_broadcast && r.customer.is_some()) else {
+            return;
+        };
+        let signal = v1::Signal {
+            id: format!("{}.{OPTED_OUT}", self.link.key),
+            source: "sojourn".to_owned(),
+            r#type: OPTED_OUT.to_owned(),
+            identifiers: vec![identifier_to(&recipient.key)],
+            data: Value::Map(self.link.about.clone()).to_json().into(),
+            unless_erased_since: Some(recipient.known_since.0),
+            ..v1::Signal::default()
+        };
+        send_own(&self.api, &self.link.workspace, signal).await;
+    }
+}

@@ -1,0 +1,49 @@
+//! The sample company's newsletter.
+
+use super::workspace::ACTOR;
+use sojourn_sdk::{Client, Error, wire};
+use std::time::Duration;
+
+const NAME: &str = "new_listings";
+/// How long loading waits for the emails. Any that are left are sent afterwards.
+const SENT_WITHIN: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_millis(200);
+
+const TEMPLATE: &str = "\
+Layout: brand
+Language: en
+Subject: Three new homes this week
+
+Hi {{ customer.name.split(\" \")[0] | default: \"there\" }},
+
+Three homes came on the market this week, and viewings start on Saturday.
+
+[See the new listings](https://acme.example/homes){.button}
+";
+
+/// Sends the newsletter to the house hunters, of whom there are at most `customers`.
+pub(super) async fn send(client: &Client, customers: usize) -> Result<(), Error> {
+    client.put_template(NAME, TEMPLATE, None, ACTOR).await?;
+    let request = wire::SendBroadcastRequest {
+        name: NAME.to_owned(),
+        content: Some(wire::BroadcastContent {
+            audience: "house_hunters".to_owned(),
+            template: NAME.to_owned(),
+            topic: "offers".to_owned(),
+            ..Default::default()
+        }),
+        at_most: customers as u64,
+        actor: ACTOR.to_owned(),
+        ..Default::default()
+    };
+    while let Err(error) = client.send_broadcast(request.clone()).await {
+        if error.cause() != "computing" {
+            return Err(error);
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    match tokio::time::timeout(SENT_WITHIN, client.follow_broadcast(NAME, |_| {})).await {
+        Ok(followed) => followed.map(drop),
+        Err(_) => Ok(()),
+    }
+}
