@@ -2,6 +2,7 @@
 //!
 //! `SOJOURN_SEEDS=1..20001` runs other seeds. A failure is shrunk, and printed as a journey and a test file.
 
+mod audiences;
 mod history;
 mod journeys;
 mod levels;
@@ -19,17 +20,22 @@ use scenario::Scenario;
 /// Whether a scenario met the law's conditions, or how it broke the law.
 type Checked = Result<bool, String>;
 
-/// Checks a law on one generated scenario per seed.
+/// The seeds to check.
 #[expect(
     clippy::disallowed_methods,
     reason = "the environment only selects seeds"
 )]
-fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
+fn seeds() -> std::ops::Range<u64> {
     let range = std::env::var("SOJOURN_SEEDS").unwrap_or_else(|_| "1..201".to_owned());
     let ends = range.split_once("..");
     let seeds = ends.and_then(|(from, to)| Some(from.parse::<u64>().ok()?..to.parse().ok()?));
+    seeds.expect("SOJOURN_SEEDS is a range such as 1..20001")
+}
+
+/// Checks a law on one generated scenario per seed.
+fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
     let (mut tried, mut applied) = (0, 0);
-    for seed in seeds.expect("SOJOURN_SEEDS is a range such as 1..20001") {
+    for seed in seeds() {
         let scenario = generate(&mut Random(seed));
         let Ok(applies) = law(&scenario) else {
             let small = scenario.shrink(|smaller| law(smaller).is_err());

@@ -3,10 +3,12 @@
 
 mod actions;
 mod adoption;
+mod audience_files;
 mod by_hand;
 mod catalog;
 mod consent;
 mod customer;
+mod date_entries;
 mod early;
 mod edges;
 mod emails;
@@ -24,12 +26,14 @@ mod interactions;
 mod linking;
 mod liquid;
 mod local_waits;
+mod membership;
 mod message_counts;
 mod messages;
 mod migrating;
 mod migration;
 mod migration_properties;
 mod newest;
+mod notices;
 mod properties;
 mod proving;
 mod reminders;

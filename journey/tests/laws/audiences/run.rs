@@ -1,0 +1,216 @@
+//! Performs steps in a simulation, and keeps the plain lists of signals that the oracle reads.
+
+use super::oracle::{Condition, Fact, HOUR};
+use super::steps::{AUDIENCES, CUSTOMERS, Sent, Step};
+use serde_json::json;
+use sojourn_journey::audience::{Audience, Key, Membership};
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::linking::Settings;
+use sojourn_journey::signal::{Identifier, Signal};
+use sojourn_journey::simulate::Simulation;
+use sojourn_journey::testfile::DEFAULT_START;
+use sojourn_journey::time::{Span, Time};
+use sojourn_journey::value::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, LazyLock};
+
+/// The names of the audiences, and of their journeys.
+pub const NAMES: [&str; AUDIENCES] = ["first", "second", "third"];
+/// The audiences' `settle`, in seconds.
+pub const SETTLE: [i64; AUDIENCES] = [0, 60, HOUR];
+/// The `per_day` of every journey.
+pub const PER_DAY: usize = 2;
+/// Each customer has one identifier, with one of these names.
+const IDENTIFIERS: [&str; CUSTOMERS] = ["user", "account", "device"];
+
+static JOURNEYS: LazyLock<Vec<Arc<Compiled>>> = LazyLock::new(|| {
+    let rules = NAMES.map(|name| (name, format!("joins: {name}")));
+    let renewal = ("renewal", "date: customer.renews, every: month".to_owned());
+    let journey = |(name, rule): (&str, String)| {
+        let exit = match NAMES.contains(&name) {
+            true => format!("exit: [{{ leaves: {name} }}]"),
+            false => String::new(),
+        };
+        let text = format!(
+            "journey: {name}\nreentry: {{ mode: after_exit }}\nentry: [{{ {rule}, per_day: {PER_DAY} }}]\n{exit}\n\
+             stages: [{{ stage: inside, transitions: [{{ to: done, after: 2h }}] }}, {{ stage: done, end: done }}]"
+        );
+        let checked = Journey::compile(&text, &Known::default());
+        Arc::new(checked.unwrap_or_else(|e| panic!("{e:?}\n{text}")).compiled)
+    };
+    rules.into_iter().chain([renewal]).map(journey).collect()
+});
+
+fn identifier(customer: usize) -> Identifier {
+    Identifier::new(IDENTIFIERS[customer], "1").expect("an identifier")
+}
+
+fn object(json: serde_json::Value) -> BTreeMap<String, Value> {
+    let Ok(Value::Map(mut map)) = Value::from_json(json.to_string().as_bytes()) else {
+        panic!("{json} is not an object");
+    };
+    map.retain(|_, value| *value != Value::Null);
+    map
+}
+
+/// What the oracle knows of a customer. After a merge, both have the same.
+#[derive(Clone, Default)]
+pub struct Person {
+    pub facts: Vec<Fact>,
+    /// The other customers who have been merged with this one.
+    pub others: BTreeSet<usize>,
+    merged: Option<Time>,
+    /// For each audience, the time of the last merge before it was saved.
+    cut: [Option<Time>; AUDIENCES],
+}
+
+pub struct Run {
+    pub simulation: Simulation<'static>,
+    pub people: [Person; CUSTOMERS],
+    conditions: [Option<Condition>; AUDIENCES],
+    sent: BTreeMap<usize, Signal>,
+}
+
+impl Run {
+    pub fn new() -> Run {
+        let mut simulation = Simulation::new(JOURNEYS.iter().cloned(), "laws");
+        simulation.link_identifiers(Settings {
+            names: IDENTIFIERS.map(str::to_owned).into(),
+            ..Settings::default()
+        });
+        simulation.keep_timelines();
+        simulation.remember_everyone();
+        simulation.advance(Time::parse(DEFAULT_START).expect("a time"));
+        Run {
+            simulation,
+            people: Default::default(),
+            conditions: Default::default(),
+            sent: BTreeMap::new(),
+        }
+    }
+
+    pub fn now(&self) -> Time {
+        self.simulation.clock().expect("the clock has started")
+    }
+
+    /// The customer whose identifier is this key.
+    pub fn number_of(key: &Identifier) -> usize {
+        let number = IDENTIFIERS.iter().position(|name| *name == key.name);
+        number.expect("one of the customers")
+    }
+
+    /// What the oracle says of a membership at a time, given the signals so far.
+    pub fn expected(&self, customer: usize, audience: usize, at: Time) -> Option<bool> {
+        let Person { facts, cut, .. } = &self.people[customer];
+        let condition = self.conditions[audience].as_ref();
+        condition.map_or(Some(false), |c| c.decides(facts, cut[audience], at))
+    }
+
+    /// The entry in the customer's record.
+    pub fn entry(&self, customer: usize, audience: usize) -> Option<Membership> {
+        let key = self.simulation.key_for(&[identifier(customer)]).ok()??;
+        let memberships = &self.simulation.customer(&key)?.audiences;
+        memberships.get(Key::of(NAMES[audience])).copied()
+    }
+
+    pub fn is_member(&self, customer: usize, audience: usize) -> bool {
+        self.entry(customer, audience).is_some_and(|e| e.member)
+    }
+
+    /// Performs a step. A put is not followed by a sweep.
+    pub fn perform(&mut self, step: &Step) {
+        match step {
+            Step::Send(sent) => self.send(sent),
+            Step::Wait(seconds) => {
+                let until = self.now().plus(Span::from_seconds(*seconds));
+                self.simulation.advance(until);
+            }
+            Step::Put(number, condition) => {
+                let (name, settle) = (NAMES[*number], SETTLE[*number]);
+                let text = format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s");
+                let audience = Audience::parse(&text).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
+                let saved = self.simulation.save_audience(Arc::new(audience));
+                saved.expect("there is room");
+                self.conditions[*number] = Some(condition.clone());
+                for person in &mut self.people {
+                    person.cut[*number] = person.merged;
+                }
+            }
+            &Step::Merge(from, into) => {
+                // It is refused if one of them has had no signal.
+                let merged = self.simulation.merge(&identifier(from), &identifier(into));
+                if merged.is_ok() {
+                    self.merge(from, into);
+                }
+            }
+            Step::Sweep => self.simulation.sweep(),
+        }
+    }
+
+    fn send(&mut self, sent: &Sent) {
+        if let Some(repeated) = self.sent.get(&sent.number) {
+            self.simulation.signal(repeated);
+            return;
+        }
+        let now = self.now();
+        let in_seconds = |seconds| now.plus(Span::from_seconds(seconds));
+        // Two values of an attribute never have the same time, because then their order would matter.
+        let has_attributes = sent.plan.is_some() || sent.trial_ends.is_some();
+        let nudge = if has_attributes {
+            sent.number as i64
+        } else {
+            0
+        };
+        let fact = Fact {
+            kind: sent.kind,
+            occurred: in_seconds(-sent.age).plus(Span(-nudge)),
+            total: sent.total,
+            plan: sent.plan,
+            trial_ends: sent.trial_ends.map(in_seconds),
+        };
+        let customers = [sent.customer].into_iter().chain(sent.links);
+        let signal = Signal {
+            id: sent.number.to_string(),
+            source: "laws".to_owned(),
+            kind: sent.kind.to_owned(),
+            time: Some(fact.occurred),
+            identifiers: customers.map(identifier).collect(),
+            data: object(json!({ "total": sent.total })),
+            attributes: object(json!({
+                "plan": sent.plan,
+                "trial_ends": fact.trial_ends.map(|time| time.to_string()),
+                "renews": sent.renews.map(|day| format!("2025-06-{day:02}")),
+            })),
+            history: sent.history,
+        };
+        self.simulation.signal(&signal);
+        self.sent.insert(sent.number, signal);
+        if let Some(other) = sent.links {
+            self.merge(sent.customer, other);
+        }
+        let others = self.people[sent.customer].others.clone();
+        for customer in others.into_iter().chain([sent.customer]) {
+            self.people[customer].facts.push(fact.clone());
+        }
+    }
+
+    fn merge(&mut self, one: usize, other: usize) {
+        let (a, b) = (&self.people[one], &self.people[other]);
+        if a.others.contains(&other) {
+            return;
+        }
+        let mut all = &a.others | &b.others;
+        all.extend([one, other]);
+        let merged = Person {
+            facts: [&a.facts[..], &b.facts[..]].concat(),
+            others: all.clone(),
+            merged: Some(self.now()),
+            cut: std::array::from_fn(|audience| a.cut[audience].max(b.cut[audience])),
+        };
+        for customer in all {
+            self.people[customer] = merged.clone();
+            self.people[customer].others.remove(&customer);
+        }
+    }
+}

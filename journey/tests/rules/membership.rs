@@ -1,0 +1,591 @@
+//! Who is in an audience, and which changes journeys hear of.
+
+use crate::helper::{START, World, at, compile, key, signal};
+use sojourn_journey::audience::{
+    Audience, Audiences, Cause, DateEntries, Key, Saved, Verdict, notice_of,
+};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::linking::Settings;
+use sojourn_journey::signal::{Identifier, Signal};
+use sojourn_journey::time::{Span, Time};
+use std::sync::Arc;
+
+const JOURNEY: &str = "
+journey: greet
+reentry: { mode: after_exit }
+entry: [{ joins: a, per_day: 10 }]
+exit: [{ leaves: a }]
+stages:
+  - { stage: inside, transitions: [{ to: done, on: app.done }] }
+  - { stage: done, end: done }
+";
+const IS_PRO: &str = "customer.plan == 'pro'";
+const IS_DORMANT: &str = "!happened(app.login, 14d)";
+const PRO: &str = r#"crm.updated attributes={"plan":"pro"}"#;
+const FREE: &str = r#"crm.updated attributes={"plan":"free"}"#;
+
+fn audience(when: &str) -> Arc<Audience> {
+    let text = format!("audience: a\nwhen: \"{when}\"");
+    Arc::new(Audience::parse(&text).unwrap_or_else(|problems| panic!("{when}: {problems:?}")))
+}
+
+fn put(world: &mut World, when: &str) {
+    let put = world.simulation.put_audience(audience(when));
+    put.expect("there is room");
+}
+
+/// A simulation with the audience `a`, and a journey that listens to it.
+fn world(when: &str) -> World {
+    let mut world = World::new(&[JOURNEY]);
+    world.simulation.keep_timelines();
+    world.simulation.link_identifiers(Settings {
+        names: vec!["id".to_owned(), "device".to_owned()],
+        ..Settings::default()
+    });
+    put(&mut world, when);
+    world
+}
+
+fn device() -> Identifier {
+    Identifier::new("device", "d1").expect("an identifier")
+}
+
+/// Sends a signal now, after changing what its short form cannot say.
+fn send(world: &mut World, text: &str, change: impl FnOnce(&mut Signal)) {
+    let now = world.simulation.clock().expect("a time");
+    let mut signal = signal(text, &format!("{text} {now}"), now);
+    change(&mut signal);
+    world.simulation.signal(&signal);
+}
+
+fn send_from_device(world: &mut World, text: &str) {
+    send(world, text, |signal| signal.identifiers = vec![device()]);
+}
+
+fn import(world: &mut World, text: &str) {
+    send(world, text, |signal| signal.history = true);
+}
+
+fn merge(world: &mut World) {
+    let merged = world.simulation.merge(&device(), &key());
+    merged.expect("both exist");
+}
+
+fn is_member(world: &World) -> bool {
+    world.simulation.audiences_of(&key()) == ["a"]
+}
+
+/// Makes steps, each followed by whether the customer is then a member.
+#[track_caller]
+fn check(world: &mut World, steps: &[(&str, &str, bool)]) {
+    for (when, what, expected) in steps {
+        world.step(when, what);
+        assert_eq!(is_member(world), *expected, "{when} {what}");
+    }
+}
+
+/// The notices so far, with their times since the start.
+fn notices(world: &World) -> Vec<String> {
+    let all = world.simulation.notices().iter();
+    all.filter_map(|notice| {
+        let word = if notice_of(&notice.signal.kind)?.1 {
+            "joined"
+        } else {
+            "left"
+        };
+        Some(format!("{word} {}", notice.at.since(Time(START))))
+    })
+    .collect()
+}
+
+fn customer(world: &World) -> &Customer {
+    world.simulation.customer(&key()).expect("a record")
+}
+
+fn cause(world: &World) -> Option<Cause> {
+    let entry = customer(world).audiences.get(Key::of("a"));
+    entry.map(|entry| entry.cause)
+}
+
+fn verdict(world: &World) -> Verdict {
+    let (audiences, now) = (world.simulation.audiences(), world.simulation.clock());
+    let explained = audiences.explain("a", customer(world), now.expect("a time"));
+    explained.expect("the audience").verdict
+}
+
+/// Lets the notices that are pending come, and checks that there have been none.
+#[track_caller]
+fn assert_quiet(world: &mut World) {
+    let now = world.simulation.clock().expect("a time");
+    world.simulation.advance(now.plus(Span::from_seconds(600)));
+    assert_eq!(notices(world), [""; 0]);
+    assert_eq!(world.simulation.executions().count(), 0);
+}
+
+#[test]
+fn unknown_values_and_errors_exclude() {
+    const NAMED: &str = r#"crm.updated attributes={"name":"Ada"}"#;
+    for when in ["customer.plan != 'pro'", "!(customer.plan == 'pro')"] {
+        let mut world = world(when);
+        check(&mut world, &[("0s", NAMED, false)]);
+        assert_eq!(
+            verdict(&world),
+            Verdict::Unknown(vec!["customer.plan".into()])
+        );
+        check(&mut world, &[("1s", FREE, true)]);
+    }
+    let mut failing = world("!(customer.plan > 5)");
+    check(&mut failing, &[("0s", PRO, false)]);
+    assert!(matches!(verdict(&failing), Verdict::Error(_)));
+    let mut either = world("customer.plan == 'pro' || customer.name == 'Ada'");
+    check(&mut either, &[("0s", NAMED, true)]);
+}
+
+#[test]
+fn a_new_signup_is_not_dormant_until_the_period_has_passed() {
+    let mut world = world(IS_DORMANT);
+    check(
+        &mut world,
+        &[("0s", FREE, false), ("13d23h59m59s", "wait", false)],
+    );
+    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    assert_eq!(customer(&world).audiences.due(), Some(at("14d")));
+    check(
+        &mut world,
+        &[("14d", "wait", true), ("15d", "app.login", false)],
+    );
+    check(&mut world, &[("29d", "wait", false), ("30d", "wait", true)]);
+    assert_eq!(
+        notices(&world),
+        ["joined 14d1m", "left 15d1m", "joined 29d1m0.000001s"]
+    );
+}
+
+#[test]
+fn only_a_type_that_an_audience_asks_about_creates_a_record_by_itself() {
+    let mut world = world(IS_DORMANT);
+    world.step("0s", "web.page.viewed");
+    assert!(world.simulation.customer(&key()).is_none());
+    check(
+        &mut world,
+        &[("10d", "app.login", false), ("20d", "wait", false)],
+    );
+    assert_eq!(
+        customer(&world).audiences.record().known_since,
+        Some(at("10d"))
+    );
+}
+
+#[test]
+fn a_signal_outside_the_index_leaves_the_memberships_as_they_are() {
+    let mut world = world(IS_DORMANT);
+    world.step("0s", "app.login");
+    let before = customer(&world).audiences.clone();
+    world.step("1d", PRO);
+    assert_eq!(customer(&world).audiences, before);
+}
+
+#[test]
+fn a_comparison_with_now_changes_at_its_time() {
+    let mut world =
+        world("timestamp(customer.ends) - duration('24h') < now && now < timestamp(customer.ends)");
+    let ends = |when| format!(r#"crm.updated attributes={{"ends":"{}"}}"#, at(when));
+    check(
+        &mut world,
+        &[
+            ("0s", &ends("3d"), false),
+            ("2d", "wait", false),
+            ("2d1s", "wait", true),
+        ],
+    );
+    check(
+        &mut world,
+        &[
+            ("2d1h", &ends("9d"), false),
+            ("8d1h", "wait", true),
+            ("9d", "wait", false),
+        ],
+    );
+    world.step("10d", "wait");
+    let expected = [
+        "joined 2d1m0.000001s",
+        "left 2d1h1m",
+        "joined 8d1m0.000001s",
+        "left 9d1m",
+    ];
+    assert_eq!(notices(&world), expected);
+    assert_eq!(customer(&world).audiences.due(), None);
+}
+
+#[test]
+fn identifiers_and_fields_named_indirectly_are_indexed_too() {
+    const NAMED: &str = r#"crm.updated attributes={"field":"plan"}"#;
+    let mut world = world("customer[customer.field] == 'pro'");
+    check(
+        &mut world,
+        &[("0s", NAMED, false), ("1s", PRO, true), ("2s", FREE, false)],
+    );
+    put(&mut world, "has(customer.email)");
+    check(
+        &mut world,
+        &[("3s", "app.login and=email:ada@example.org", true)],
+    );
+}
+
+#[test]
+fn a_count_takes_matching_signals_and_keeps_each_at_most_one_percent_too_long() {
+    let mut world = world("count(shop.order, 100d, signal.data.total > 100) >= 2");
+    check(
+        &mut world,
+        &[
+            ("0s", r#"shop.order {"total":150} id=first"#, false),
+            ("1d", r#"shop.order {"total":150} id=first"#, false),
+            ("2d", r#"shop.order {"total":100}"#, false),
+            ("3d", "shop.order", false),
+            ("4d", r#"shop.order {"total":101}"#, true),
+            ("100d", "wait", true),
+            ("101d", "wait", false),
+        ],
+    );
+}
+
+#[test]
+fn a_sum_adds_decimals_exactly_whatever_their_order() {
+    let mut world = world("sum(shop.order, 30d, signal.data.total) == 0.3");
+    check(
+        &mut world,
+        &[
+            ("10d", r#"shop.order {"total":0.1}"#, false),
+            ("10d", r#"shop.order {"total":5} at=-31d"#, false),
+            ("10d", r#"shop.order {"total":"0.2"} at=-5d"#, true),
+            ("35d", "wait", true),
+            ("36d", "wait", false),
+        ],
+    );
+}
+
+#[test]
+fn a_tally_stays_small_however_many_signals_it_counts() {
+    let mut world = world("count(app.view, 100h) >= 200");
+    for number in 1..=600 {
+        world.step(&format!("{}m", number * 20), "app.view");
+    }
+    assert!(is_member(&world));
+    let tallies = &customer(&world).audiences.record().tallies;
+    assert!(
+        tallies.len() == 1 && tallies[0].slots.len() <= 101,
+        "{tallies:?}"
+    );
+}
+
+#[test]
+fn a_change_that_is_undone_within_settle_is_never_announced() {
+    let mut world = world(IS_PRO);
+    check(
+        &mut world,
+        &[("0s", PRO, true), ("59s", FREE, false), ("1h", PRO, true)],
+    );
+    check(
+        &mut world,
+        &[
+            ("2h", FREE, false),
+            ("2h30s", PRO, true),
+            ("3h", "wait", true),
+        ],
+    );
+    assert_eq!(notices(&world), ["joined 1h1m"]);
+}
+
+#[test]
+fn a_put_is_quiet_and_fills_its_periods_from_earlier_signals() {
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    world.step("1d", r#"shop.order {"total":70}"#);
+    world.step("2d", r#"shop.order {"total":40}"#);
+    put(&mut world, "sum(shop.order, 10d, signal.data.total) > 100");
+    assert_eq!(
+        (is_member(&world), cause(&world)),
+        (true, Some(Cause::Definition))
+    );
+    put(&mut world, IS_PRO);
+    assert!(!is_member(&world));
+    put(&mut world, "happened(shop.order, 10d)");
+    assert_quiet(&mut world);
+    // Later changes are announced as usual.
+    check(&mut world, &[("13d", "wait", false)]);
+    assert_eq!(notices(&world), ["left 12d1m0.000001s"]);
+}
+
+#[test]
+fn a_record_that_the_sweep_reaches_late_is_evaluated_as_of_the_put() {
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    world.step("13d23h", "wait");
+    let saved = world.simulation.save_audience(audience(IS_DORMANT));
+    saved.expect("there is room");
+    world.step("14d1h", "wait");
+    world.simulation.sweep();
+    check(&mut world, &[("14d1h", "wait", true)]);
+    assert_eq!(notices(&world), ["joined 14d1h"]);
+}
+
+#[test]
+fn an_edit_keeps_a_pending_notice_only_if_it_still_holds() {
+    for (when, expected) in [
+        ("customer.plan != 'free'", 1),
+        ("customer.plan == 'team'", 0),
+    ] {
+        let mut world = world(IS_PRO);
+        world.step("0s", PRO);
+        put(&mut world, when);
+        world.step("1h", "wait");
+        assert_eq!(notices(&world).len(), expected, "{when}");
+    }
+}
+
+#[test]
+fn a_signal_over_a_day_old_is_quiet() {
+    let mut world = world(IS_PRO);
+    check(&mut world, &[("2d", &format!("{PRO} at=-1d1s"), true)]);
+    assert_eq!(cause(&world), Some(Cause::Past));
+    assert_quiet(&mut world);
+    check(
+        &mut world,
+        &[
+            ("3d", &format!("{FREE} at=-1d"), false),
+            ("4d", "wait", false),
+        ],
+    );
+    assert_eq!(notices(&world), ["left 3d1m"]);
+}
+
+#[test]
+fn history_feeds_measures_and_moves_the_first_known_time_back_quietly() {
+    let mut world = world(IS_DORMANT);
+    check(&mut world, &[("0s", FREE, false)]);
+    import(&mut world, "web.signup at=-20d");
+    assert_eq!(
+        (is_member(&world), cause(&world)),
+        (true, Some(Cause::Past))
+    );
+    import(&mut world, "app.login at=-15d");
+    assert!(is_member(&world), "the period is measured from the present");
+    import(&mut world, "app.login at=-10d");
+    world.simulation.end_history(true);
+    assert!(!is_member(&world));
+    assert_quiet(&mut world);
+    check(&mut world, &[("5d", "wait", true)]);
+    assert_eq!(notices(&world), ["joined 4d1m0.000001s"]);
+}
+
+#[test]
+fn publishing_a_journey_enters_no_one() {
+    let mut world = World::new(&[]);
+    put(&mut world, IS_PRO);
+    world.step("0s", PRO);
+    assert_eq!(cause(&world), Some(Cause::Unheard));
+    world.simulation.publish(compile(JOURNEY));
+    assert_quiet(&mut world);
+}
+
+#[test]
+fn a_notice_over_a_day_late_is_dropped_and_counted() {
+    for (back, expected, dropped) in [("1d1m", Cause::Live, 0), ("1d1m1s", Cause::Late, 1)] {
+        let mut world = world(IS_PRO);
+        world.step("0s", PRO);
+        world.simulation.skip_to(at(back));
+        check(&mut world, &[("2d", "wait", true)]);
+        assert_eq!(cause(&world), Some(expected));
+        assert_eq!(customer(&world).audiences.record().dropped, dropped);
+        assert_eq!(world.simulation.executions().count(), 1 - dropped as usize);
+    }
+}
+
+#[test]
+fn a_restore_drops_the_notices_that_became_due_before_it() {
+    let mut world = world(IS_DORMANT);
+    world.step("0s", "app.login");
+    let saved: Vec<Saved> = world.simulation.audiences().all().to_vec();
+    let restored = Audiences::new(saved, DateEntries::default(), Some((100, at("14d1h"))));
+    let (mut customer, now) = (customer(&world).clone(), at("14d2h"));
+    let fill = restored.fill(&customer);
+    restored.catch_up(&mut customer, fill, now);
+    assert_eq!(restored.take_notice(&mut customer, now), None);
+    assert!(customer.audiences.is_member(Key::of("a"), now));
+    assert_eq!(customer.audiences.due(), None);
+}
+
+#[test]
+fn a_refused_entry_is_recorded() {
+    let mut world = world(IS_PRO);
+    check(
+        &mut world,
+        &[
+            ("0s", PRO, true),
+            ("1h", FREE, false),
+            ("2h", PRO, true),
+            ("3h", "wait", true),
+        ],
+    );
+    assert_eq!(cause(&world), Some(Cause::Refused));
+    assert_eq!(world.simulation.executions().count(), 1);
+}
+
+/// Two customers with one order each, in an audience that needs two.
+fn two_halves() -> World {
+    let mut world = world("count(shop.order, 30d) >= 2");
+    world.step("0s", "shop.order");
+    send_from_device(&mut world, "shop.order");
+    check(&mut world, &[("3d", "wait", false)]);
+    world
+}
+
+#[test]
+fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
+    let mut live = two_halves();
+    check(
+        &mut live,
+        &[
+            ("3d", "app.login and=device:d1", true),
+            ("4d", "wait", true),
+        ],
+    );
+    assert_eq!(notices(&live), ["joined 3d1m"]);
+    assert_eq!(live.simulation.member_counts(), [("a".to_owned(), 1)]);
+
+    let quiet: [fn(&mut World); 3] = [
+        merge,
+        |world| import(world, "app.login and=device:d1"),
+        |world| send(world, "app.login and=device:d1 at=-2d", |_| {}),
+    ];
+    for merge in quiet {
+        let mut world = two_halves();
+        merge(&mut world);
+        assert_eq!(
+            (is_member(&world), cause(&world)),
+            (true, Some(Cause::Merge))
+        );
+        assert_quiet(&mut world);
+    }
+}
+
+#[test]
+fn a_merge_keeps_a_pending_notice_only_if_it_still_holds() {
+    let mut holds = world(IS_PRO);
+    holds.step("0s", FREE);
+    holds.step("10s", "wait");
+    send_from_device(&mut holds, PRO);
+    merge(&mut holds);
+    check(&mut holds, &[("1h", "wait", true)]);
+    assert_eq!(notices(&holds), ["joined 1m10s"]);
+
+    let mut overtaken = world(IS_PRO);
+    send_from_device(&mut overtaken, PRO);
+    overtaken.step("10s", FREE);
+    merge(&mut overtaken);
+    assert_quiet(&mut overtaken);
+}
+
+#[test]
+fn merging_two_members_announces_nothing_and_counts_one() {
+    let mut world = world(IS_PRO);
+    world.step("0s", PRO);
+    send_from_device(&mut world, PRO);
+    assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 2)]);
+    check(
+        &mut world,
+        &[
+            ("1h", "app.login and=device:d1", true),
+            ("2h", "wait", true),
+        ],
+    );
+    assert_eq!(notices(&world), ["joined 1m", "joined 1m"]);
+    assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 1)]);
+}
+
+#[test]
+fn a_count_that_is_added_after_a_merge_waits_for_the_signals_that_it_cannot_see() {
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    world.step("20d", "wait");
+    send_from_device(&mut world, &FREE.replace("crm.updated", "shop.order"));
+    merge(&mut world);
+    world.step("21d", "wait");
+    put(&mut world, "count(shop.order, 10d) < 1");
+    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    check(&mut world, &[("29d", "wait", false), ("31d", "wait", true)]);
+    put(&mut world, "happened(shop.order, 20d)");
+    assert!(
+        is_member(&world),
+        "the time of the last signal survives a merge"
+    );
+}
+
+#[test]
+fn two_incomplete_counts_admit_nobody() {
+    let mut world = world(IS_PRO);
+    world.step("0s", &FREE.replace("crm.updated", "shop.order"));
+    send_from_device(&mut world, &FREE.replace("crm.updated", "shop.order"));
+    world.step("1h", "shop.order");
+    world.step("2h", "wait");
+    merge(&mut world);
+    world.step("1d", "wait");
+    // Two orders are visible, and the condition would also hold for very many, but the customer has three.
+    let when = "count(shop.order, 10d) > 5 || count(shop.order, 20d) < 3";
+    put(&mut world, when);
+    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+}
+
+#[test]
+fn a_period_that_is_added_after_retention_waits_from_the_cut() {
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    let (mut customer, now) = (customer(&world).clone(), at("100d"));
+    let audiences = world.simulation.audiences().with(audience(IS_DORMANT), now);
+    let mut fill = audiences.fill(&customer);
+    fill.cut_at(at("95d"));
+    audiences.catch_up(&mut customer, fill, now);
+    assert!(!customer.audiences.is_member(Key::of("a"), now));
+    assert_eq!(customer.audiences.due(), Some(at("109d")));
+}
+
+#[test]
+fn an_unlinked_customer_starts_empty_and_the_measures_stay_behind() {
+    let mut world = two_halves();
+    merge(&mut world);
+    world.simulation.unlink(&device()).expect("it is linked");
+    assert!(is_member(&world));
+    assert_eq!(world.simulation.audiences_of(&device()), [""; 0]);
+    assert_quiet(&mut world);
+    send_from_device(&mut world, "shop.order");
+    assert_eq!(world.simulation.audiences_of(&device()), [""; 0]);
+}
+
+#[test]
+fn a_workspace_has_room_for_200_audiences_and_50_measures() {
+    let mut world = World::new(&[]);
+    let mut save = |number: usize, when: &str| {
+        let text = format!("audience: a{number}\nwhen: {when}");
+        let audience = Arc::new(Audience::parse(&text).expect("an audience"));
+        world
+            .simulation
+            .save_audience(audience)
+            .err()
+            .unwrap_or_default()
+    };
+    let counting = |days: usize| format!("count(shop.order, {days}d) > 1");
+    for number in 1..=50 {
+        assert_eq!(save(number, &counting(number)), "");
+    }
+    assert!(save(51, &counting(51)).contains("the limit is 50"));
+    assert_eq!(
+        save(50, &counting(51)),
+        "",
+        "an edit frees the measure that it replaces"
+    );
+    for number in 51..=200 {
+        assert_eq!(save(number, &counting(1)), "");
+    }
+    assert!(save(201, "customer.vip").contains("at most 200 audiences"));
+    assert_eq!(save(200, "customer.vip"), "");
+}

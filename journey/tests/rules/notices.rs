@@ -1,0 +1,482 @@
+//! `joins`, `leaves`, `in_audience` and `per_day` in journeys. The clock starts on 5 January 2026 at 08:00 UTC.
+
+use crate::helper::{World, at, check, compile, problems};
+use sojourn_journey::audience::{Audience, Audiences};
+use sojourn_journey::changes::changes;
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::conformance::order;
+use sojourn_journey::contact::ContactPolicy;
+use sojourn_journey::contact::message::Standing;
+use sojourn_journey::contact::screen::Screen;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::graph::mermaid;
+use sojourn_journey::plan::{Catalog, JourneyState};
+use sojourn_journey::seen::{Fields, Seen};
+use std::sync::Arc;
+
+const PRO: &str = "{ audience: pro, when: customer.plan == 'pro' }";
+const JOIN: &str = r#"a.set attributes={"plan":"pro"}"#;
+const LEAVE: &str = r#"a.set attributes={"plan":"free"}"#;
+
+/// A journey with these top-level keys, whose first stage has these transitions.
+fn journey(keys: &str, transitions: &str) -> String {
+    format!(
+        "{{ journey: j, {keys}, stages: [{{ stage: one, transitions: [{transitions}] }}, {{ stage: two, end: done }}] }}"
+    )
+}
+
+fn parse(text: &str) -> Arc<Audience> {
+    Arc::new(Audience::parse(text).expect("an audience"))
+}
+
+fn world(journeys: &[&str]) -> World {
+    let mut world = World::new(journeys);
+    let put = world.simulation.put_audience(parse(PRO));
+    put.expect("room for an audience");
+    world
+}
+
+/// Checks the events of each step. The `unmatched` of the signals that set the plan is left out.
+fn events(journeys: &[&str], steps: &[(&str, &str, &str)]) -> World {
+    let mut world = world(journeys);
+    for (when, what, expected) in steps {
+        let (_, found) = world.step(when, what);
+        let found = Vec::from_iter(found.split(" | ").filter(|e| *e != "unmatched a.set"));
+        assert_eq!(found.join(" | "), *expected, "{when} {what}");
+    }
+    world
+}
+
+#[test]
+fn notices_start_move_and_end_executions_once_they_have_settled() {
+    let entry = "entry: [{ joins: pro, per_day: 9 }], exit: [{ leaves: pro, outcome: gone }]";
+    events(
+        &[&journey(entry, "{ to: two, on: a.done }")],
+        &[
+            ("0s", JOIN, ""),
+            ("59s", "wait", ""),
+            ("1m", "wait", "start one 1"),
+            ("1h", LEAVE, ""),
+            ("1h1m", "wait", "exited one gone"),
+        ],
+    );
+    let moved = "one>two 2 (signal one/0) | completed two done";
+    for (trigger, joined, left) in [
+        ("joins: pro", moved.to_owned(), String::new()),
+        ("leaves: pro", String::new(), moved.to_owned()),
+        (
+            "sequence: [{ joins: pro }, { leaves: pro }]",
+            "saw one/0 #0".to_owned(),
+            format!("saw one/0 #1 | {moved}"),
+        ),
+    ] {
+        let text = journey(
+            "entry: [{ on: a.start }]",
+            &format!("{{ to: two, {trigger} }}"),
+        );
+        let steps = [
+            ("0s", "a.start", "start one 1"),
+            ("0s", JOIN, ""),
+            ("1m", "wait", &*joined),
+            ("1h", LEAVE, ""),
+            ("1h1m", "wait", &*left),
+        ];
+        events(&[&text], &steps);
+    }
+}
+
+#[test]
+fn a_notice_passes_by_the_executions_that_do_not_name_it() {
+    let listener = journey(
+        "entry: [{ joins: pro, per_day: 9 }]",
+        "{ to: two, on: a.done }",
+    );
+    let bystander = journey("entry: [{ on: a.start }]", "{ to: two, on: a.done }");
+    let bystander = bystander.replace("journey: j", "journey: other");
+    events(
+        &[&listener, &bystander],
+        &[
+            ("0s", JOIN, ""),
+            ("30s", "a.start", "start one 1"),
+            ("30s", "hold", "held ann"),
+            // The held execution queues nothing.
+            ("1m", "wait", "start one 1"),
+        ],
+    );
+    // Naming it in an entry rule is not enough for an execution that is already running.
+    events(
+        &[&listener],
+        &[
+            ("0s", JOIN, ""),
+            ("1m", "wait", "start one 1"),
+            ("2d", LEAVE, ""),
+            ("3d", JOIN, ""),
+            ("4d", "wait", ""),
+        ],
+    );
+    events(
+        &[&journey(
+            "entry: [{ on: a.start }]",
+            "{ to: two, joins: pro }",
+        )],
+        &[
+            ("0s", JOIN, ""),
+            ("30s", "a.start", "start one 1"),
+            ("30s", "hold", "held ann"),
+            ("1m", "wait", "queue customer.pro.joined"),
+        ],
+    );
+}
+
+#[test]
+fn notices_start_a_journey_once_in_24_hours_whatever_reentry_says() {
+    for mode in ["after_exit", "concurrent"] {
+        let keys = format!(
+            "reentry: {{ mode: {mode} }}, entry: [{{ joins: pro, stage: two, per_day: 9 }}, \
+             {{ leaves: pro, stage: two, per_day: 9 }}, {{ on: a.start, stage: two }}]"
+        );
+        events(
+            &[&journey(&keys, "")],
+            &[
+                ("0s", JOIN, ""),
+                ("1m", "wait", "start two 1 | completed two done"),
+                ("1h", LEAVE, ""),
+                ("23h59m59s", JOIN, ""),
+                ("1d59s", "wait", ""),
+                ("1d1h", LEAVE, ""),
+                ("1d1h1m", "wait", "start two 2 | completed two done"),
+                ("1d2h", "a.start", "start two 3 | completed two done"),
+            ],
+        );
+    }
+}
+
+#[test]
+fn per_day_starts_again_each_day_and_combines_with_at_most() {
+    let text = journey(
+        "entry: [{ on: a.start, per_day: 2, at_most: 3 }]",
+        "{ to: two, on: a.done }",
+    );
+    let today = "refused: entry rule 1 is full for today (`per_day: 2`)";
+    let ever = "refused: entry rule 1 is full (`at_most: 3`)";
+    check(
+        &text,
+        &[
+            ("0s", "a.start of=c1", "started", "*"),
+            ("0s", "a.start of=c2", "started", "*"),
+            ("15h59m59s", "a.start of=c3", today, ""),
+            ("16h", "a.start of=c4", "started", "*"),
+            ("16h", "a.start of=c5", ever, ""),
+        ],
+    );
+
+    let in_tokyo = Known {
+        time_zone: "Asia/Tokyo".to_owned(),
+        ..Known::default()
+    };
+    let compiled = Journey::compile(&text, &in_tokyo)
+        .expect("a journey")
+        .compiled;
+    let day = |when| compiled.daily_cap(&compiled.entry[0], at(when));
+    assert_eq!(day("0s"), day("6h59m59s"));
+    assert_ne!(day("0s"), day("7h"));
+}
+
+#[test]
+fn a_join_beyond_per_day_is_not_retried() {
+    let text = journey(
+        "entry: [{ joins: pro, per_day: 1 }]",
+        "{ to: two, on: a.done }",
+    );
+    events(
+        &[&text],
+        &[
+            ("0s", JOIN, ""),
+            ("1s", &format!("{JOIN} of=c2"), ""),
+            ("1h", "wait", "start one 1"),
+            ("2d", "wait", ""),
+            ("2d", &format!("{JOIN} of=c3"), ""),
+            ("2d1m", "wait", "start one 1"),
+        ],
+    );
+}
+
+#[test]
+fn in_audience_tests_the_membership_without_waiting_for_settle() {
+    let text = journey(
+        "entry: [{ on: a.start, when: in_audience(pro) }]",
+        "{ to: two, on: a.done }",
+    );
+    let steps = [
+        ("0s", "a.start", ""),
+        ("0s", JOIN, ""),
+        ("0s", "a.start", "start one 1"),
+    ];
+    events(&[&text], &steps);
+}
+
+const NUDGE: &str = r#"
+journey: j
+entry: [{ on: a.start }]
+exit: [{ leaves: pro }]
+stages:
+  - stage: one
+    enter:
+      - email: { to: "{{ customer.id }}@example.org", subject: offer, text: t }
+      - email: { to: "{{ customer.id }}@example.org", subject: receipt, text: t, required: true }
+    transitions: [{ to: two, on: a.done }]
+  - { stage: two, end: done }
+"#;
+
+/// Starts a journey for a member in quiet hours that end at 09:00, so that its optional email is pending.
+fn pending(text: &str) -> World {
+    let mut world = world(&[text]);
+    let policy = ContactPolicy::read("quiet: [{ of: email, from: '21:00', to: '09:00' }]");
+    world.simulation.use_outbox(policy.expect("a policy"));
+    world.step("0s", JOIN);
+    world.step("5m", "a.start");
+    world
+}
+
+/// Why each message was withdrawn, or `sent`.
+fn outcomes(mut world: World) -> Vec<String> {
+    world.step("2h", "wait");
+    let mut messages = world.simulation.messages().to_vec();
+    messages.sort_by_key(|message| message.number);
+    let reasons = messages.into_iter().map(|message| message.withdrawn);
+    Vec::from_iter(reasons.map(|why| why.unwrap_or("sent".to_owned())))
+}
+
+#[test]
+fn with_exit_on_leaving_only_members_get_messages() {
+    const OUT: &str = "withdrawn: the customer is not in the audience `pro`";
+    let conditional =
+        |when: &str| NUDGE.replace("leaves: pro", &format!("leaves: pro, when: {when}"));
+    let settling: &[_] = &[("59m30s", LEAVE)];
+    for (text, steps, expected) in [
+        (NUDGE.to_owned(), &[][..], "sent"),
+        (NUDGE.to_owned(), settling, OUT),
+        (NUDGE.to_owned(), &[("10m", "a.done"), ("20m", LEAVE)], OUT),
+        (NUDGE.replace("leaves: pro", "on: a.stop"), settling, "sent"),
+        (conditional("customer.plan == 'free'"), settling, OUT),
+        (conditional("customer.plan == 'none'"), settling, "sent"),
+    ] {
+        let mut world = pending(&text);
+        for (when, what) in steps {
+            world.step(when, what);
+        }
+        assert_eq!(outcomes(world), [expected, "sent"], "{steps:?} {text}");
+    }
+
+    let mut world = pending(NUDGE);
+    let edited = parse(&PRO.replace("'pro'", "'gold'"));
+    world.simulation.put_audience(edited).expect("a revision");
+    assert_eq!(outcomes(world), [OUT, "sent"]);
+
+    let farewell = "    leave: [{ email: { to: '{{ customer.id }}@example.org', subject: bye, text: t } }]\n    transitions:";
+    let mut world = pending(&NUDGE.replace("    transitions:", farewell));
+    world.step("10m", LEAVE);
+    assert_eq!(outcomes(world)[1..], ["sent", "sent"]);
+}
+
+/// A catalog whose audience was saved after the customer's record was last updated.
+struct Edited(Audiences);
+
+impl Catalog for Edited {
+    fn live(&self, _: &str) -> Option<(u32, Arc<Compiled>)> {
+        Some((1, compile(NUDGE)))
+    }
+
+    fn version(&self, _: &str, _: u32) -> Option<Arc<Compiled>> {
+        Some(compile(NUDGE))
+    }
+
+    fn listening(&self, _: &str) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn state(&self, _: &str) -> JourneyState {
+        JourneyState::Active
+    }
+
+    fn audiences(&self) -> &Audiences {
+        &self.0
+    }
+}
+
+#[test]
+fn a_message_waits_for_the_sweep_if_a_new_revision_excludes_its_customer() {
+    let world = pending(NUDGE);
+    let execution = world.execution();
+    let computing = Standing::Paused("paused: the audience is being computed");
+    for (condition, expected) in [("!= 'free'", Standing::Wanted), ("== 'gold'", computing)] {
+        let edited = parse(&PRO.replace("== 'pro'", condition));
+        let screen = Screen {
+            catalog: &Edited(Audiences::default().with(edited, at("6m"))),
+            customer: world
+                .simulation
+                .customer(&execution.customer)
+                .expect("a customer"),
+            execution,
+            is_channel: &|_| false,
+            now: at("7m"),
+            resumed: None,
+        };
+        assert_eq!(screen.of(&execution.owed[0]).standing, expected);
+    }
+}
+
+#[test]
+fn mistakes_are_reported() {
+    const START: &str = "entry: [{ on: a.start }]";
+    const DONE: &str = "{ to: two, on: a.done }";
+    const NOT_WOKEN: &str = "not evaluated again when the customer joins or leaves";
+    let exit = format!("{START}, exit: [{{ when: '!in_audience(pro)' }}]");
+    for (keys, transitions, expected) in [
+        ("entry: [{ joins: pro }]", DONE, "needs `per_day`"),
+        (
+            "entry: [{ leaves: pro, at_most: 5 }]",
+            DONE,
+            "needs `per_day`",
+        ),
+        ("entry: [{ date: customer.d }]", DONE, "needs `per_day`"),
+        (
+            "entry: [{ per_day: 5 }]",
+            DONE,
+            "needs `on`, `joins`, `leaves` or `date`",
+        ),
+        (
+            "entry: [{ joins: pro, per_day: 100001 }]",
+            DONE,
+            "`per_day` is 100001",
+        ),
+        (
+            "entry: [{ on: a.b, joins: pro, per_day: 1 }]",
+            DONE,
+            "cannot be combined",
+        ),
+        (
+            "entry: [{ on: customer.pro.joined }]",
+            DONE,
+            "cannot be a signal type",
+        ),
+        (
+            START,
+            "{ to: two, joins: pro, after: 1d }",
+            "found joins and after",
+        ),
+        (START, "{ to: two, joins: [pro, pro] }", "named twice"),
+        (
+            START,
+            "{ to: two, all: [{ where: 'true' }] }",
+            "needs `on`, `joins` or `leaves`",
+        ),
+        (
+            START,
+            "{ to: two, when: 'count(a.b, 1d) > 1' }",
+            "only an audience can use",
+        ),
+        (START, "{ to: two, when: in_audience(pro) }", NOT_WOKEN),
+        (exit.as_str(), DONE, NOT_WOKEN),
+    ] {
+        let found = problems(&journey(keys, transitions));
+        assert!(found.contains(expected), "{keys} {transitions}: {found}");
+    }
+    let branches = "{ to: two, when: in_audience(pro) }, { to: two, otherwise: true }";
+    assert_eq!(problems(&journey(START, branches)), "");
+}
+
+#[test]
+fn publishing_needs_the_audiences_and_the_feature() {
+    let received = ["a.start", "a.done"].map(|kind| (kind.to_owned(), Fields::default()));
+    let known = Known {
+        audiences: Some(["dormant".to_owned()].into()),
+        seen: Some(Seen {
+            types: received.into(),
+            ..Seen::default()
+        }),
+        ..Known::default()
+    };
+    for (keys, transitions) in [
+        (
+            "entry: [{ joins: dormant, per_day: 1 }]",
+            "{ to: two, on: a.done }",
+        ),
+        (
+            "entry: [{ on: a.start }]",
+            "{ to: two, all: [a.done, { leaves: dormant }] }",
+        ),
+        (
+            "entry: [{ on: a.start, when: in_audience(dormant) }]",
+            "{ to: two, on: a.done }",
+        ),
+    ] {
+        let text = journey(keys, transitions);
+        let checked = Journey::compile(&text, &known).expect("a journey");
+        assert_eq!(checked.warnings, [], "{text}");
+        assert!(checked.compiled.features.contains(&Feature::Audiences));
+        assert_eq!(Vec::from_iter(checked.compiled.audiences()), ["dormant"]);
+
+        let found = Journey::compile(&text.replace("dormant", "dormnat"), &known).expect_err(&text);
+        assert_eq!(found[0].message, "there is no audience `dormnat`");
+        assert_eq!(found[0].help.as_deref(), Some("did you mean `dormant`?"));
+    }
+    for (rule, expected) in [
+        ("on: a.start", false),
+        ("on: a.start, per_day: 1", true),
+        ("date: customer.d, per_day: 1", true),
+    ] {
+        let compiled = compile(&journey(&format!("entry: [{{ {rule} }}]"), ""));
+        assert_eq!(compiled.features.contains(&Feature::Audiences), expected);
+    }
+}
+
+#[test]
+fn explanations_name_audiences_and_dates_rather_than_signal_types() {
+    let keys = "entry: [{ joins: pro, per_day: 500 }, { date: customer.d, every: year, offset: -3d, at: '09:00', per_day: 5 }], \
+                exit: [{ leaves: pro }]";
+    let text = journey(keys, "{ to: two, on: a.done }");
+    let compiled = compile(&text);
+    let plain = compile(&journey(
+        "entry: [{ on: a.start }]",
+        "{ to: two, on: a.done }",
+    ));
+    let preview = changes(Some(&plain), &compiled).journey.into_iter();
+    let preview = Vec::from_iter(preview.map(|change| change.text)).join("\n");
+    for shown in [mermaid(&compiled), preview] {
+        for part in [
+            "joining pro",
+            "leaving pro",
+            "at most 500 a day",
+            "the date customer.d, every year, offset -3d, at 09:00",
+        ] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+        assert!(!shown.contains("customer.pro"), "{shown}");
+    }
+    let world = events(&[&text], &[("0s", JOIN, ""), ("1m", "wait", "start one 1")]);
+    let exit = "exit: waits for the customer to leave `pro`";
+    assert_eq!(world.why("1m").exits[0].text, exit);
+}
+
+#[test]
+fn conformance_expects_no_notices_in_paths() {
+    let text = "
+journey: j
+reentry: { mode: never }
+entry: [{ joins: pro, per_day: 1 }]
+stages:
+  - { stage: one, transitions: [{ to: two, on: a.first }] }
+  - { stage: two, transitions: [{ to: three, leaves: pro }] }
+  - { stage: three, transitions: [{ to: four, on: a.second }] }
+  - { stage: four, end: done }
+";
+    let found = order(&compile(text));
+    assert_eq!(found.kinds, ["a.first", "a.second"]);
+    assert_eq!(found.starts, ["a.first"]);
+    assert_eq!(
+        found.follows,
+        [("a.first".to_owned(), "a.second".to_owned())]
+    );
+}
