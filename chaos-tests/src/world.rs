@@ -118,6 +118,7 @@ pub(crate) struct World {
     publishing: shards::Publishing,
     linking: shards::merges::Clients,
     batching: shards::batches::Operator,
+    segmenting: shards::audiences::Clients,
     backups: Arc<parking_lot::Mutex<shards::backups::Backups>>,
     /// Resumes that are still to be asked for, once the faults have ended.
     resumes: u64,
@@ -215,6 +216,7 @@ impl World {
             publishing: shards::Publishing::new(plan.seed),
             linking: shards::merges::Clients::new(plan.seed),
             batching: shards::batches::Operator::new(plan.seed),
+            segmenting: shards::audiences::Clients::new(plan.seed),
             resumes: 0,
             backups: Arc::default(),
             common,
@@ -258,6 +260,7 @@ impl World {
         self.moves_step();
         self.merges_step();
         self.batches_step();
+        self.audiences_step();
         self.learn();
         let to = self.now + STEP;
         for node in self.nodes.values_mut() {
@@ -521,6 +524,7 @@ impl World {
         if waits.is_empty() && broken.is_empty() {
             broken.extend(judge::judge(&calls, &finals));
             broken.extend(self.judge_merges());
+            broken.extend(self.judge_audiences());
         }
         let (mut fired, mut settled) = (0, 0);
         if let Some(common) = &self.common

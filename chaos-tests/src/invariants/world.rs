@@ -2,6 +2,7 @@
 //! history of customers, as they are in the end.
 
 pub mod at_most_once;
+pub mod audiences;
 pub mod batches;
 pub mod customers_seen;
 pub mod decided_once;

@@ -74,6 +74,8 @@ pub struct Plan {
     pub merges: Rate,
     /// An operator starts a batch on the executions of those customers.
     pub batches: Rate,
+    /// A client of the workspace with audiences sends a signal, merges customers or saves an audience. No seed draws this.
+    pub audiences: Rate,
 }
 
 impl Plan {
@@ -136,6 +138,7 @@ impl Plan {
             backups: 0,
             merges: 0,
             batches: 0,
+            audiences: 0,
             // drawn last: without it a seed is the world that it was
             losses: [0, 0, 4_000][dice.below(3) as usize],
         }

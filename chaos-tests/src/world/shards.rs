@@ -2,6 +2,7 @@
 //! and history. Simulated are its clock, its history's disk, the endpoint, and the catalog, which arrives at each node at a
 //! time of its own ([`publishing`]). APIs and forwarding are not in these worlds.
 
+pub mod audiences;
 pub mod backups;
 pub mod batches;
 pub mod books;
@@ -73,6 +74,7 @@ impl World {
         };
         left.extend(self.unfinished_merges());
         left.extend(self.unfinished_batches(common));
+        left.extend(self.unfinished_audiences(&common.catalog));
         let newest = common.catalog.state().position;
         for group in &self.groups {
             let at = self.owned_shard(*group).map(|s| s.view().position);

@@ -12,7 +12,7 @@ const RUNS: usize = 120;
 const SHORTEST: u64 = 500;
 
 /// What can be set in a plan by its name.
-pub const NAMES: [&str; 21] = [
+pub const NAMES: [&str; 22] = [
     "crashes",
     "stands",
     "cuts",
@@ -27,6 +27,7 @@ pub const NAMES: [&str; 21] = [
     "backups",
     "merges",
     "batches",
+    "audiences",
     "clock_jumps",
     "skew",
     "wires",
@@ -72,6 +73,7 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
         "backups" => plan.backups = number,
         "merges" => plan.merges = number,
         "batches" => plan.batches = number,
+        "audiences" => plan.audiences = number,
         "clock_jumps" => plan.clock_jumps = number,
         "skew" => plan.skew = i64::try_from(number).unwrap_or(i64::MAX),
         "wires" => plan.wires = Wires::GOOD,

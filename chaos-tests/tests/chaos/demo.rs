@@ -100,6 +100,15 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     ensure!(loaded >= CUSTOMERS, "{loaded} entries");
     ensure!(client.path_definitions().await?.len() == 1);
     ensure!(!client.views().await?.is_empty());
+    let audiences = client.audiences().await?.audiences;
+    ensure!(audiences.len() >= 4, "{audiences:?}");
+    ensure!(audiences.iter().all(|a| a.members > 0), "{audiences:?}");
+    ensure!(audiences.iter().any(|a| a.journeys == ["win_back"]));
+    let broadcast = client.broadcast("new_listings").await?;
+    ensure!(
+        broadcast.counts.unwrap_or_default().sent > 0,
+        "{broadcast:?}"
+    );
     let sales = sojourn_client::wire::RunDashboardRequest {
         name: "sales".to_owned(),
         ..Default::default()

@@ -109,6 +109,38 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
 }
 
 #[test]
+fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
+    let wanted = [
+        "notice or date",
+        "woken for audiences",
+        "merged with audiences",
+        "audience saved",
+    ];
+    let mut counts = [0; 4];
+    for seed in [2, 3, 5] {
+        let ended = world::run(&Plan {
+            audiences: 30,
+            clients: 4,
+            merges: 0,
+            ..Plan::of_shards(seed)
+        })?;
+        ensure!(
+            ended.verdict == Verdict::Clean,
+            "seed {seed}: {:?}; again: cargo run --bin worlds -- --seed {seed} --of shards --set audiences=30 --set clients=4 --set merges=0 --verbose",
+            ended.verdict
+        );
+        for (count, what) in counts.iter_mut().zip(wanted) {
+            *count += ended.seen.faults.get(what).copied().unwrap_or(0);
+        }
+    }
+    ensure!(
+        counts.iter().all(|count| *count > 3),
+        "only {counts:?} of {wanted:?}"
+    );
+    Ok(())
+}
+
+#[test]
 fn no_timer_is_early_while_clocks_jump() -> Result<()> {
     let ended = world::run(&Plan {
         nodes: 5,

@@ -1,7 +1,7 @@
 //! The catalog of these simulations. A change takes effect here at once, and [`super::publishing`] brings its view to
 //! the nodes.
 
-use super::journey;
+use super::{audiences, journey};
 use anyhow::Result;
 use parking_lot::Mutex;
 use sojourn_engine::catalog::{CatalogState, View};
@@ -11,17 +11,21 @@ use std::sync::Arc;
 pub struct Catalog(Mutex<(Arc<CatalogState>, Vec<Arc<View>>)>);
 
 impl Catalog {
-    /// A catalog at position 1, with the journey's first version.
+    /// A catalog at position 1, with the journey's first version and, if asked for, the workspace with audiences.
     ///
     /// # Errors
-    /// The journey cannot be compiled.
-    pub fn new() -> Result<Catalog> {
+    /// A journey or an audience cannot be compiled.
+    pub fn new(has_audiences: bool) -> Result<Catalog> {
         journey::check()?;
         let catalog = Catalog(Mutex::default());
         catalog.change(|state| {
             journey::publish(state, 1);
+            if has_audiences {
+                audiences::set_up(state);
+            }
             true
         });
+        audiences::check(&catalog.view(1).unwrap_or_default())?;
         Ok(catalog)
     }
 

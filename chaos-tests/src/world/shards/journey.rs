@@ -108,8 +108,10 @@ pub fn publish(state: &mut CatalogState, newest: u32) {
         }),
         ..Default::default()
     };
-    state.journeys = [WORKSPACE, merges::WORKSPACE].map(journey).into();
-    state.identities = [(merges::WORKSPACE.to_owned(), identity)].into();
+    let journeys = [WORKSPACE, merges::WORKSPACE].map(journey);
+    state.journeys.extend(journeys);
+    let workspace = merges::WORKSPACE.to_owned();
+    state.identities.insert(workspace, identity);
 }
 
 /// Checks that the journey compiles.

@@ -1,5 +1,6 @@
 //! The endpoint of these worlds: it takes what it is sent, or does not, or takes it and the sender does not learn of it.
 
+use super::audiences::places::Places;
 use super::books::{Books, Sent};
 use super::journey::WORKSPACE;
 use super::merges::exchange::Exchange;
@@ -14,6 +15,7 @@ use sojourn_engine::linking::Records;
 use sojourn_engine::shard::context::Remote;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::time::Span;
+use sojourn_proto::stored::EntryReservation;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -29,6 +31,8 @@ pub struct Endpoint {
     pub calm: Arc<AtomicBool>,
     /// The network for merges.
     pub exchange: Arc<Exchange>,
+    /// The places under entry caps.
+    pub places: Arc<Places>,
     /// The node's clock.
     pub clock: Clock,
     /// The world's time.
@@ -36,6 +40,11 @@ pub struct Endpoint {
 }
 
 impl Remote for Endpoint {
+    fn reserve_entry(&self, wanted: EntryReservation) -> BoxFuture<'_, Result<bool, String>> {
+        let is_calm = self.calm.load(Ordering::Relaxed);
+        Box::pin(self.places.reserve(wanted, is_calm))
+    }
+
     fn records(&self) -> Option<Arc<dyn Records>> {
         Some(self.exchange.clone())
     }

@@ -1,6 +1,7 @@
 //! What a node of these worlds has of shards: one history for all of them, a root of its actors, a clock that may be a little
 //! wrong, and replicas that run as the node itself runs them.
 
+use super::audiences::places::Places;
 use super::books::{Books, Customer, Event, Line, ObservedEvent};
 use super::catalog::Catalog;
 use super::journey::WORKSPACE;
@@ -59,6 +60,8 @@ pub struct Common {
     pub deadline: Duration,
     /// The network for merges.
     pub exchange: Arc<Exchange>,
+    /// The places under entry caps.
+    pub places: Arc<Places>,
 }
 
 impl Common {
@@ -69,7 +72,8 @@ impl Common {
     pub fn new(plan: &Plan) -> Result<Common> {
         let calm = Arc::<AtomicBool>::default();
         Ok(Common {
-            catalog: Arc::new(Catalog::new()?),
+            catalog: Arc::new(Catalog::new(plan.audiences > 0)?),
+            places: Arc::default(),
             books: Arc::default(),
             exchange: Arc::new(Exchange::new(plan.shards, calm.clone())),
             calm,
@@ -174,6 +178,7 @@ impl NodeShards {
             books: self.common.books.clone(),
             calm: self.common.calm.clone(),
             exchange: self.common.exchange.clone(),
+            places: self.common.places.clone(),
             clock: self.clock.clone(),
             now: self.now.clone(),
         };

@@ -135,6 +135,10 @@ async fn run_steps(server: &Server, name: &str) -> Result<()> {
 
 /// Lists the values in `then` that are missing from `now` or have changed. Objects may gain fields.
 fn differences(path: &str, then: &Value, now: &Value) -> Vec<String> {
+    // Each new kind of alert appends a default rule.
+    let is_comparable = |then: &[Value], now: &[Value]| {
+        then.len() == now.len() || (path.ends_with("/default_rules") && then.len() < now.len())
+    };
     match (then, now) {
         _ if then == now || VOLATILE.contains(&path) => Vec::new(),
         (Value::Object(then), Value::Object(now)) => then
@@ -144,7 +148,7 @@ fn differences(path: &str, then: &Value, now: &Value) -> Vec<String> {
                 None => vec![format!("{path}/{key} is missing")],
             })
             .collect(),
-        (Value::Array(then), Value::Array(now)) if then.len() == now.len() => then
+        (Value::Array(then), Value::Array(now)) if is_comparable(then, now) => then
             .iter()
             .zip(now)
             .flat_map(|(then, now)| differences(path, then, now))

@@ -1,0 +1,471 @@
+//! Memberships equal their conditions, evaluated from scratch on the signals in history, and counts equal the members.
+//! Notices are true, alternate and are processed once, and journeys start only through them and within their ceilings.
+
+use sojourn_journey::audience::{Key, notice_of};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::time::{Span, Time};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::RangeInclusive;
+
+/// Covers a count's slot, and the time between catching up and deciding.
+const SLACK: Span = Span(100_000);
+/// The type of the signals that have an amount.
+pub const ORDER: &str = "app.order";
+
+/// A condition that this module can evaluate by itself. Periods are in seconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// The plan is known, and is not this one.
+    PlanIsNot(&'static str),
+    /// No signal of this type occurred in the period.
+    Absent(&'static str, i64),
+    /// At least this many orders occurred in the period.
+    Orders(usize, i64),
+    /// The orders of the period add up to at least this much.
+    Spent(i64, i64),
+}
+
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Condition::PlanIsNot(plan) => write!(f, "customer.plan != '{plan}'"),
+            Condition::Absent(kind, period) => write!(f, "!happened({kind}, {period}s)"),
+            Condition::Orders(least, period) => write!(f, "count({ORDER}, {period}s) >= {least}"),
+            Condition::Spent(least, period) => {
+                write!(f, "sum({ORDER}, {period}s, signal.data.amount) >= {least}")
+            }
+        }
+    }
+}
+
+/// An audience, and all the conditions that it can have.
+#[derive(Clone, Copy, Debug)]
+pub struct Definition {
+    /// Its name, which is also that of its journey.
+    pub name: &'static str,
+    /// An audience with one condition exists from the start, and is never edited.
+    pub conditions: &'static [Condition],
+    /// Its `settle`, in seconds.
+    pub settle: i64,
+    /// The `per_day` of each of its journey's entry rules; `None` if no journey listens.
+    pub per_day: Option<usize>,
+}
+
+/// A client's signal, as it was decided.
+#[derive(Clone, Debug, Default)]
+pub struct Sent {
+    /// Its type.
+    pub kind: String,
+    /// When it occurred.
+    pub at: Time,
+    /// Its amount.
+    pub amount: i64,
+    /// The plan that it sets.
+    pub plan: Option<String>,
+    /// The renewal date that it sets.
+    pub renews: Option<Time>,
+}
+
+/// A notice or a date signal, as it was decided.
+#[derive(Clone, Debug)]
+pub struct Raised {
+    /// Its ID.
+    pub id: String,
+    /// Its type.
+    pub kind: String,
+    /// When it was decided.
+    pub at: Time,
+    /// For a notice, the audience's revision and condition in the catalog that it was decided with.
+    pub revision: Option<(u64, Condition)>,
+    /// Whether it started an execution.
+    pub started: bool,
+}
+
+/// What a decision was about.
+#[derive(Clone, Debug)]
+pub enum Entry {
+    /// A client's signal.
+    Sent(Sent),
+    /// A notice or a date.
+    Raised(Raised),
+    /// A step of a merge, or a repair of the record's time. Both can change memberships without a signal.
+    Disturbed,
+    /// Something other than a notice or a date started an execution.
+    StrayStart,
+}
+
+/// One customer at the end.
+#[derive(Clone, Debug)]
+pub struct Person {
+    /// Their record.
+    pub customer: Customer,
+    /// The decisions of each record that leads to them, in the order of the log.
+    pub timelines: Vec<Vec<Entry>>,
+}
+
+/// Everything that is checked.
+#[derive(Clone, Debug)]
+pub struct Observed {
+    /// The audiences, each with its last condition.
+    pub audiences: Vec<(Definition, Condition)>,
+    /// The customers.
+    pub people: Vec<Person>,
+    /// The sums of the shards' counts.
+    pub counts: BTreeMap<Key, u64>,
+    /// The times as of which a record may be up to date.
+    pub end: RangeInclusive<Time>,
+}
+
+/// What a condition reads.
+struct Facts<'a> {
+    signals: Vec<&'a Sent>,
+    plan: Option<String>,
+    known_since: Option<Time>,
+}
+
+impl<'a> Facts<'a> {
+    fn of(signals: impl IntoIterator<Item = &'a Sent>) -> Facts<'a> {
+        let signals: Vec<&Sent> = signals.into_iter().collect();
+        Facts {
+            plan: signals.iter().rev().find_map(|signal| signal.plan.clone()),
+            known_since: signals.iter().map(|signal| signal.at).min(),
+            signals,
+        }
+    }
+
+    fn holds(&self, condition: Condition, now: Time) -> bool {
+        let recent = |kind: &'static str, period: i64| {
+            let is_recent = move |at: Time| now.since(at) <= Span::from_seconds(period);
+            let signals = self.signals.iter();
+            signals.filter(move |signal| signal.kind == kind && is_recent(signal.at))
+        };
+        match condition {
+            Condition::PlanIsNot(plan) => self.plan.as_ref().is_some_and(|own| own != plan),
+            Condition::Absent(kind, period) => {
+                let covers = |since| now.since(since) >= Span::from_seconds(period);
+                self.known_since.is_some_and(covers) && recent(kind, period).next().is_none()
+            }
+            Condition::Orders(least, period) => recent(ORDER, period).count() >= least,
+            Condition::Spent(least, period) => {
+                recent(ORDER, period).map(|o| o.amount).sum::<i64>() >= least
+            }
+        }
+    }
+
+    /// Whether the condition has this value at some time in a range. Without signals, each condition changes at most once.
+    fn can_be(&self, value: bool, condition: Condition, times: &RangeInclusive<Time>) -> bool {
+        let ends = [times.start().plus(Span(-SLACK.0)), *times.end()];
+        ends.into_iter().any(|t| self.holds(condition, t) == value)
+    }
+}
+
+fn sent(entries: &[Entry]) -> impl Iterator<Item = &Sent> {
+    entries.iter().filter_map(|entry| match entry {
+        Entry::Sent(sent) => Some(sent),
+        _ => None,
+    })
+}
+
+fn raised(entries: &[Entry]) -> impl Iterator<Item = &Raised> {
+    entries.iter().filter_map(|entry| match entry {
+        Entry::Raised(raised) => Some(raised),
+        _ => None,
+    })
+}
+
+impl Person {
+    /// The customer's decisions, if signals and time alone have changed their record.
+    fn undisturbed(&self) -> Option<&[Entry]> {
+        let [timeline] = self.timelines.as_slice() else {
+            return None;
+        };
+        let is_disturbed = timeline.iter().any(|e| matches!(e, Entry::Disturbed));
+        (!is_disturbed).then_some(timeline.as_slice())
+    }
+}
+
+/// Returns the broken invariants. Call this once nothing is due or being computed.
+pub fn check(observed: &Observed) -> Vec<String> {
+    let mut broken = Vec::new();
+    for person in &observed.people {
+        let mut wrong = Vec::new();
+        for (definition, condition) in &observed.audiences {
+            wrong.extend(membership(person, definition, *condition, &observed.end));
+            for timeline in &person.timelines {
+                wrong.extend(alternation(timeline, definition));
+            }
+            if let Some(timeline) = person.undisturbed() {
+                wrong.extend(truth(timeline, definition));
+                wrong.extend(completeness(&person.customer, timeline, definition));
+            }
+        }
+        wrong.extend(person.timelines.iter().filter_map(|t| once(t)));
+        let timeline = person.undisturbed();
+        wrong.extend(timeline.and_then(|timeline| dates(timeline, &observed.end)));
+        let key = &person.customer.key;
+        broken.extend(wrong.into_iter().map(|why| format!("{key}: {why}")));
+    }
+    broken.extend(counts(observed));
+    broken.extend(ceilings(observed));
+    broken
+}
+
+fn membership(
+    person: &Person,
+    definition: &Definition,
+    condition: Condition,
+    end: &RangeInclusive<Time>,
+) -> Option<String> {
+    let mut facts = Facts::of(person.timelines.iter().flat_map(|t| sent(t)));
+    let memberships = &person.customer.audiences;
+    if person.undisturbed().is_none() {
+        // A period that is added after a merge does not see the other record's signals.
+        if definition.conditions.len() > 1 && !matches!(condition, Condition::PlanIsNot(_)) {
+            return None;
+        }
+        let plan = person.customer.attributes.get("plan");
+        facts.plan = plan.map(|plan| plan.value.to_text());
+        let known = facts.known_since.into_iter();
+        facts.known_since = known.chain(memberships.record().known_since).min();
+    }
+    let name = definition.name;
+    let member = memberships.counted_in().any(|key| key == Key::of(name));
+    (!facts.can_be(member, condition, end))
+        .then(|| format!("membership of {name} is {member}, but `{condition}` is not"))
+}
+
+/// The notices of one audience, with their positions and whether each says that the customer joined.
+fn notices<'a>(
+    timeline: &'a [Entry],
+    name: &'a str,
+) -> impl Iterator<Item = (usize, &'a Raised, bool)> {
+    timeline
+        .iter()
+        .enumerate()
+        .filter_map(move |(index, entry)| {
+            let Entry::Raised(notice) = entry else {
+                return None;
+            };
+            let (_, joined) = notice_of(&notice.kind).filter(|(audience, _)| *audience == name)?;
+            Some((index, notice, joined))
+        })
+}
+
+fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
+    timeline
+        .split(|entry| matches!(entry, Entry::Disturbed))
+        .find_map(|stretch| {
+            let all: Vec<_> = notices(stretch, definition.name).collect();
+            let repeats = |pair: &&[(usize, &Raised, bool)]| {
+                pair[0].2 == pair[1].2 && pair[0].1.revision == pair[1].1.revision
+            };
+            let pair = all.windows(2).find(repeats)?;
+            Some(format!("{} follows {}", pair[1].1.id, pair[0].1.id))
+        })
+}
+
+/// A notice says what is the case, about a change that a signal or time made and that has lasted for `settle`.
+fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
+    notices(timeline, definition.name).find_map(|(index, notice, joined)| {
+        let Raised { id, at, .. } = notice;
+        let signals: Vec<&Sent> = sent(&timeline[..index]).collect();
+        let since = id.rsplit_once('/').and_then(|(_, time)| time.parse().ok());
+        let (Some(since), Some((_, condition))) = (since.map(Time), notice.revision) else {
+            return Some(format!("{id} is not a notice of a saved audience"));
+        };
+        let facts = |length: usize| Facts::of(signals[..length].iter().copied());
+        if !facts(signals.len()).can_be(joined, condition, &(*at..=*at)) {
+            return Some(format!("{id} was not true at {at}, by `{condition}`"));
+        }
+        if at.since(since) < Span::from_seconds(definition.settle) {
+            return Some(format!("{id} was announced at {at}, before it had settled"));
+        }
+        let before = signals.partition_point(|signal| signal.at < since);
+        let after = signals.partition_point(|signal| signal.at <= since);
+        let changed = |condition: &Condition| {
+            let was = |value| {
+                (before..=after).any(|n| facts(n).can_be(value, *condition, &(since..=since)))
+            };
+            was(true) && was(false)
+        };
+        (!definition.conditions.iter().any(changed))
+            .then(|| format!("{id} announces a change that no signal or period made"))
+    })
+}
+
+/// Journeys have been told what the record says that they have.
+fn completeness(
+    customer: &Customer,
+    timeline: &[Entry],
+    definition: &Definition,
+) -> Option<String> {
+    let Definition { name, .. } = definition;
+    let entry = customer.audiences.get(Key::of(name));
+    let announced = entry.is_some_and(|entry| entry.announced);
+    let told = notices(timeline, name).last().is_some_and(|last| last.2);
+    let is_checked = definition.conditions.len() == 1 && definition.per_day.is_some();
+    (is_checked && announced != told)
+        .then(|| format!("{name} is announced as {announced}, but the notices say {told}"))
+}
+
+fn once(timeline: &[Entry]) -> Option<String> {
+    if timeline.iter().any(|e| matches!(e, Entry::StrayStart)) {
+        return Some("an execution started without a notice or a date".to_owned());
+    }
+    let (mut ids, mut entered) = (BTreeSet::new(), BTreeSet::new());
+    raised(timeline).find_map(|raised| {
+        let audience = notice_of(&raised.kind).filter(|_| raised.started);
+        if !ids.insert(&raised.id) {
+            Some(format!("{} was processed twice", raised.id))
+        } else if audience.is_some_and(|(name, _)| !entered.insert(name)) {
+            Some(format!("{} caused a second entry in one day", raised.id))
+        } else {
+            None
+        }
+    })
+}
+
+/// A date fires only when it is due, and does fire if it was in the future when it was set.
+fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
+    let (mut armed, mut has_fired) = (None, false);
+    for entry in timeline {
+        match entry {
+            Entry::Sent(Sent {
+                renews: Some(renews),
+                at,
+                ..
+            }) => armed = Some(*renews).filter(|renews| renews > at),
+            Entry::Raised(Raised { id, kind, at, .. }) if notice_of(kind).is_none() => {
+                if armed.is_none_or(|due| due > *at) {
+                    return Some(format!("{id} fired at {at}, but the date was {armed:?}"));
+                }
+                has_fired = true;
+            }
+            _ => {}
+        }
+    }
+    let missed = armed.filter(|due| !has_fired && due < end.start());
+    missed.map(|due| format!("the date {due} never fired"))
+}
+
+fn counts(observed: &Observed) -> Option<String> {
+    let mut members: BTreeMap<Key, u64> = BTreeMap::new();
+    let people = observed.people.iter();
+    for key in people.flat_map(|person| person.customer.audiences.counted_in()) {
+        *members.entry(key).or_default() += 1;
+    }
+    let counts = &observed.counts;
+    (members != *counts).then(|| format!("the members are {members:?}, but the counts {counts:?}"))
+}
+
+fn ceilings(observed: &Observed) -> Vec<String> {
+    let mut entries: BTreeMap<(&str, bool), usize> = BTreeMap::new();
+    let timelines = observed.people.iter().flat_map(|person| &person.timelines);
+    for notice in timelines.flat_map(|t| raised(t)).filter(|r| r.started) {
+        if let Some(rule) = notice_of(&notice.kind) {
+            *entries.entry(rule).or_default() += 1;
+        }
+    }
+    let per_day = |name: &str| {
+        let mut definitions = observed.audiences.iter().map(|(definition, _)| definition);
+        definitions.find(|d| d.name == name)?.per_day
+    };
+    let excess = entries.into_iter();
+    excess
+        .filter(|((name, _), count)| Some(*count) > per_day(name))
+        .map(|((name, _), count)| format!("{count} entries into {name} exceed its `per_day`"))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_journey::audience::{Cause, Membership, Record, joined};
+    use sojourn_journey::signal::Identifier;
+
+    const DORMANT: Definition = Definition {
+        name: "dormant",
+        conditions: &[Condition::Absent("app.login", 5)],
+        settle: 1,
+        per_day: Some(1),
+    };
+
+    fn second(n: i64) -> Time {
+        Time(Span::from_seconds(n).0)
+    }
+
+    fn login(at: i64) -> Entry {
+        Entry::Sent(Sent {
+            kind: "app.login".to_owned(),
+            at: second(at),
+            ..Sent::default()
+        })
+    }
+
+    fn notice(since: i64, at: i64) -> Entry {
+        Entry::Raised(Raised {
+            id: format!("joined/{}", second(since).0 + 1),
+            kind: joined("dormant"),
+            at: second(at),
+            revision: Some((1, DORMANT.conditions[0])),
+            started: true,
+        })
+    }
+
+    /// Checks customers who all have this timeline, and are members at 20 seconds.
+    fn problems(timeline: &[Entry], people: usize, counted: u64) -> String {
+        let key = Key::of("dormant");
+        let mut customer = Customer::new(Identifier::new("id", "1").expect("an identifier"));
+        let entries = vec![Membership {
+            key,
+            member: true,
+            announced: true,
+            since: second(5),
+            next: None,
+            cause: Cause::Live,
+        }];
+        customer.audiences = Record {
+            entries,
+            ..Record::default()
+        }
+        .into();
+        let timelines = vec![timeline.to_vec()];
+        let observed = Observed {
+            audiences: vec![(DORMANT, DORMANT.conditions[0])],
+            people: vec![
+                Person {
+                    customer,
+                    timelines
+                };
+                people
+            ],
+            counts: BTreeMap::from([(key, counted)]),
+            end: second(20)..=second(20),
+        };
+        check(&observed).join("\n")
+    }
+
+    #[test]
+    fn each_kind_of_fault_is_found() {
+        let good = [login(0), notice(5, 7)];
+        assert_eq!(problems(&good, 1, 1), "");
+        assert!(problems(&good, 1, 2).contains("but the counts"));
+        assert!(problems(&good, 2, 2).contains("exceed its `per_day`"));
+        for (timeline, expected) in [
+            (vec![login(0), notice(5, 7), login(18)], "membership of"),
+            (vec![login(0)], "but the notices say false"),
+            (
+                vec![login(0), notice(5, 7), notice(5, 8)],
+                "processed twice",
+            ),
+            (vec![login(0), notice(5, 7), notice(6, 8)], "follows"),
+            (vec![login(0), login(6), notice(5, 7)], "was not true"),
+            (vec![login(0), notice(5, 6)], "before it had settled"),
+            (vec![login(0), notice(9, 11)], "no signal or period made"),
+        ] {
+            let found = problems(&timeline, 1, 1);
+            assert!(found.contains(expected), "{expected}: {found}");
+        }
+    }
+}

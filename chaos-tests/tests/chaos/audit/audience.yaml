@@ -1,0 +1,3 @@
+audience: regulars
+description: confidential
+when: customer.tier == "confidential"
