@@ -1,11 +1,33 @@
 import react from "@vitejs/plugin-react";
-import { defineConfig } from "vite";
+import { defineConfig, type Rolldown } from "vite";
 import { policy } from "./policy.ts";
 
 // Where `sojourn dev` answers.
 const server = process.env.SOJOURN_SERVER ?? "http://127.0.0.1:7410";
 // The name under which the page was opened is passed on: the server refuses calls of pages of another origin.
 const proxy = { "^/sojourn\\.v1\\.": { target: server, changeOrigin: false } };
+
+/** Whether the builder's workbench imports a module of its folder, directly or not, other than on demand. */
+function isInWorkbench(id: string, context: Rolldown.ChunkingContext, seen = new Set<string>()): boolean {
+  if (!id.includes("/pages/builder/") || seen.has(id)) return false;
+  const importers = context.getModuleInfo(id)?.importers ?? [];
+  return id.endsWith("/workbench.tsx") || importers.some((one) => isInWorkbench(one, context, seen.add(id)));
+}
+
+// With any group defined, the code that every page needs stays in one file only if it is a group too.
+const initial: Rolldown.CodeSplittingGroup = {
+  name: "index",
+  tags: ["$initial"],
+  // api/index.ts re-exports this service, but only some pages use it.
+  test: (id) => !id.endsWith("/signals_pb.ts"),
+  includeDependenciesRecursively: false,
+};
+
+// Each part that loads on demand would otherwise split the workbench's code further, and small files compress badly.
+const workbench: Rolldown.CodeSplittingGroup = {
+  name: (id, context) => (isInWorkbench(id, context) ? "workbench" : null),
+  includeDependenciesRecursively: false,
+};
 
 export default defineConfig({
   plugins: [react()],
@@ -14,6 +36,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     chunkSizeWarningLimit: 2000,
     modulePreload: { polyfill: false },
+    rolldownOptions: { output: { codeSplitting: { groups: [initial, workbench] } } },
   },
   worker: { format: "es" },
   server: { host: "127.0.0.1", port: 7480, proxy },

@@ -78,7 +78,7 @@ test("no text is under 12 px on dashboards, imports, integrations and settings",
   const pages = {
     integrations: ':text("HubSpot")',
     hooks: 'td:has-text("Enquiry sent")',
-    batches: ':text("No batches yet")',
+    batches: 'td a[href$="/batches/1"]',
     analytics: "main svg text",
     "paths/definitions": ':text("Live version")',
     dashboard: "main svg text",

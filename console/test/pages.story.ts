@@ -96,7 +96,7 @@ test("the keyboard alone reaches everything, and the focus is always seen", asyn
   await user.open(`${here}/customers#email=ada@example.com`);
   await user.button("Move…").waitFor();
   const names: string[] = [];
-  for (let at = 0; at < 30; at += 1) {
+  for (let at = 0; at < 32; at += 1) {
     await user.page.keyboard.press("Tab");
     const { name, seen } = await user.page.evaluate(() => {
       const element = document.activeElement as HTMLElement;

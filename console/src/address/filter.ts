@@ -9,6 +9,7 @@ export const filterKeys = [
   "status",
   "outcome",
   "customer",
+  "audience",
   "incident",
   "overdue",
   "stalled",

@@ -32,6 +32,9 @@ export const settingsParts = [
 ] as const;
 export type SettingsPart = (typeof settingsParts)[number];
 
+export const broadcastSteps = ["audience", "message", "time", "review"] as const;
+export type BroadcastStep = (typeof broadcastSteps)[number];
+
 export const pathViews = [
   "map",
   "paths",
@@ -72,6 +75,8 @@ export interface PathsPlace {
   until?: string;
   /** Only events in this time: the last days (`30d`), or two days and all between them (`2026-12-01..2026-12-24`). */
   during?: string;
+  /** Only the paths of this audience's members. */
+  audience?: string;
   view?: PathView;
   as?: "drawing" | "table";
   measure?: PathMeasure;
@@ -139,6 +144,22 @@ export type Route =
   | { page: "executions"; filter: Filter; order?: Order; newest?: boolean }
   | { page: "execution"; id: string; kinds?: Kind }
   | { page: "batches"; number?: number }
+  | { page: "audiences" }
+  // `customer`: whose membership is explained, as an email address or `name=value`
+  | { page: "audience"; name: string; customer?: string }
+  // Without a name: a new audience.
+  | { page: "audience-editor"; name?: string }
+  | { page: "broadcasts"; name?: string }
+  // `at`: a date and time without a zone, which is each customer's own if `local` is set
+  | {
+      page: "new-broadcast";
+      step?: BroadcastStep;
+      audience?: string;
+      template?: string;
+      topic?: string;
+      at?: string;
+      local?: boolean;
+    }
   | { page: "customers"; search?: string }
   | { page: "enrol"; journey?: string }
   | { page: "log-import" }
@@ -218,6 +239,18 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return [`/executions/${name(place.id)}`, pairsOf({ kinds: place.kinds })];
     case "batches":
       return [place.number === undefined ? "/batches" : `/batches/${place.number}`, []];
+    case "audiences":
+      return ["/audiences", []];
+    case "audience":
+      return [`/audiences/${name(place.name)}`, pairsOf({ customer: place.customer })];
+    case "audience-editor":
+      return [place.name === undefined ? "/new-audience" : `/audiences/${name(place.name)}/edit`, []];
+    case "broadcasts":
+      return [place.name === undefined ? "/broadcasts" : `/broadcasts/${name(place.name)}`, []];
+    case "new-broadcast": {
+      const { step, audience, template, topic, at, local } = place;
+      return ["/new-broadcast", pairsOf({ step, audience, template, topic, at, local })];
+    }
     case "customer": {
       const { customer, kinds, source, journey } = place;
       return ["/customers", [[customer.name, customer.value], ...pairsOf({ kinds, source, journey })]];
@@ -316,6 +349,7 @@ const readPaths = (taker: Taker): PathsPlace => ({
   since: taker.text("since"),
   until: taker.text("until"),
   during: taker.text("during"),
+  audience: taker.text("audience"),
   view: taker.one("view", pathViews),
   as: taker.one("as", ["drawing", "table"]),
   measure: taker.one("measure", pathMeasures),
@@ -357,7 +391,25 @@ function known(path: string[], taker: Taker): Route | undefined {
     const [name] = more;
     return name === undefined ? { page: "definitions" } : { page: "definition", name, title: taker.text("title") };
   }
+  if (first === "audiences" && more.join("/") === "edit") return { page: "audience-editor", name: second };
   if (more.length > 0) return undefined;
+  if (first === "audiences")
+    return second === undefined
+      ? { page: "audiences" }
+      : { page: "audience", name: second, customer: taker.text("customer") };
+  if (first === "new-audience" && second === undefined) return { page: "audience-editor" };
+  if (first === "broadcasts") return { page: "broadcasts", name: second };
+  if (first === "new-broadcast" && second === undefined) {
+    return {
+      page: "new-broadcast",
+      step: taker.one("step", broadcastSteps),
+      audience: taker.text("audience"),
+      template: taker.text("template"),
+      topic: taker.text("topic"),
+      at: taker.text("at"),
+      local: taker.one("local", ["yes"]) && true,
+    };
+  }
   if (first === "draw" && second === undefined)
     return {
       page: "builder",

@@ -32,6 +32,9 @@ export function placeOf({ kind, subject }: Alert): Route {
       return group === "endpoint"
         ? { page: "settings", part: "endpoints", at: name }
         : { page: "executions", filter: { incident: ["yes"] } };
+    case AlertKind.LATE:
+      return { page: "audiences" };
+    case AlertKind.CEILING:
     case AlertKind.OVERRIDES:
     case AlertKind.UNSPECIFIED:
       return { page: "journey", name: subject };

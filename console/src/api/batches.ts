@@ -24,6 +24,7 @@ export const defaultRate = 1_000;
 export function operationNeeds(operation: Operation["case"]): readonly string[] {
   if (operation === "override") return ["executions.override"];
   if (operation === "migrate") return ["executions.override", "journeys.publish"];
+  if (operation === "enrol") return ["journeys.publish"];
   return operation === "signal" ? ["signals.send"] : [];
 }
 
@@ -57,6 +58,10 @@ export function describeOperation({ operation: wrapped }: Batch): string {
       return `Send ${operation.value.type}`;
     case "migrate":
       return `Migrate from version ${operation.value.fromVersion} to ${operation.value.toVersion}`;
+    case "enrol": {
+      const { broadcast, journey, audience } = operation.value;
+      return broadcast ? `Broadcast ${broadcast}` : `Start ${titleOf(journey)} for ${titleOf(audience)}`;
+    }
     default:
       return "Unknown operation";
   }

@@ -9,9 +9,11 @@ export const reads: Record<string, string> = {
   "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
   "signals.define": "Hooks.Get",
   "executions.read":
-    "Customers.Find Customers.Get Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
+    "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +
+    "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
     "Executions.CountByWeek Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
-  "journeys.read": "Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
+  "journeys.read":
+    "Audiences.List Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
   "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.GetDailyCounts Journeys.Report Views.List",
   "paths.read": "Paths.ListDefinitions",
   "endpoints.read": "Integrations.List Journeys.ListEndpoints",

@@ -81,6 +81,7 @@ const sentences: Record<string, Sentence> = {
   },
   behind: { title: "This node has not caught up", advice: "Try again in a moment, or use another node." },
   busy: { title: "Another change is in progress", advice: "Nothing was changed. Try again in a moment." },
+  computing: { title: "The audience is still being computed", advice: "Nothing was changed. Try again in a moment." },
   unreadable: {
     title: "Stored data cannot be read",
     advice: "A file on this node is damaged. See the repair guide in the documentation.",

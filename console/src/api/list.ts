@@ -64,6 +64,7 @@ export function requestOf(filter: Filter): MessageInitShape<typeof ExecutionFilt
     versions: filter.version?.filter((version) => /^\d{1,9}$/.test(version)).map(Number),
     statuses: filter.status?.filter(isStatusWord).map((word) => statusWords[word]),
     outcomes: filter.outcome,
+    audiences: filter.audience,
     customers: filter.customer?.flatMap((customer) => {
       const cut = customer.indexOf("=");
       return cut > 0 ? [{ name: customer.slice(0, cut), value: customer.slice(cut + 1) }] : [];

@@ -25,6 +25,7 @@ interface Request {
   journey: string;
   version: number;
   model: string;
+  audience: string;
 }
 
 async function ask(request: Request, signal: AbortSignal) {
@@ -61,6 +62,8 @@ export interface Whose {
   until?: string;
   /** Only the events in this time: see `rangeOf`. */
   during?: string;
+  /** Only the members of this audience. */
+  audience?: string;
 }
 
 /** The keys of `Whose.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
@@ -86,7 +89,7 @@ function configOf(whose: Whose, config: object): string {
 }
 
 export function reportRequest(whose: Whose, names: readonly string[], config: object): Request {
-  const { workspace, of = "", stages = "", version = 0, model = "" } = whose;
+  const { workspace, of = "", stages = "", version = 0, model = "", audience = "" } = whose;
   return {
     workspace,
     report: names.join(),
@@ -96,6 +99,7 @@ export function reportRequest(whose: Whose, names: readonly string[], config: ob
     journey: stages,
     version: stages === "" ? 0 : version,
     model,
+    audience,
   };
 }
 

@@ -223,6 +223,11 @@ const commandWords: Record<string, string> = {
   complete_task: "Task closed",
 };
 
+const serverWords: Record<string, string> = {
+  release: "Queued signals processed",
+  audiences: "Audiences and entry dates updated",
+};
+
 function actorOf(entry: TimelineEntry): { actor: string; reason: string } | undefined {
   for (const { what } of entry.parts.flatMap((part) => part.events)) {
     if (what.case === "held" || what.case === "resumed") return what.value;
@@ -281,7 +286,7 @@ function causeOf(entry: TimelineEntry, find: Find, actions: Actions): Pick<Item,
       return {
         source: "server",
         sourceKind: "server",
-        title: cause.value === "release" ? "Queued signals processed" : titleOf(cause.value),
+        title: serverWords[cause.value] ?? titleOf(cause.value),
       };
     default:
       return { source: "server", sourceKind: "server", title: "Unknown event" };

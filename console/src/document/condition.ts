@@ -195,6 +195,12 @@ function parseRow(source: string): Row | undefined {
   return undefined;
 }
 
+/** Reads `in_audience(NAME)` or its negation. The name is blank until one is chosen. */
+export function parseMembership(source: string): { audience: string; member: boolean } | undefined {
+  const match = /^(!?)\s*in_audience\(\s*(["']?)(\w*)\2\s*\)$/.exec(source);
+  return match ? { audience: match[3] ?? "", member: !match[1] } : undefined;
+}
+
 /** Parses an expression. The result is always a group, which is empty for an empty expression. */
 export function parseCondition(source: string): Group {
   const parsed = source.trim() === "" ? undefined : parsePart(source.trim());

@@ -1,6 +1,6 @@
 /** Short plain-English labels for the parts of a journey, as shown on cards and in the side panel. */
 import { actionKinds, kindOf } from "./actions";
-import { type Condition, isField, operandOf, operators, parseCondition, symbols } from "./condition";
+import { type Condition, isField, operandOf, operators, parseCondition, parseMembership, symbols } from "./condition";
 import { durationWords } from "./duration";
 import type { Value } from "./nodes";
 import { type Completion, completionIn, completionOf } from "./results";
@@ -57,7 +57,11 @@ function describe(condition: Condition, nested: boolean, clause: boolean): strin
     const subject = completion.name !== "task" ? titleOf(completion.name) : clause ? "the task" : "task";
     return completionLabel(subject, completion, clause);
   }
-  if (condition.kind === "expression") return comparisonLabel(condition.source) ?? condition.source;
+  if (condition.kind === "expression") {
+    const { audience, member } = parseMembership(condition.source) ?? {};
+    if (audience !== undefined) return `customer is ${member ? "" : "not "}in ${titleOf(audience) || BLANK}`;
+    return comparisonLabel(condition.source) ?? condition.source;
+  }
   if (condition.kind === "history") {
     const { signal, happened, within } = condition;
     const period = within && ` in the last ${durationWords(within).replace(/^1 (?=[a-z]+$)/, "")}`;
@@ -136,7 +140,24 @@ export const periodLabel = (entry: Value | undefined) =>
     })
     .join(" ");
 
+/** "Joins Dormant pro", for a rule, transition or step with `joins` or `leaves`. */
+export function audienceChangeLabel(rule: Value | undefined): string | undefined {
+  const key = ["joins", "leaves"].find((one) => valueAt(rule, [one]) !== undefined);
+  if (key === undefined) return undefined;
+  const names = textsOf(valueAt(rule, [key])).map(titleOf);
+  return `${titleOf(key)} ${names.join(" or ") || "an audience"}`;
+}
+
+/** "Every year 3 days before “birthday” at 09:00". */
+function dateEntryLabel(rule: Value | undefined): string {
+  const text = (key: string) => textOf(valueAt(rule, [key]));
+  const due = dueLabel({ field: text("date"), offset: text("offset"), at: text("at") });
+  return text("every") === "" ? due.replace(/^on/, "On") : `Every ${text("every")} ${due}`;
+}
+
 function stepLabel(step: Value): string {
+  const change = audienceChangeLabel(step);
+  if (change !== undefined) return change;
   const where = valueAt(step, ["where"]);
   return where === undefined ? stepSignal(step) : `${stepSignal(step)} (${conditionLabel(where)})`;
 }
@@ -166,7 +187,10 @@ export function triggerLabel(rule: Value | undefined, tasks: readonly string[] =
   if (at("otherwise") === true) return "Otherwise";
   const completion = completionOf(at("when"));
   let trigger: string;
-  if (has("on")) trigger = signals("on", " or ");
+  const change = audienceChangeLabel(rule);
+  if (change !== undefined) trigger = change;
+  else if (has("date")) trigger = dateEntryLabel(rule);
+  else if (has("on")) trigger = signals("on", " or ");
   else if (has("all")) trigger = signals("all", " and ") + within;
   else if (has("sequence")) trigger = signals("sequence", ", then ") + within;
   else if (has("absent"))

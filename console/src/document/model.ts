@@ -1,10 +1,19 @@
 /** A journey as the console shows it: stages with their actions and transitions. */
 import { type ActionKind, actionPaths, kindOf } from "./actions";
-import { actionLabel, dueLabel, periodLabel, reminderLabel, repeatLabel, titleOf, triggerLabel } from "./labels";
+import {
+  actionLabel,
+  audienceChangeLabel,
+  dueLabel,
+  periodLabel,
+  reminderLabel,
+  repeatLabel,
+  titleOf,
+  triggerLabel,
+} from "./labels";
 import { find, nodeOf, valueOf } from "./nodes";
 import type { Branch, Item, Node, Path, Span, Value } from "./nodes";
 import { awaitedName } from "./results";
-import { signalsOf, textOf, textsOf, valueAt } from "./values";
+import { listOf, signalsOf, stepSignal, textOf, textsOf, valueAt } from "./values";
 
 export { titleOf };
 
@@ -82,6 +91,7 @@ export interface Entry extends Rule {
   /** *from 1 Mar 2027*. */
   period?: string;
   atMost?: number;
+  perDay?: number;
 }
 
 export interface Journey {
@@ -233,6 +243,10 @@ function actionsOf(stage: Value, stagePath: Path): Action[] {
   });
 }
 
+/** "the customer to join Dormant pro", which follows "Waiting for". */
+const changeText = (rule: Value | undefined) =>
+  audienceChangeLabel(rule)?.replace(/^(\w+)s /, (_, verb: string) => `the customer to ${verb.toLowerCase()} `);
+
 function triggerOf(way: Node): Pick<Way, "trigger" | "text" | "signals" | "otherwise"> {
   const at = (key: string) => child(way, key);
   if (word(at("otherwise")) === "true")
@@ -249,12 +263,15 @@ function triggerOf(way: Node): Pick<Way, "trigger" | "text" | "signals" | "other
   const all = signalsOf(valueOf(at("all")));
   const sequence = signalsOf(valueOf(at("sequence")));
   const absent = word(at("absent"));
+  const change = changeText(valueOf(way));
+  if (change !== undefined) return { trigger: "signal", signals: [], text: change + tests };
+  const steps = (key: string) => listOf(valueOf(at(key))).map((step) => changeText(step) ?? stepSignal(step));
   if (at("on")?.kind === "list" || on.length > 0)
     return { trigger: "signal", signals: on, text: on.join(" or ") + tests };
   if (at("all")?.kind === "list")
-    return { trigger: "signal", signals: all, text: `all of ${all.join(", ")}${limit}${tests}` };
+    return { trigger: "signal", signals: all, text: `all of ${steps("all").join(", ")}${limit}${tests}` };
   if (at("sequence")?.kind === "list")
-    return { trigger: "signal", signals: sequence, text: `${sequence.join(", then ")}${limit}${tests}` };
+    return { trigger: "signal", signals: sequence, text: `${steps("sequence").join(", then ")}${limit}${tests}` };
   if (absent !== undefined) {
     const since = word(at("after"));
     return {
@@ -288,7 +305,9 @@ function entryOf(item: Item, path: Path): Entry {
   const stage = word(child(item.value, "stage"));
   const period = periodLabel(valueOf(item.value));
   const atMost = Number(word(child(item.value, "at_most")));
-  return { ...ruleOf(item, path), ...(stage && { stage }), ...(period && { period }), ...(atMost > 0 && { atMost }) };
+  const perDay = Number(word(child(item.value, "per_day")));
+  const limits = { ...(atMost > 0 && { atMost }), ...(perDay > 0 && { perDay }) };
+  return { ...ruleOf(item, path), ...(stage && { stage }), ...(period && { period }), ...limits };
 }
 
 /** The stages in which customers can start. */

@@ -38,7 +38,3 @@ export const aboutOf = (of: Schema): string | undefined =>
 /** The schemas that a value at this path may match; none if the language has no such key. List indexes are ignored. */
 export const schemasAt = (path: Path): Schema[] =>
   path.filter((step) => typeof step === "string").reduce(below, forms(root));
-
-const signalType = new RegExp(schemasAt(["entry", "on"])[0]?.pattern ?? "", "u");
-
-export const isSignalType = (text: string) => signalType.test(text);

@@ -31,6 +31,8 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
   ["Explore", { page: "paths", view: "figures" }, "figures"],
   ["Saved reports", { page: "dashboard" }, "figures"],
   ["Journeys", { page: "journeys" }, "journeys"],
+  ["Audiences", { page: "audiences" }, "audience"],
+  ["Broadcasts", { page: "broadcasts" }, "send"],
   ["Email templates", { page: "templates" }, "email"],
   ["Inbox", { page: "inbox" }, "inbox"],
   ["Suppression list", { page: "suppressions" }, "blocked"],

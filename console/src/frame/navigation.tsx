@@ -21,12 +21,14 @@ const home: Entry[] = [{ to: { page: "home" }, label: "Home", icon: "home" }];
 const groups: Record<string, Entry[]> = {
   Engage: [
     { to: { page: "journeys" }, label: "Journeys", icon: "journeys", also: ["journey", "builder"] },
+    { to: { page: "broadcasts" }, label: "Broadcasts", icon: "send", also: ["new-broadcast"] },
     { to: { page: "templates" }, label: "Templates", icon: "email", also: ["template"] },
     { to: { page: "tasks" }, label: "Tasks", icon: "tasks" },
     { to: { page: "inbox" }, label: "Inbox", icon: "inbox" },
   ],
   People: [
     { to: { page: "customers" }, label: "Customers", icon: "customers", also: ["customer", "enrol"] },
+    { to: { page: "audiences" }, label: "Audiences", icon: "audience", also: ["audience", "audience-editor"] },
     {
       to: { page: "executions", filter: {}, order: "started", newest: true },
       label: "Records",

@@ -1,10 +1,10 @@
 import { type KeyboardEvent, useEffect, useId, useMemo, useRef, useState } from "react";
 import { go, needsOf, usePermissions, useRoute } from "../address";
 import { Icon, Spoken } from "../components";
-import { Executions, Journeys, matching, useFound, useRead } from "../api";
+import { Executions, Journeys, matching, useAnswer, useFound, useRead } from "../api";
 import { useJourneys } from "../api/journey";
 import { placeOf, useViews } from "../api/views";
-import { find, type Found } from "./find";
+import type { Found } from "./find";
 import style from "./search.module.css";
 
 function useKnown(workspace: string, text: string, wanted: boolean) {
@@ -42,7 +42,10 @@ export function Search() {
   const input = useRef<HTMLInputElement>(null);
   const id = useId();
   const can = usePermissions();
-  const found = find(text, useKnown(workspace, text, open)).filter(({ to }) => can(needsOf(to)));
+  // The first page does not wait for the code that finds the results.
+  const find = useAnswer(["search code"], () => import("./find"), { every: false }).data?.find;
+  const known = useKnown(workspace, text, open);
+  const found = (find?.(text, known) ?? []).filter(({ to }) => can(needsOf(to)));
   const chosen = Math.min(at, found.length - 1);
 
   useEffect(() => {

@@ -47,7 +47,8 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
   const entry = (rule: Entry) => {
     const taken = figures?.entered?.get(rule.path.join("/"));
     const limit = rule.atMost && `${taken === undefined ? "first" : `${number(taken)} of`} ${number(rule.atMost)}`;
-    const label = [rule.label, rule.period, limit].filter(Boolean).join(", ");
+    const daily = rule.perDay && `up to ${number(rule.perDay)} a day`;
+    const label = [rule.label, rule.period, limit, daily].filter(Boolean).join(", ");
     return item({ ...rule, label }, rule.stage && title(rule.stage));
   };
   const groups = [

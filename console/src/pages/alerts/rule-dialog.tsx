@@ -14,6 +14,7 @@ interface KindWords {
   name: string;
   /** What a rule without a subject applies to. */
   all: string;
+  /** Empty if rules of this kind have no subject. */
   subject: string;
   /** The labels of the rule's fields, if it has them. */
   threshold?: string;
@@ -53,6 +54,8 @@ export const kinds = new Map<AlertKind, KindWords>([
       period: "Counted over",
     },
   ],
+  [AlertKind.CEILING, { name: "Daily entry limits", all: "All journeys", subject: "A journey" }],
+  [AlertKind.LATE, { name: "Late audience changes", all: "All audiences and dates", subject: "" }],
 ]);
 
 function useSubjects({ workspace, current }: SettingsProps, kind: AlertKind): string[] {
@@ -96,11 +99,13 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
       {!given && (
         <>
           <SelectField label="Alert" data-first value={kind} onChange={({ target }) => setKind(Number(target.value))}>
-            {[...kinds].map(([value, { name }]) => (
-              <option key={value} value={value}>
-                {name}
-              </option>
-            ))}
+            {[...kinds]
+              .filter(([, one]) => one.subject !== "")
+              .map(([value, { name }]) => (
+                <option key={value} value={value}>
+                  {name}
+                </option>
+              ))}
           </SelectField>
           <TextField
             label="Applies to"

@@ -17,6 +17,8 @@ function condition(rule: AlertRule, rules: readonly AlertRule[]): string {
   const seconds = Number(chain.find(({ periodSeconds }) => periodSeconds > 0n)?.periodSeconds ?? 0n);
   if (rule.kind === AlertKind.STALLED) return `${many(count, "customer")} in a stage for longer than expected`;
   if (rule.kind === AlertKind.FAILURES) return `${many(count, "action")} failing`;
+  if (rule.kind === AlertKind.CEILING) return "An entry rule refuses someone because of its daily limit";
+  if (rule.kind === AlertKind.LATE) return "An audience change or a date is dropped for being late";
   if (rule.kind === AlertKind.OVERRIDES) return `${many(count, "manual move")} within ${span(seconds)}`;
   return seconds > 0 ? `No signal for ${span(seconds)}` : "No signal for twice as long as the longest recent gap";
 }

@@ -59,7 +59,8 @@ function countsOf(batch: Batch): Record<Outcome, bigint> {
 const period = ({ from, to }: TimeRange) =>
   [from !== undefined && `from ${moment(from)}`, to !== undefined && `until ${moment(to)}`].filter(Boolean).join(" ");
 
-function describeSelection({ filter, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
+function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
+  if (operation?.operation.case === "enrol") return `Members of ${titleOf(operation.operation.value.audience)}`;
   // A stage name has one title only within one journey.
   const journey = filter?.journeys.length === 1 ? filter.journeys[0] : undefined;
   const stage = (name: string) => (journey === undefined ? titleOf(name) : titles.stage(journey, name));
@@ -70,6 +71,7 @@ function describeSelection({ filter, namedCustomers, namedExecutions }: Batch, t
     ["stage", filter?.stages.map(stage)],
     ["status", filter?.statuses.map((status) => statusLabel(statusWord(status)))],
     ["outcome", filter?.outcomes],
+    ["audience", filter?.audiences.map(titleOf)],
     ["incident", flag(filter?.incident)],
     ["overdue", flag(filter?.overdue)],
     ["stalled", flag(filter?.stalled)],
@@ -93,7 +95,13 @@ const columns: Column<BatchResult>[] = [
     title: "Customer",
     main: true,
     render: ({ customer, execution }) =>
-      customer ? <Link to={{ page: "execution", id: execution }}>{customer.value}</Link> : <Quiet>Erased</Quiet>,
+      customer ? (
+        <Link to={execution === "" ? { page: "customer", customer } : { page: "execution", id: execution }}>
+          {customer.value}
+        </Link>
+      ) : (
+        <Quiet>Erased</Quiet>
+      ),
     saved: [
       ["Customer", (row) => row.customer?.value],
       ["Identifier", (row) => row.customer?.name],
@@ -146,7 +154,7 @@ function Results({ workspace, batch }: { workspace: string; batch: Batch }) {
                 <Quiet>{more && `Showing the first ${shown}. The export has all of them.`}</Quiet>
                 <SaveTable file={`batch-${batch.number}`} cells={cells} />
               </div>
-              <Table caption="Results" columns={columns} rows={results} keyOf={(row) => row.execution} />
+              <Table caption="Results" columns={columns} rows={results} keyOf={(row) => String(results.indexOf(row))} />
             </>
           )
         }

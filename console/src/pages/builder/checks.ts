@@ -45,6 +45,8 @@ export function check(root: Value): Finding[] {
   const condition = (path: Path) => {
     const rows = rowsOf(parseCondition(textOf(valueAt(root, path))));
     const part = rows.map(missingPart).find((missing) => missing !== undefined);
+    if (/\bin_audience\(\s*\)/.test(textOf(valueAt(root, path))))
+      findings.push({ path, message: "Choose an audience.", warning: false, blank: true });
     if (part) findings.push({ path, message: `Enter a ${part} for each condition.`, warning: false, blank: true });
   };
   const rule = (path: Path) => {
@@ -54,6 +56,10 @@ export function check(root: Value): Finding[] {
       const replaces = { path, message: /^`(?:within|where|after|for|idle)` / };
       findings.push({ path: [...path, key], message: "Enter a signal.", warning: false, blank: true, replaces });
     }
+    for (const key of ["joins", "leaves"]) ifPresent([...path, key], "Choose an audience.");
+    ifPresent([...path, "date"], "Choose the attribute that holds the date.");
+    if (path[0] === "entry" && ["joins", "leaves", "date"].some((key) => has([...path, key])))
+      require([...path, "per_day"], "Enter how many customers may enter each day.");
     for (const key of ["where", "when"]) condition([...path, key]);
     for (const step of ["all", "sequence"].flatMap((key) => itemPaths(root, [...path, key])))
       condition([...step, "where"]);

@@ -152,6 +152,8 @@ test("a new transition of any kind is reported until it is filled in", () => {
     "when",
     "",
     "transitions",
+    "joins",
+    "leaves",
   ]);
   expect(check(plain(colour) ?? null).filter(({ warning }) => !warning)).toEqual([]);
 });

@@ -234,19 +234,23 @@ export const triggerKinds = {
   task: "Task completed as…",
   otherwise: "Otherwise",
   manual: "Manual",
+  joins: "Joins an audience",
+  leaves: "Leaves an audience",
 } as const;
 
 export type TriggerKind = keyof typeof triggerKinds;
 
 /** A task trigger is written as a condition, and counts as one here. */
 export const triggerKindOf = (transition: Value | undefined): TriggerKind =>
-  (["on", "all", "sequence", "absent", "idle", "after", "at", "when", "otherwise"] as const).find(
+  (["joins", "leaves", "on", "all", "sequence", "absent", "idle", "after", "at", "when", "otherwise"] as const).find(
     (key) => (valueAt(transition, [key]) ?? false) !== false,
   ) ?? "manual";
 
 /** The same transition with another trigger. Values that still apply are kept, and the others start blank. */
 export function withTrigger(transition: Value | undefined, kind: TriggerKind): ValueMap {
   const {
+    joins,
+    leaves,
     on,
     all,
     sequence,
@@ -295,5 +299,8 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
       return { ...rest, when: when ?? printCondition(blankRow) };
     case "manual":
       return rest;
+    case "joins":
+    case "leaves":
+      return { ...rest, [kind]: joins ?? leaves ?? "", ...kept({ when }) };
   }
 }

@@ -2,7 +2,6 @@
 import { useEffect, useMemo, useState } from "react";
 import { type Path, type Span, type Value, pathOf, read, spanOf, valueAt, within } from "../../document";
 import { isActionKind } from "../../document/actions";
-import { schemasAt } from "../../document/schema";
 import type { Mark } from "../../components/drawing";
 import type { Remark } from "../../components/editor";
 import { Journeys, type Problem as ServerProblem, call, toApiError } from "../../api";
@@ -22,6 +21,8 @@ interface Validated {
   problems: readonly ServerProblem[];
   /** Why the server could not check the text. */
   failed?: string;
+  /** Whether the language has a key at this path. */
+  isKey: (path: Path) => boolean;
 }
 
 /** Validates 250 ms after the last change. Only the response for the newest text counts. */
@@ -30,11 +31,23 @@ function useValidated(workspace: string, text: string): Validated | undefined {
   useEffect(() => {
     const control = new AbortController();
     const timer = setTimeout(() => {
-      call(Journeys.method.validate, { workspace, text }, control.signal).then(
-        ({ problems }) => setValidated({ text, problems }),
+      // The schema is only needed to place the server's problems, so it is loaded with the first of them.
+      Promise.all([
+        call(Journeys.method.validate, { workspace, text }, control.signal),
+        import("../../document/schema"),
+      ]).then(
+        ([{ problems }, { schemasAt }]) => {
+          if (!control.signal.aborted) setValidated({ text, problems, isKey: (path) => schemasAt(path).length > 0 });
+        },
         (error: unknown) => {
           if (!control.signal.aborted)
-            setValidated((last) => ({ text, problems: last?.problems ?? [], failed: toApiError(error).title }));
+            setValidated((last) => ({
+              problems: [],
+              isKey: () => true,
+              ...last,
+              text,
+              failed: toApiError(error).title,
+            }));
         },
       );
     }, 250);
@@ -71,12 +84,12 @@ function nearestSpan(text: string, path: Path): Span {
 }
 
 /** The part of a server path that the forms show: without unknown keys, and without an index into a single value. */
-function formPath(path: Path, root: Value): { path: Path; inCode: boolean } {
+function formPath(path: Path, root: Value, isKey: Validated["isKey"]): { path: Path; inCode: boolean } {
   const known: (string | number)[] = [];
   let inAction = false;
   for (const step of path) {
     if (typeof step === "number" && !Array.isArray(valueAt(root, known))) continue;
-    if (!inAction && schemasAt([...known, step]).length === 0) return { path: known, inCode: true };
+    if (!inAction && !isKey([...known, step])) return { path: known, inCode: true };
     inAction ||= typeof known.at(-1) === "number" && isActionKind(String(step));
     known.push(step);
   }
@@ -107,12 +120,12 @@ function locate(text: string, problem: Finding & Partial<Problem>, index: number
   };
 }
 
-function serverProblems({ text, problems }: Validated): Problem[] {
+function serverProblems({ text, problems, isKey }: Validated): Problem[] {
   const reading = read(text);
   const { journey, value } = "journey" in reading ? reading : { journey: undefined, value: null };
   const own = journey ? check(value) : [];
   return problems.flatMap(({ path, line, column, message, help, warning }, index) => {
-    const place = formPath(pathOf(path, journey), value);
+    const place = formPath(pathOf(path, journey), value, isKey);
     if (own.some((finding) => covers(finding, place.path, message))) return [];
     const span = line === 0 ? undefined : wordAt(text, line, column);
     return [locate(text, { ...place, ...span, message, help, warning, blank: false }, index)];

@@ -13,6 +13,7 @@ import { Consent } from "./consent";
 import { Topics } from "./topics";
 import style from "./executions.module.css";
 import { Identifiers } from "./identifiers";
+import { Memberships } from "./memberships";
 import { PersonalData } from "./privacy";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
@@ -104,6 +105,7 @@ function Known({ place, customer }: { place: Extract<WorkspaceRoute, { page: "cu
         <div className={style.cards}>
           <Consent workspace={workspace} customer={key} record={known} />
           <Topics workspace={workspace} customer={key} record={known} />
+          <Memberships workspace={workspace} customer={key} memberships={known.audiences} />
           <Identifiers workspace={workspace} customer={key} record={known} />
           {rest.length > 0 && (
             <Panel title="Other journeys">

@@ -46,6 +46,7 @@ import {
   useCount,
   useRead,
 } from "../../api";
+import { useAudienceOptions } from "../../api/audience-list";
 import { useJourneys } from "../../api/journey";
 import { BulkDialog } from "./bulk";
 import { ByHand, customerText, type Deed, deedNeeds, deedWords } from "./byhand";
@@ -85,6 +86,7 @@ function useOffers(workspace: string, filter: Filter) {
   const stages = (versions[0] && textOf(versions[0])?.stages) ?? [];
   const outcomes = [...new Set(stages.flatMap((stage) => stage.end ?? []))];
   const applications = [...new Set(stages.flatMap((stage) => stage.application ?? []))];
+  const audiences = useAudienceOptions(workspace);
   const offers: [FilterKey, (readonly [string, string])[]][] = [
     ["journey", (journeys ?? []).map((journey) => [journey.name, journeyTitle(journey)])],
     ["stage", stages.map((stage) => [stage.name, stage.title])],
@@ -92,6 +94,7 @@ function useOffers(workspace: string, filter: Filter) {
     ["visited", stages.map((stage) => [stage.name, `has been in ${stage.title}`])],
     ["status", Object.keys(statusWords).map((word) => [word, titleOf(statusLabel(word))])],
     ["outcome", outcomes.map((outcome) => [outcome, titleOf(outcome)])],
+    ["audience", audiences],
     ["incident", [["yes", "with an incident"]]],
     ["overdue", [["yes", "overdue"]]],
     ["stalled", [["yes", "stalled"]]],
@@ -303,6 +306,7 @@ function command({ filter, order, newest }: ExecutionsPlace): string {
     "application",
     "status",
     "customer",
+    "audience",
     "version",
     "visited",
     "moved",

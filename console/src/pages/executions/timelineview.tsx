@@ -3,6 +3,7 @@ import { useState } from "react";
 import { type Identifier, type Kind, kinds } from "../../address";
 import { AsCommand, Button, Choice, Empty, Icon, type IconName, Panel, Shown, Time } from "../../components";
 import { many, number } from "../../words/numbers";
+import { noticeWords } from "../../words/notices";
 import { titleOf } from "../../words/states";
 import { day, exact } from "../../words/times";
 import {
@@ -17,6 +18,7 @@ import {
   useAnswer,
   valueText,
 } from "../../api";
+import { useAudienceTitles } from "../../api/audience-list";
 import { useJourneys, type Version } from "../../api/journey";
 import { useSignalTitles } from "../../api/signal-titles";
 import { daysOf, type Item, itemsOf, type Run } from "../../api/timeline";
@@ -227,7 +229,11 @@ export function TimelineView({ workspace, read, versions, kind, choose, several,
   };
   const items = itemsOf(entries ?? [], find);
   const signalTitles = useSignalTitles(workspace);
-  const shown = (only ? items.filter(only) : items).map((item) => ({ ...item, title: signalTitles.of(item.title) }));
+  const audienceTitle = useAudienceTitles(workspace);
+  const shown = (only ? items.filter(only) : items).map((item) => ({
+    ...item,
+    title: noticeWords(item.title, audienceTitle) ?? signalTitles.of(item.title),
+  }));
   const journeyTitle = several ? (name: string) => find(name)?.title ?? titleOf(name) : undefined;
   return (
     <Panel

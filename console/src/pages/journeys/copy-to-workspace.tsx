@@ -26,6 +26,9 @@ function Copied({ journey, to, result }: { journey: string; to: string; result: 
     <>
       <div className={dialog.body}>
         <p>The draft is saved. Nobody enters it until you publish it.</p>
+        {result.missingAudiences.length > 0 && (
+          <p>Create these audiences before you publish: {list(result.missingAudiences)}.</p>
+        )}
         {result.copiedTemplates.length > 0 && <p>Copied templates: {list(result.copiedTemplates)}.</p>}
         {result.keptTemplates.length > 0 && (
           <Notice tone="warn">

@@ -1,5 +1,5 @@
 // Whose paths are shown: the conditions, how they are taken away, and how new ones come.
-import type { ReactNode } from "react";
+import { lazy, type ReactNode, Suspense } from "react";
 import { type Condition, conditionOf, type PathsPlace } from "../../address";
 import { Chip, Menu, Picker, Spoken } from "../../components";
 import { dayKey, now } from "../../words/times";
@@ -7,6 +7,8 @@ import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
 import { END, type Names, START } from "./names";
 import { Pair, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
+
+const Audience = lazy(() => import("./audience"));
 
 const listOf = (names: string | readonly string[] = []) => (typeof names === "string" ? [names] : names);
 
@@ -270,6 +272,9 @@ export function Conditions({
       />
       <Begun place={place} change={change} />
       <During place={place} change={change} />
+      <Suspense>
+        <Audience place={place} change={change} />
+      </Suspense>
     </>
   );
 }

@@ -58,6 +58,7 @@ export function MakeJourney({ place, paths, close }: MakeJourneyProps) {
             <p>
               The journey covers {many(followed, "path")} taken by {many(Number(customers), "customer")} (
               {portion(Number(customers), Number(allCustomers))}).
+              {place.audience !== undefined && " These numbers include customers outside the audience."}
             </p>
             {proof && (
               <p>

@@ -147,7 +147,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
   const View = shows[view];
   const empty = log?.summary.cases === 0;
   const title = view === "figures" ? "Analytics" : "Path Finder";
-  const narrowed = [place.config, place.only, place.hide, place.since, place.until, place.during].some(
+  const narrowed = [place.config, place.only, place.hide, place.since, place.until, place.during, place.audience].some(
     (part) => part !== undefined,
   );
   return (
@@ -204,6 +204,7 @@ export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { 
                           since: undefined,
                           until: undefined,
                           during: undefined,
+                          audience: undefined,
                         },
                         false,
                       )

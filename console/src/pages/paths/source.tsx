@@ -8,7 +8,7 @@ import { journeyTitle } from "../../words/states";
 
 /** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */
 export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "paths" | "records" }> }) {
-  const { workspace, view, of = "", stages = "", model = "", version, details, since, until, during } = place;
+  const { workspace, view, of = "", stages = "", model = "", version, details, since, until, during, audience } = place;
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const versions = journeys.find(({ name }) => name === stages)?.versions ?? [];
@@ -18,7 +18,7 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
     name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
   // what is chosen there is of other activities
   const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model">) =>
-    go({ page: place.page, workspace, view, since, until, during, ...next });
+    go({ page: place.page, workspace, view, since, until, during, audience, ...next });
   return (
     <>
       <Picker

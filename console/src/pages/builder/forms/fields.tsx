@@ -3,14 +3,14 @@ import { type ReactNode, useId, useState } from "react";
 import { type Path, textOf, textsOf, valueAt, within } from "../../../document";
 import { ID_RULE, isId, slug } from "../../../document/ids";
 import { titleOf } from "../../../document/labels";
-import { isSignalType } from "../../../document/schema";
+import { checkSignal } from "../../../document/signal-type";
 import { Button, Check, Icon, Spoken } from "../../../components";
 import { FieldPicker, type TextControl } from "../../../components/field-picker";
 import { InlineCode } from "../inline-code";
 import type { Problem } from "../use-problems";
 import { useForm, useValue } from "./context";
 import style from "./forms.module.css";
-import { Input, type InputProps, Select, Suggestions } from "./input";
+import { Input, type InputProps, SIGNAL_PLACEHOLDER, Select, Suggestions, controlClass } from "./input";
 import { useFields } from "./use-fields";
 
 /** The problems at a path. `deep` includes those of values inside it. */
@@ -267,7 +267,7 @@ export function Chips({ suggestions = [], placeholder, validate, one, keep, ...f
     <Field {...field}>
       {(control) => (
         <>
-          <div className={`${style.control} ${style.chips}`}>
+          <div className={`${controlClass} ${style.chips}`}>
             {values.map((text, index) => (
               <span key={`${index} ${text}`} className={style.chip}>
                 {text}
@@ -309,15 +309,7 @@ export function Chips({ suggestions = [], placeholder, validate, one, keep, ...f
   );
 }
 
-export function checkSignal(type: string): string | undefined {
-  if (type === "" || isSignalType(type)) return undefined;
-  const dotted = type.replace(/\s+/g, ".");
-  if (isSignalType(dotted))
-    return `A signal name cannot contain spaces. Enter it as your app sends it, such as ${dotted}.`;
-  return "A signal name has up to 128 letters, digits, dots, hyphens and underscores.";
-}
-
-export const SIGNAL_PLACEHOLDER = "Signal name";
+export { SIGNAL_PLACEHOLDER, checkSignal };
 
 export function Signals({ hint, ...props }: FieldProps & { one?: boolean }) {
   const { known } = useForm();

@@ -1,10 +1,13 @@
+import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
 import { expect, test, vi } from "vitest";
+import { queries } from "../../../api";
 import { type Path, type Value, isMap, itemPaths, read, valueAt, within } from "../../../document";
 import { actionKinds } from "../../../document/actions";
 import definition from "../../../document/journey.schema.json";
 import { type Schema, schemasAt } from "../../../document/schema";
 import { type Form, FormContext } from "./context";
+import { loadForms } from "./on-demand";
 import { parseValue, showValue } from "./pairs";
 import { SidePanel } from "./panel";
 
@@ -12,8 +15,8 @@ import { SidePanel } from "./panel";
 const sample = `
 journey: sample
 goal: { stage: done }
-entry: [{ on: a }]
-exit: [{ on: b }]
+entry: [{ on: a }, { joins: a }, { leaves: a }, { date: customer.x }]
+exit: [{ on: b }, { joins: a }, { leaves: a }]
 variables: { total: {} }
 stages:
   - stage: open
@@ -23,8 +26,10 @@ stages:
     deadline: [{ after: { field: vars.x } }, { after: { date: 2027-01-01 } }, { after: { business: 8h } }]
     transitions:
       - { to: done, on: a }
+      - { to: done, joins: a }
+      - { to: done, leaves: a }
       - { to: done, all: [a] }
-      - { to: done, sequence: [a] }
+      - { to: done, sequence: [a, { joins: a }, { leaves: a }] }
       - { to: done, absent: a }
       - { to: done, idle: a }
       - { to: done, at: vars.x }
@@ -64,9 +69,11 @@ function renderedPaths(text: string): Path[] {
     const way = stage?.ways.find(({ path }) => within(opened, path));
     const form: Form = { journey, value, known, takenIds: [], publishedStages: [], problems: [], opened, ...callbacks };
     return renderToStaticMarkup(
-      <FormContext value={form}>
-        <SidePanel stage={stage} way={way} close={vi.fn()} />
-      </FormContext>,
+      <QueryClientProvider client={queries}>
+        <FormContext value={form}>
+          <SidePanel stage={stage} way={way} close={vi.fn()} />
+        </FormContext>
+      </QueryClientProvider>,
     );
   });
   const paths = new Set([...html.join("").matchAll(/data-path="([^"]+)"/g)].map((match) => match[1] ?? ""));
@@ -83,6 +90,7 @@ function objectsIn(schema: Schema, name: string): [string, Schema][] {
 }
 
 test("every key of the journey schema has a form field", { timeout: 60_000 }, async () => {
+  await loadForms();
   // Rendering them once loads the fields that are imported on demand.
   renderedPaths("journey: a\nstages: [{ stage: b, transitions: [{ to: b, at: x }, { to: b, after: { days: 1 } }] }]");
   await vi.dynamicImportSettled();

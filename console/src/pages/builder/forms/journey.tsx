@@ -1,11 +1,9 @@
 // The form of the journey as a whole.
 import { type Path, isMap, renameKey, textOf, titleOf, valueAt } from "../../../document";
-import { blankRow, printCondition } from "../../../document/condition-edit";
 import { freeId } from "../../../document/ids";
-import { append, put, together } from "../edits";
+import { append, put } from "../edits";
 import { nameJourney } from "../gestures";
 import { ID_TAKEN } from "../use-problems";
-import { Tests } from "./conditions";
 import { useForm, useValue } from "./context";
 import {
   Chips,
@@ -17,7 +15,6 @@ import {
   More,
   Outcome,
   Pick,
-  Signals,
   Text,
   Zone,
   checkId,
@@ -25,15 +22,17 @@ import {
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
-import { Input, Select } from "./input";
+import { Input } from "./input";
 import { AddButton, Item, Section } from "./list";
 import { Owner } from "./owner";
+import { RuleTrigger, ruleKindOf } from "./rule-trigger";
 import { Deadlines } from "./timers";
 import { Topic } from "./topic";
 import { Duration, Wait } from "./wait";
 
 function EntryTriggers() {
-  const { journey, act } = useForm();
+  const { journey, value, act } = useForm();
+  const isSignal = (path: Path) => ruleKindOf(value, path) === "on";
   const stages = useStageOptions();
   return (
     <Section
@@ -43,9 +42,8 @@ function EntryTriggers() {
     >
       {journey.entry.map(({ path, label }) => (
         <Item key={path.join(".")} path={path} noun="entry trigger" icon="signal" title={label}>
-          <Signals one path={[...path, "on"]} label="Signal" hint="A customer enters when this signal arrives." />
-          <Tests path={path} signal />
-          <More path={path} keys={["stage", "from", "until", "at_most"]}>
+          <RuleTrigger path={path} />
+          <More path={path} keys={["stage", "from", "until", "at_most", ...(isSignal(path) ? ["per_day"] : [])]}>
             <Pick path={[...path, "stage"]} label="Start in" options={[["", "The first stage"], ...stages]} />
             <div className={style.pair}>
               <DateField path={[...path, "from"]} label="First day" />
@@ -57,44 +55,13 @@ function EntryTriggers() {
               placeholder="No limit"
               hint="For all customers together, such as the first 500."
             />
+            {isSignal(path) && (
+              <Count path={[...path, "per_day"]} label="Maximum entries per day" placeholder="No limit" />
+            )}
           </More>
         </Item>
       ))}
     </Section>
-  );
-}
-
-function ExitFields({ path }: { path: Path }) {
-  const { act, value } = useForm();
-  const key = (name: string) => [...path, name];
-  const onSignal = valueAt(value, key("on")) !== undefined;
-  const when = textOf(valueAt(value, key("when")));
-  const blank = printCondition(blankRow);
-  const toSignal = together(put(key("on"), []), put(key("when"), when === "" || when === blank ? undefined : when));
-  const toCondition = together(
-    put(key("when"), when || blank),
-    put(key("on"), undefined),
-    put(key("where"), undefined),
-  );
-  return (
-    <>
-      <Field path={key("trigger")} label="Trigger">
-        {(control) => (
-          <Select
-            {...control}
-            value={onSignal ? "on" : "when"}
-            options={[
-              ["on", "Signal received"],
-              ["when", "Condition is met"],
-            ]}
-            choose={(next) => act(next === "on" ? toSignal : toCondition)}
-          />
-        )}
-      </Field>
-      {onSignal && <Signals one path={key("on")} label="Signal" hint="A customer exits when this signal arrives." />}
-      <Tests path={path} signal={onSignal} required={!onSignal} />
-      <Outcome path={key("outcome")} fallback="exited" />
-    </>
   );
 }
 
@@ -116,7 +83,8 @@ function ExitRules() {
           title={label}
           detail={`Outcome: ${titleOf(outcome ?? "exited")}`}
         >
-          <ExitFields path={path} />
+          <RuleTrigger path={path} />
+          <Outcome path={[...path, "outcome"]} fallback="exited" />
         </Item>
       ))}
     </Section>

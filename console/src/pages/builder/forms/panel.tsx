@@ -1,5 +1,5 @@
 // The side panel: the form of the selected transition or stage, or else the journey's settings.
-import type { Ref } from "react";
+import { type Ref, useEffect } from "react";
 import type { Stage, Way } from "../../../document";
 import { IconButton } from "../../../components";
 import { duplicateStage } from "../copy-stage";
@@ -8,6 +8,7 @@ import { useForm } from "./context";
 import { Messages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { JourneyForm } from "./journey";
+import { loadForms } from "./on-demand";
 import { GroupForm } from "./split";
 import { StageForm, TransitionForm } from "./stage";
 import { DeadlineFields } from "./timers";
@@ -21,6 +22,8 @@ interface SidePanelProps {
 
 export function SidePanel({ ref, stage, way, close }: SidePanelProps) {
   const { act, select } = useForm();
+  // A new condition takes the focus at once, so its fields must be there by then.
+  useEffect(() => void loadForms().catch(() => undefined), []);
   const path = way?.path ?? stage?.path ?? [];
   const problems = useProblemsAt(path, false);
   const noun = way ? (way.deadline ? "deadline" : way.trigger === "split" ? "group" : "transition") : "stage";

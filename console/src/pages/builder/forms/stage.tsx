@@ -38,6 +38,7 @@ import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { AddButton, Item, Section } from "./list";
 import { leadTo, newStages } from "./next-stage";
+import { AudienceField } from "./on-demand";
 import { Pairs } from "./pairs";
 import { SplitFields } from "./split";
 import { Steps } from "./steps";
@@ -197,6 +198,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
     act(next === "task" && !waitsForTask ? together(changed, waitForFirstTask(stage.name, way.path)) : changed);
   };
   const key = (name: string) => [...way.path, name];
+  const isAudienceChange = kind === "joins" || kind === "leaves";
   return (
     <>
       <div className={style.fields}>
@@ -213,6 +215,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
           )}
         </Field>
         {kind === "on" && <Signals one path={key("on")} label="Signal" hint="Any of these triggers the transition." />}
+        {isAudienceChange && <AudienceField path={key(kind)} />}
         {kind === "all" && <Steps path={key("all")} label="Signals" hint="All must arrive, in any order." />}
         {kind === "sequence" && (
           <Steps ordered path={key("sequence")} label="Signals" hint="All must arrive, in this order." />
@@ -259,7 +262,7 @@ export function TransitionForm({ stage, way }: { stage: Stage; way: Way }) {
           }
         />
         {!["when", "task", "otherwise", "manual"].includes(kind) && (
-          <Tests path={way.path} signal={kind !== "after" && kind !== "at"} />
+          <Tests path={way.path} signal={!isAudienceChange && kind !== "after" && kind !== "at"} />
         )}
       </div>
       <Actions path={key("do")} title="Actions on transition" />

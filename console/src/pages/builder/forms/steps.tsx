@@ -7,6 +7,7 @@ import { useForm, useValue } from "./context";
 import { Field, type FieldProps, Messages, SIGNAL_PLACEHOLDER, checkSignal, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { Input } from "./input";
+import { AddAudienceStep, AudienceField } from "./on-demand";
 
 interface StepProps {
   path: Path;
@@ -27,6 +28,22 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
         : put(path, where === undefined ? on : { on, where }),
       join,
     );
+  const change = ["joins", "leaves"].find((key) => isMap(step) && key in step);
+  const buttons = (
+    <>
+      {ordered && number > 1 && (
+        <IconButton small icon="up" label={`Move signal ${number} up`} onClick={() => act(moveItem(path, -1))} />
+      )}
+      <IconButton small icon="close" label={`Remove signal ${number}`} onClick={remove} />
+    </>
+  );
+  if (change) {
+    return (
+      <div className={style.inset} role="group" aria-label={`Step ${number}`} data-path={path.join(".")}>
+        <AudienceField path={[...path, change]} label={`Step ${number}: ${change} the audience`} buttons={buttons} />
+      </div>
+    );
+  }
   return (
     <div className={style.inset} role="group" aria-label={`Step ${number}`} data-path={path.join(".")}>
       <Field path={[...path, "on"]} label={`Signal ${number}`} problems={problems}>
@@ -41,10 +58,7 @@ function Step({ path, step, number, ordered, remove }: StepProps) {
               validate={(type) => (type === "" ? "Enter a signal, or remove this one." : checkSignal(type))}
               commit={(type) => act(put(isMap(step) ? [...path, "on"] : path, type))}
             />
-            {ordered && number > 1 && (
-              <IconButton small icon="up" label={`Move signal ${number} up`} onClick={() => act(moveItem(path, -1))} />
-            )}
-            <IconButton small icon="close" label={`Remove signal ${number}`} onClick={remove} />
+            {buttons}
           </>
         )}
       </Field>
@@ -95,6 +109,7 @@ export function Steps({ path, label, hint, ordered = false }: FieldProps & { ord
           validate={checkSignal}
           commit={(type) => setValue([...steps, type])}
         />
+        <AddAudienceStep add={(step) => setValue([...steps, step])} />
       </div>
       <Messages problems={problems} />
     </div>

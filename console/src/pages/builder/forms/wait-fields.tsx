@@ -1,5 +1,4 @@
 // The fields of a wait that is more than a number and a unit.
-import { useState } from "react";
 import { type Path, type ValueMap, isMap, textOf } from "../../../document";
 import { put, together } from "../edits";
 import { useForm, useValue } from "./context";
@@ -7,7 +6,8 @@ import { Chips, DateField, Expression, Field, Text, checkCount } from "./fields"
 import style from "./forms.module.css";
 import { Input, Select } from "./input";
 import { WaitZone, Weekdays } from "./local-time";
-import { Amount, Duration, type WaitKind } from "./wait";
+import { Offset } from "./offset";
+import { Duration, type WaitKind } from "./wait";
 
 const periods = ["days", "weeks", "months", "years"] as const;
 
@@ -33,42 +33,6 @@ function Period({ path, unit, choices }: { path: Path; unit: string; choices: re
             value={unit}
             options={free.map((other) => [other, other])}
             choose={(next) => act(together(put([...path, next], count ?? ""), put([...path, unit], undefined)))}
-          />
-        </>
-      )}
-    </Field>
-  );
-}
-
-function Offset({ path }: { path: Path }) {
-  const [value, setValue] = useValue(path);
-  const [blankSign, setBlankSign] = useState("-");
-  const amount = textOf(value).replace(/^[+-]/, "");
-  const sign = amount === "" ? blankSign : textOf(value).startsWith("-") ? "-" : "";
-  return (
-    <Field path={path} label="Offset">
-      {(control) => (
-        <>
-          <Amount
-            control={control}
-            label="Offset"
-            text={amount}
-            commit={(text, join) => {
-              setBlankSign(sign);
-              setValue(text === "" ? undefined : sign + text, join);
-            }}
-          />
-          <Select
-            aria-label="Offset: direction"
-            value={sign}
-            options={[
-              ["-", "before"],
-              ["", "after"],
-            ]}
-            choose={(next) => {
-              setBlankSign(next);
-              if (amount !== "") setValue(next + amount);
-            }}
           />
         </>
       )}

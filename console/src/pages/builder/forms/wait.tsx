@@ -1,59 +1,14 @@
 // Waits: a number and a unit, or one of the calendar forms.
-import { Suspense, lazy, useState } from "react";
+import { Suspense, lazy } from "react";
 import { type Value, isMap, textOf } from "../../../document";
-import { type Unit, parseDuration, units } from "../../../document/duration";
+import type { Unit } from "../../../document/duration";
 import { isWeekdayWait } from "../../../document/labels";
 import { useValue } from "./context";
-import { type Control, Field, type FieldProps, Messages, useProblemsAt } from "./fields";
+import { Field, type FieldProps, Messages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
-import { Input, Select } from "./input";
+import { Amount, Select } from "./input";
 
 const WaitFields = lazy(() => import("./wait-fields"));
-
-const unitOptions = Object.entries(units).map(([unit, { name }]) => [unit, `${name}s`] as const);
-
-interface AmountProps {
-  control: Control | { "aria-label": string; placeholder: string };
-  label: string;
-  /** `3d`, or blank. */
-  text: string;
-  commit: (text: string, join?: boolean) => void;
-  initialUnit?: Unit;
-}
-
-export function Amount({ control, label, text, commit, initialUnit = "d" }: AmountProps) {
-  // A blank duration has no unit in the journey.
-  const [blankUnit, setBlankUnit] = useState<string>(initialUnit);
-  const duration = parseDuration(text);
-  if (!duration && text !== "") return <Input {...control} code whole value={text} commit={commit} />;
-  const unit = duration?.unit ?? blankUnit;
-  return (
-    <>
-      <Input
-        {...control}
-        className={style.number}
-        inputMode="numeric"
-        value={duration ? String(duration.count) : ""}
-        validate={(count) =>
-          /^\d{0,9}$/.test(count) ? undefined : "Enter a whole number, and choose the unit beside it."
-        }
-        commit={(count, join) => {
-          setBlankUnit(unit);
-          commit(count === "" ? "" : `${Number(count)}${unit}`, join);
-        }}
-      />
-      <Select
-        aria-label={`${label}: unit`}
-        value={unit}
-        options={unitOptions}
-        choose={(next) => {
-          setBlankUnit(next);
-          if (duration) commit(`${duration.count}${next}`);
-        }}
-      />
-    </>
-  );
-}
 
 /** An exact duration. With `keep`, clearing it leaves the key in the journey. */
 export function Duration({ keep, initialUnit, ...field }: FieldProps & { keep?: boolean; initialUnit?: Unit }) {

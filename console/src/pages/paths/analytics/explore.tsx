@@ -54,6 +54,9 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
   const figures = pathFigures.filter(
     (one) => one === figure || defined.length > 0 || (one !== "sum" && one !== "mean"),
   );
+  if (place.audience !== undefined) {
+    return <Notice tone="warn">Explore cannot be limited to an audience. Choose All customers to continue.</Notice>;
+  }
   if (place.config !== undefined) {
     return <Notice tone="warn">Explore cannot start from a card’s selection. Remove that filter to continue.</Notice>;
   }

@@ -14,7 +14,10 @@ export function useSavedReports(workspace: string) {
   const read = useViewList(workspace);
   const data = read.data?.views.flatMap((view): Saved[] => {
     const place = placeOf(workspace, view);
-    return place.page === "paths" && !place.config && (place.view === "figures" || place.view === "funnel")
+    return place.page === "paths" &&
+      !place.config &&
+      !place.audience &&
+      (place.view === "figures" || place.view === "funnel")
       ? [{ name: view.name, place }]
       : [];
   });

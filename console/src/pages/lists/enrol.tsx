@@ -1,4 +1,4 @@
-// Enrols the people in a CSV file in a journey. The server reads the file and proposes how to use its columns.
+// Enrols a list of people from a file in a journey. The server reads the file and proposes how to use its columns.
 import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import {
@@ -26,7 +26,7 @@ import { fieldErrors } from "../../words/api-error";
 import { call, type JourneyInfo, Journeys, useAnswer, useRead, useSettled } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ColumnRole } from "../../api/audiences";
 import { useJourneys } from "../../api/journey";
-import style from "./audience.module.css";
+import style from "./lists.module.css";
 import { sharedData, timeout } from "./batches";
 import { Mapping, Preview } from "./columns";
 import { Run } from "./run";
@@ -62,7 +62,7 @@ function useReading(workspace: string, journey: string, upload: Upload | undefin
   const isSettled = useSettled(wanted, 300) === wanted || chosen === undefined;
   const request = { workspace, journey, file: upload?.content, columns: chosen, consent, timeZone: zoneName() };
   const read = useAnswer(
-    ["audience", source, wanted],
+    ["list", source, wanted],
     async (signal) => ({
       wanted,
       file: await call(Audiences.method.read, { ...request, pageSize: previewRows }, signal, timeout),
@@ -242,7 +242,16 @@ function Form({
 export default function EnrolPage({ place }: { place: Extract<WorkspaceRoute, { page: "enrol" }> }) {
   const { data, error, again } = useRead(Journeys.method.list, { workspace: place.workspace }, { every: 30_000 });
   return (
-    <Page title="Enrol from CSV" named="Enrol from CSV" beside="Start a journey for a list of people">
+    <Page
+      title="Enrol from CSV"
+      named="Enrol from CSV"
+      beside="Start a journey for a list of people"
+      actions={
+        <Link to={{ page: "audiences" }} className={buttonClass()}>
+          Use an audience instead
+        </Link>
+      }
+    >
       {!data ? (
         error ? (
           <ErrorBox error={error} again={again} />

@@ -8,7 +8,7 @@ import type { ApiError } from "../../words/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences";
 import { useTitles } from "../../api/titles";
-import style from "./audience.module.css";
+import style from "./lists.module.css";
 import { batchesOf, type Campaign, type FileRequest, hasStatus, type Person, readAll, submit, tally } from "./batches";
 
 interface State {

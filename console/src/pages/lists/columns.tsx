@@ -4,7 +4,7 @@ import { number } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import { readJson, showPlain } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences";
-import style from "./audience.module.css";
+import style from "./lists.module.css";
 
 const roles = [
   [ColumnRole.KEY, "Primary identifier"],

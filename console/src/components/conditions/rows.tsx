@@ -1,0 +1,366 @@
+// A condition as rows in all/any groups, for journeys and audiences. The expression is the only state.
+import {
+  type Condition,
+  type Group,
+  type History,
+  type Operator,
+  type Row,
+  isField,
+  isNumber,
+  operandOf,
+  operators,
+  parseCondition,
+  parseMembership,
+} from "../../document/condition";
+import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
+import {
+  type Comparison,
+  type Measure,
+  blankMeasure,
+  comparisons,
+  parseMeasure,
+  printMeasure,
+} from "../../document/measure";
+import { checkSignal } from "../../document/signal-type";
+import { Button, IconButton } from "../button";
+import { Check } from "../field";
+import { Icon } from "../icon";
+import { Amount, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
+import style from "./rows.module.css";
+
+/** What a bare field name refers to: a property of the signal, or an attribute of the customer. */
+export type Subject = "signal.data" | "customer";
+
+/** What the rows suggest, and which kinds they offer. */
+export interface Vocabulary {
+  fields: readonly string[];
+  signals: readonly string[];
+  /** The properties of each signal type. */
+  properties: ReadonlyMap<string, readonly string[]>;
+  /** Values to suggest for a field. */
+  values: ReadonlyMap<string, readonly string[]>;
+  /** A journey's variables. */
+  variables?: readonly string[];
+  /** The names and titles of the audiences that a journey can test. */
+  audiences?: readonly (readonly [string, string])[];
+  /** Offers counts and sums, which only audiences have. */
+  measures?: boolean;
+}
+
+interface Editing<T> {
+  item: T;
+  subject: Subject;
+  known: Vocabulary;
+  change: (item: Condition, join?: boolean) => void;
+}
+
+const expression = (source: string): Condition => ({ kind: "expression", source });
+const checkNumber = (value: string) =>
+  value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
+
+interface FieldInputProps extends Omit<Editing<string>, "change"> {
+  label: string;
+  commit: (field: string) => void;
+}
+
+function FieldInput({ item: field, subject, known: { fields, variables }, label, commit }: FieldInputProps) {
+  const qualified = (name: string) => {
+    if (name === "" || /[.[]/.test(name) || fields.includes(name)) return name;
+    return `${subject === "customer" && variables?.includes(name) ? "vars" : subject}.${name}`;
+  };
+  return (
+    <Input
+      code
+      whole
+      className={style.lead}
+      aria-label={label}
+      placeholder={subject !== "customer" ? "Signal property" : variables ? "Attribute or variable" : "Attribute"}
+      suggestions={fields}
+      value={field}
+      validate={(name) =>
+        name === "" || isField(qualified(name))
+          ? undefined
+          : "Enter only the field’s name, using letters, digits, underscores and dots."
+      }
+      commit={(name) => commit(qualified(name))}
+    />
+  );
+}
+
+function RowFields({ item: row, subject, known, change }: Editing<Row>) {
+  const operand = operandOf(row.operator);
+  const update = (parts: Partial<Row>, join?: boolean) => change({ ...row, ...parts, source: undefined }, join);
+  return (
+    <>
+      <FieldInput
+        label="Field"
+        item={row.field}
+        subject={subject}
+        known={known}
+        commit={(field) => update({ field })}
+      />
+      <Select
+        aria-label="Operator"
+        value={row.operator}
+        options={Object.entries(operators)}
+        choose={(next) => {
+          const operator = next as Operator;
+          update({ operator, value: operandOf(operator) === "number" && !isNumber(row.value) ? "" : row.value });
+        }}
+      />
+      {operand !== "none" && (
+        <Input
+          aria-label="Value"
+          placeholder={operand === "list" ? "A, B, C" : operand === "number" ? "Number" : "Value"}
+          value={row.value}
+          suggestions={known.values.get(row.field)}
+          validate={(value) =>
+            operand === "number"
+              ? checkNumber(value)
+              : /^(["']).*\1$/.test(value)
+                ? "Enter the value without quotes."
+                : undefined
+          }
+          commit={(value, join) => update({ value }, join)}
+        />
+      )}
+      {isAmbiguous(row) && (
+        <div className={style.whole}>
+          <Check
+            label="Compare as text"
+            checked={row.asText}
+            onChange={({ target }) => update({ asText: target.checked })}
+          />
+        </div>
+      )}
+    </>
+  );
+}
+
+interface SignalInputProps {
+  label: string;
+  value: string;
+  known: Vocabulary;
+  commit: (signal: string) => void;
+}
+
+const SignalInput = ({ label, known, ...input }: SignalInputProps) => (
+  <Input
+    {...input}
+    code
+    whole
+    className={style.lead}
+    aria-label={label}
+    placeholder={SIGNAL_PLACEHOLDER}
+    suggestions={known.signals}
+    validate={checkSignal}
+  />
+);
+
+function HistoryFields({ item, known, change }: Editing<History>) {
+  const update = (parts: Partial<History>, join?: boolean) => change({ ...item, ...parts, source: undefined }, join);
+  return (
+    <>
+      <SignalInput label="Earlier signal" known={known} value={item.signal} commit={(signal) => update({ signal })} />
+      <Select
+        aria-label="Operator"
+        className={`${controlClass} ${style.lead}`}
+        value={String(item.happened)}
+        options={[
+          ["true", item.within === "" ? "happened" : "happened in the last"],
+          ["false", item.within === "" ? "did not happen" : "did not happen in the last"],
+        ]}
+        choose={(next) => update({ happened: next === "true" })}
+      />
+      <Amount
+        control={{ "aria-label": "In the last", placeholder: "Ever" }}
+        label="In the last"
+        text={item.within}
+        commit={(within, join) => update({ within }, join)}
+      />
+    </>
+  );
+}
+
+function MeasureFields({ item, known, change }: Editing<Measure>) {
+  const update = (parts: Partial<Measure>, join?: boolean) =>
+    change(expression(printMeasure({ ...item, ...parts })), join);
+  const ofSignal = {
+    subject: "signal.data",
+    known: { ...known, fields: known.properties.get(item.signal) ?? [] },
+  } as const;
+  return (
+    <>
+      <div className={`${style.line} ${style.whole}`}>
+        <Select
+          aria-label="Measure"
+          value={item.sum === undefined ? "count" : "sum"}
+          options={[
+            ["count", "Count of"],
+            ["sum", "Sum of"],
+          ]}
+          choose={(next) => update({ sum: next === "sum" ? "" : undefined })}
+        />
+        {item.sum !== undefined && (
+          <>
+            <FieldInput {...ofSignal} label="Property to add up" item={item.sum} commit={(sum) => update({ sum })} />
+            <span className={style.word}>in</span>
+          </>
+        )}
+        <SignalInput label="Signal" known={known} value={item.signal} commit={(signal) => update({ signal })} />
+      </div>
+      <span className={style.word}>in the last</span>
+      <Amount
+        control={{ "aria-label": "In the last" }}
+        label="In the last"
+        text={item.within}
+        commit={(within, join) => update({ within }, join)}
+      />
+      <Select
+        aria-label="Operator"
+        className={`${controlClass} ${style.lead}`}
+        value={item.operator}
+        options={comparisons.map((key) => [key, operators[key]])}
+        choose={(next) => update({ operator: next as Comparison })}
+      />
+      <Input
+        aria-label="Value"
+        placeholder="Number"
+        value={item.value}
+        validate={checkNumber}
+        commit={(value, join) => update({ value }, join)}
+      />
+      <GroupFields
+        {...ofSignal}
+        nested
+        noun="signal filter"
+        item={parseCondition(item.where)}
+        change={(where, join) => update({ where: printCondition(where) }, join)}
+      />
+    </>
+  );
+}
+
+/** A part of the condition that `parseCondition` has no row for. */
+function ExpressionFields({ item: source, ...editing }: Editing<string>) {
+  const { known, change } = editing;
+  const measure = known.measures && parseMeasure(source);
+  if (measure) return <MeasureFields {...editing} item={measure} />;
+  const membership = parseMembership(source);
+  if (!membership || !known.audiences) {
+    return (
+      <Input code whole rows={2} aria-label="Expression" value={source} commit={(text) => change(expression(text))} />
+    );
+  }
+  const write = (member: boolean, audience: string) =>
+    change(expression(`${member ? "" : "!"}in_audience(${audience})`));
+  return (
+    <>
+      <Select
+        aria-label="Operator"
+        value={String(membership.member)}
+        options={[
+          ["true", "Is in audience"],
+          ["false", "Is not in audience"],
+        ]}
+        choose={(next) => write(next === "true", membership.audience)}
+      />
+      <Select
+        aria-label="Audience"
+        value={membership.audience}
+        options={known.audiences}
+        choose={(audience) => write(membership.member, audience)}
+      />
+    </>
+  );
+}
+
+interface GroupProps extends Editing<Group> {
+  nested?: boolean;
+  /** What the button that adds a row calls it. */
+  noun?: string;
+}
+
+function GroupFields({ item: group, subject, known, change, nested, noun = "condition" }: GroupProps) {
+  const { items, match } = group;
+  const adder = (what: string, item: Condition) => (
+    <Button small look="quiet" onClick={() => change({ ...group, items: [...items, item] })}>
+      <Icon name="plus" size={14} /> Add {what}
+    </Button>
+  );
+  const ofCustomer = subject === "customer";
+  return (
+    <div className={style.conditions}>
+      {items.length > 1 && (
+        <Select
+          aria-label="Match"
+          data-secondary
+          className={style.match}
+          value={match}
+          options={[
+            ["all", "All of these are true"],
+            ["any", "Any of these is true"],
+          ]}
+          choose={(next) => change({ ...group, match: next === "any" ? "any" : "all" })}
+        />
+      )}
+      {items.map((item, index) => {
+        const replace = (next: Condition, join?: boolean) => change({ ...group, items: items.with(index, next) }, join);
+        const editing = { subject, known, change: replace };
+        return (
+          // Conditions have no identity other than their position.
+          // oxlint-disable-next-line react/no-array-index-key
+          <div
+            key={index}
+            className={style.condition}
+            role="group"
+            aria-label={`${item.kind === "group" ? "Group" : "Condition"} ${index + 1}`}
+          >
+            <div className={style.line}>
+              {item.kind === "row" && <RowFields {...editing} item={item} />}
+              {item.kind === "history" && <HistoryFields {...editing} item={item} />}
+              {item.kind === "group" && <GroupFields {...editing} nested item={item} />}
+              {item.kind === "expression" && <ExpressionFields {...editing} item={item.source} />}
+            </div>
+            <IconButton
+              small
+              icon="close"
+              label={item.kind === "group" ? "Remove group" : "Remove condition"}
+              onClick={() => change({ ...group, items: items.toSpliced(index, 1) })}
+            />
+          </div>
+        );
+      })}
+      <div className={style.line}>
+        {adder(noun, blankRow)}
+        {ofCustomer && adder("earlier signal", blankHistory)}
+        {ofCustomer && known.measures && adder("count or sum", expression(printMeasure(blankMeasure)))}
+        {ofCustomer && !!known.audiences?.length && adder("audience", expression("in_audience()"))}
+        {!nested &&
+          items.length > 0 &&
+          adder("group", { kind: "group", match: match === "all" ? "any" : "all", items: [blankRow, blankRow] })}
+      </div>
+    </div>
+  );
+}
+
+export interface RowsProps {
+  source: string;
+  subject: Subject;
+  known: Vocabulary;
+  /** `join` is true if the edit continues what was typed a moment ago. */
+  change: (source: string, join?: boolean) => void;
+}
+
+export function ConditionRows({ source, subject, known, change }: RowsProps) {
+  return (
+    <div className={style.rows}>
+      <GroupFields
+        item={parseCondition(source)}
+        subject={subject}
+        known={known}
+        change={(next, join) => change(printCondition(next), join)}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,65 @@
+// Whom a broadcast or an enrolment would reach, and the ceiling that it is confirmed with.
+import { useState } from "react";
+import { proposeCeiling } from "../document/ceilings";
+import { many, number } from "../words/numbers";
+import { TextField } from "./field";
+import style from "./reach.module.css";
+
+export interface Reach {
+  members: bigint;
+  reached: bigint;
+  excluded: readonly { code: string; reason: string; count: bigint }[];
+}
+
+/** `verb` follows "will": "be contacted". */
+export function ReachSummary({ reach: { members, reached, excluded }, verb }: { reach: Reach; verb: string }) {
+  return (
+    <div className={style.reach} role="status">
+      <p className={style.headline}>
+        {number(reached)} of {many(members, "member")} will {verb}
+      </p>
+      {excluded.length > 0 && (
+        <>
+          <p>
+            {number(members - reached)} will not {verb}:
+          </p>
+          <ul>
+            {excluded.map(({ reason, count }) => (
+              <li key={reason}>
+                <b>{number(count)}</b> {reason.charAt(0).toUpperCase() + reason.slice(1)}
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+    </div>
+  );
+}
+
+/** The field for `at_most`, filled in with room to grow. `value` is undefined while it is invalid or too low. */
+export function useCeiling(members: bigint | undefined, hint: string) {
+  const [typed, setTyped] = useState<string>();
+  const text = typed ?? (members === undefined ? "" : String(proposeCeiling(Number(members))));
+  const entered = /^[1-9]\d{0,9}$/.test(text.trim()) ? BigInt(text.trim()) : undefined;
+  const isTooLow = entered !== undefined && members !== undefined && entered < members;
+  const error = isTooLow
+    ? `The audience already has ${many(members, "member")}.`
+    : entered === undefined && typed !== undefined
+      ? "Enter a whole number, 1 or more."
+      : undefined;
+  return {
+    value: isTooLow ? undefined : entered,
+    /** Stops following the count, so that a repeated request is the same one. */
+    freeze: () => setTyped(text),
+    field: (
+      <TextField
+        label="Maximum audience size"
+        inputMode="numeric"
+        hint={hint}
+        error={error}
+        value={text}
+        onChange={({ target }) => setTyped(target.value)}
+      />
+    ),
+  };
+}

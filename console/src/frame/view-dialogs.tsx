@@ -1,0 +1,68 @@
+// The dialogs that save the current view and delete a saved one.
+import { useState } from "react";
+import { Decision, TextField } from "../components";
+import { myName } from "../words/me";
+import { when } from "../words/times";
+import { Failed, refusal } from "../words/api-error";
+import { change, refreshAll } from "../api";
+import { useViews, type View, Views } from "../api/views";
+
+export function Save({ workspace, address, close }: { workspace: string; address: string; close: () => void }) {
+  const views = useViews(workspace);
+  const [name, setName] = useState("");
+  const given = name.trim();
+  const known = views.find((view) => view.name === given);
+  const act = async () => {
+    const request = { workspace, name: given, address, expectedRevision: known?.revision ?? 0n, actor: myName() };
+    const { saved } = await change(Views.method.put, request);
+    if (!saved) {
+      throw new Failed(
+        refusal("Someone else just saved a view with this name", "Choose another name, or save again to replace it."),
+      );
+    }
+    void refreshAll();
+  };
+  return (
+    <Decision
+      title="Save this view"
+      verb={known ? "Replace" : "Save"}
+      needs={given === "" ? ["a name"] : []}
+      close={close}
+      act={act}
+      done="View saved"
+    >
+      <TextField
+        data-first
+        label="Name"
+        hint={
+          known
+            ? `${known.actor || "Someone"} saved a view with this name ${when(known.savedAt)}.`
+            : "Appears in the navigation for everyone in this workspace."
+        }
+        value={name}
+        maxLength={100}
+        onChange={({ target }) => setName(target.value)}
+      />
+    </Decision>
+  );
+}
+
+export function Saved({ workspace, view, close }: { workspace: string; view: View; close: () => void }) {
+  return (
+    <Decision
+      title={view.name}
+      verb="Delete view"
+      danger
+      close={close}
+      act={async () => {
+        await change(Views.method.delete, { workspace, name: view.name, actor: myName() });
+        void refreshAll();
+      }}
+      done="View deleted"
+    >
+      <p>
+        {view.actor || "Someone"} saved this page {when(view.savedAt)}. Deleting the view doesn't affect any data.
+      </p>
+    </Decision>
+  );
+}

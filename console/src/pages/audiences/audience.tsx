@@ -1,0 +1,156 @@
+// One audience: its definition, its members, and what can be done with them.
+import { useState } from "react";
+import { go, Link, useCan, type WorkspaceRoute } from "../../address";
+import { change, refreshAll, useRead } from "../../api";
+import { audienceTitle } from "../../api/audience-list";
+import { type Audience, Audiences } from "../../api/audiences";
+import { useTitles } from "../../api/titles";
+import { AsCommand, Button, buttonClass, Decision, Menu, Page, Panel, Shown, Time, useWho } from "../../components";
+import { audienceLabel } from "../../document/measure";
+import { many } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import { span } from "../../words/times";
+import style from "./audiences.module.css";
+import { Members } from "./members";
+import { StartJourney } from "./start-journey";
+import { Computing, Incomplete, isReady, UsedBy } from "./status";
+import { Why } from "./why";
+
+interface Props {
+  workspace: string;
+  audience: Audience;
+}
+
+function Definition({ workspace, audience }: Props) {
+  const titles = useTitles(workspace);
+  const settle = Number(audience.settleSeconds);
+  return (
+    <Panel title="Definition">
+      <dl className={style.details}>
+        {audience.description !== "" && (
+          <>
+            <dt>Description</dt>
+            <dd>{audience.description}</dd>
+          </>
+        )}
+        <dt>Condition</dt>
+        <dd title={audience.when}>{audienceLabel(audience.when)}</dd>
+        <dt>Used by</dt>
+        <dd>
+          <UsedBy audience={audience} titles={titles} />
+        </dd>
+        <dt>Journeys react</dt>
+        <dd>{settle === 0 ? "At once" : `Once a change has lasted ${span(settle)}`}</dd>
+        <dt>Saved</dt>
+        <dd>
+          <Time at={audience.savedAt} /> by {audience.actor}
+        </dd>
+      </dl>
+    </Panel>
+  );
+}
+
+function Delete({ workspace, audience, close }: Props & { close: () => void }) {
+  const who = useWho({ why: false });
+  const title = audienceTitle(audience);
+  const isUsed = audience.journeys.length > 0 || audience.broadcast !== "";
+  const act = async () => {
+    await change(Audiences.method.delete, { workspace, name: audience.name, actor: who.actor() });
+    go({ page: "audiences" }, true);
+    void refreshAll();
+  };
+  return (
+    <Decision
+      danger
+      title={`Delete ${title}?`}
+      verb="Delete audience"
+      ready={!isUsed}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`${title} deleted`}
+    >
+      <p>
+        {isUsed
+          ? "This audience cannot be deleted while a journey or an unfinished broadcast uses it."
+          : "The definition is deleted for good. Its members remain customers."}
+      </p>
+      {who.fields}
+    </Decision>
+  );
+}
+
+type Place = Extract<WorkspaceRoute, { page: "audience" }>;
+
+function AudienceView({ place }: { place: Place }) {
+  const { workspace, name } = place;
+  const [isComputing, setComputing] = useState(false);
+  const read = useRead(Audiences.method.get, { workspace, name }, { every: isComputing ? 1_000 : 5_000 });
+  const audience = read.data?.audience;
+  if (audience && isComputing === isReady(audience)) setComputing(!isComputing);
+  const [dialog, setDialog] = useState<"start" | "delete">();
+  const close = () => setDialog(undefined);
+  const seesCustomers = useCan("executions.read");
+  const mayPublish = useCan("journeys.publish");
+  const title = audience ? audienceTitle(audience) : titleOf(name);
+  const explain = (customer: string) => go({ ...place, customer: customer || undefined }, true);
+  return (
+    <Page
+      title={title}
+      named={title}
+      beside={audience && (isReady(audience) ? many(audience.members, "member") : <Computing />)}
+      actions={
+        audience && (
+          <>
+            <Link to={{ page: "audience-editor", name }} className={buttonClass()}>
+              Edit
+            </Link>
+            {mayPublish && (
+              <>
+                <Button needs="executions.act" disabled={!isReady(audience)} onClick={() => setDialog("start")}>
+                  Start a journey…
+                </Button>
+                <Link
+                  to={{ page: "new-broadcast", audience: name, step: "message" }}
+                  className={buttonClass({ look: "primary" })}
+                >
+                  Send a broadcast
+                </Link>
+              </>
+            )}
+            <Menu
+              label="More actions"
+              items={[
+                { label: "Show members’ records", to: { page: "executions", filter: { audience: [name] } } },
+                { label: "Show members’ paths", to: { page: "paths", audience: name } },
+                { label: "Delete…", danger: true, needs: "journeys.publish", run: () => setDialog("delete") },
+              ]}
+            />
+          </>
+        )
+      }
+    >
+      <Incomplete shards={read.data?.missingShards} />
+      <Shown read={read}>
+        {() =>
+          audience && (
+            <>
+              <div className={style.columns}>
+                <Definition workspace={workspace} audience={audience} />
+                {seesCustomers && <Why workspace={workspace} name={name} typed={place.customer ?? ""} type={explain} />}
+              </div>
+              {seesCustomers && <Members workspace={workspace} audience={audience} explain={explain} />}
+              <AsCommand>{`sojourn audience members ${audience.name}`}</AsCommand>
+              {dialog === "start" && <StartJourney workspace={workspace} audience={audience} close={close} />}
+              {dialog === "delete" && <Delete workspace={workspace} audience={audience} close={close} />}
+            </>
+          )
+        }
+      </Shown>
+    </Page>
+  );
+}
+
+export default function AudiencePage({ place }: { place: Place }) {
+  return <AudienceView key={`${place.workspace}/${place.name}`} place={place} />;
+}

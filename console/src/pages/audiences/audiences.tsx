@@ -1,0 +1,77 @@
+// A workspace's audiences.
+import { Link, type WorkspaceRoute } from "../../address";
+import { audienceTitle, useAudiences } from "../../api/audience-list";
+import type { Audience } from "../../api/audiences";
+import { useTitles } from "../../api/titles";
+import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table, Time } from "../../components";
+import { audienceLabel } from "../../document/measure";
+import { many, number } from "../../words/numbers";
+import style from "./audiences.module.css";
+import { Computing, Incomplete, isReady, UsedBy } from "./status";
+
+const NewAudience = ({ primary, children }: { primary: boolean; children: string }) => (
+  <Link to={{ page: "audience-editor" }} className={buttonClass({ look: primary ? "primary" : "plain" })}>
+    {children}
+  </Link>
+);
+
+export default function AudiencesPage({
+  place: { workspace },
+}: {
+  place: Extract<WorkspaceRoute, { page: "audiences" }>;
+}) {
+  const read = useAudiences(workspace, 5_000);
+  const titles = useTitles(workspace);
+  const count = read.data?.audiences.length ?? 0;
+  const columns: Column<Audience>[] = [
+    {
+      key: "audience",
+      title: "Audience",
+      main: true,
+      render: (row) => (
+        <span className={style.cell}>
+          <Link to={{ page: "audience", name: row.name }}>{audienceTitle(row)}</Link>
+          <Quiet>{row.description || audienceLabel(row.when)}</Quiet>
+        </span>
+      ),
+    },
+    {
+      key: "members",
+      title: "Members",
+      number: true,
+      render: (row) => (isReady(row) ? number(row.members) : <Computing />),
+    },
+    { key: "used", title: "Used by", render: (row) => <UsedBy audience={row} titles={titles} /> },
+    { key: "saved", title: "Saved", render: (row) => <Time at={row.savedAt} /> },
+    { key: "actor", title: "By", render: (row) => row.actor },
+  ];
+  return (
+    <Page
+      title="Audiences"
+      named="Audiences"
+      beside={count > 0 && many(count, "audience")}
+      actions={<NewAudience primary={count > 0}>New audience</NewAudience>}
+    >
+      <Incomplete shards={read.data?.missingShards} />
+      <Panel flush>
+        <Shown read={read}>
+          {({ audiences }) =>
+            audiences.length > 0 ? (
+              <Table caption="Audiences" columns={columns} rows={audiences} keyOf={(row) => row.name} />
+            ) : (
+              <Empty
+                icon="audience"
+                title="No audiences yet"
+                action={<NewAudience primary>Create an audience</NewAudience>}
+              >
+                An audience is a saved condition, such as “on the Pro plan and no login for 14 days”. Customers join and
+                leave it automatically. Send it a broadcast, or start a journey when someone joins.
+              </Empty>
+            )
+          }
+        </Shown>
+      </Panel>
+      <AsCommand>sojourn audience list</AsCommand>
+    </Page>
+  );
+}

@@ -1,0 +1,189 @@
+// The editor of an audience, as a form or as YAML, with a live preview beside it.
+import { lazy, Suspense, useId, useState } from "react";
+import { go, Link, type WorkspaceRoute } from "../../address";
+import { call, change, refreshAll, useAnswer } from "../../api";
+import { audienceTitle, useAudiences } from "../../api/audience-list";
+import { type Audience, Audiences } from "../../api/audiences";
+import { zoneForNewJourney } from "../../api/workspaces";
+import { Button, buttonClass, Choice, Decision, Notice, Page, Panel, Shown, useWho, Waiting } from "../../components";
+import { isMap, plain, textOf } from "../../document";
+import { blankRow, printCondition } from "../../document/condition-edit";
+import { isUnfinished } from "../../document/measure";
+import { Failed, refusal } from "../../words/api-error";
+import style from "./audiences.module.css";
+import { AudienceForm } from "./form";
+import { changeWords, errorsOf, Preview, usePreview } from "./preview";
+
+const Editor = lazy(async () => ({ default: (await import("../../components/editor")).Editor }));
+
+const views = [
+  ["form", "Form"],
+  ["yaml", "YAML"],
+] as const;
+
+const noRemarks = [] as const;
+
+const blankAudience = (zone: string | undefined) =>
+  `audience: audience\ntitle: ""\nwhen: "${printCondition(blankRow)}"\n${zone ? `time_zone: ${zone}\n` : ""}`;
+
+interface Start {
+  workspace: string;
+  /** Undefined for a new audience. */
+  saved: Audience | undefined;
+  text: string;
+}
+
+interface SaveProps extends Start {
+  title: string;
+  /** What saving does to the members, if that is known. */
+  effect: string | undefined;
+  close: () => void;
+}
+
+function Save({ workspace, saved, text, title, effect, close }: SaveProps) {
+  const who = useWho({ why: false });
+  const act = async () => {
+    const request = { workspace, text, actor: who.actor(), expectedRevision: saved?.revision ?? 0n };
+    const response = await change(Audiences.method.put, request);
+    if (!response.audience) throw new Failed(refusal("The definition has errors", errorsOf(response).join(" ")));
+    go({ page: "audience", name: response.audience.name }, true);
+    void refreshAll();
+  };
+  return (
+    <Decision
+      title={`Save ${title}`}
+      verb="Save audience"
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`${title} saved`}
+    >
+      {effect && (
+        <p>
+          <b>{effect}</b>
+        </p>
+      )}
+      <p>Saving starts no journey, not even for customers who join or leave because of it.</p>
+      {!!saved?.journeys.length && <p>The journeys that use this audience follow the new definition at once.</p>}
+      {who.fields}
+    </Decision>
+  );
+}
+
+function Workbench({ workspace, saved, text: initial }: Start) {
+  const [text, setText] = useState(initial);
+  const [view, setView] = useState<"form" | "yaml">("form");
+  const [isSaving, setSaving] = useState(false);
+  const others = useAudiences(workspace).data?.audiences ?? [];
+  const parsed = plain(text);
+  const values = isMap(parsed) ? parsed : undefined;
+  const when = textOf(values?.["when"]);
+  const isBlank = values !== undefined && (when.trim() === "" || isUnfinished(when));
+  // The server takes the name from the text, so another one would save a different audience.
+  const isRenamed = saved !== undefined && values !== undefined && textOf(values["audience"]) !== saved.name;
+  const preview = usePreview(workspace, isBlank || isRenamed ? undefined : text);
+  const { current } = preview;
+  const title = audienceTitle({ name: textOf(values?.["audience"]), title: textOf(values?.["title"]).trim() });
+  const isUnnamed = !saved && values?.["audience"] === "audience" && textOf(values["title"]).trim() === "";
+  const isValid = !isBlank && !isRenamed && !isUnnamed && (!current || errorsOf(current).length === 0);
+  const heading = saved ? `Edit ${audienceTitle(saved)}` : "New audience";
+  return (
+    <Page
+      title={heading}
+      named={heading}
+      beside={isUnnamed && !isBlank && "Enter a name to save it"}
+      actions={
+        <>
+          <Choice label="Editor" value={view} options={views} choose={setView} />
+          <Link to={saved ? { page: "audience", name: saved.name } : { page: "audiences" }} className={buttonClass()}>
+            Cancel
+          </Link>
+          <Button look="primary" disabled={!isValid || text === initial} onClick={() => setSaving(true)}>
+            Save…
+          </Button>
+        </>
+      }
+    >
+      {saved?.broadcast && (
+        <Notice tone="warn">
+          You can’t save changes until the broadcast{" "}
+          <Link to={{ page: "broadcasts", name: saved.broadcast }}>{saved.broadcast}</Link> has ended.
+        </Notice>
+      )}
+      {isRenamed && (
+        <Notice tone="bad">The ID of a saved audience cannot change. Set “audience” back to {saved.name}.</Notice>
+      )}
+      <div className={style.columns}>
+        <div className={style.stack}>
+          {view === "yaml" ? (
+            <Panel flush>
+              <div className={style.yaml}>
+                <Suspense fallback={<Waiting />}>
+                  <Editor
+                    ref={null}
+                    initial={text}
+                    label="Audience as YAML"
+                    remarks={noRemarks}
+                    onText={(state) => setText(state.text)}
+                    onCursor={() => undefined}
+                    complete={() => Promise.resolve(undefined)}
+                  />
+                </Suspense>
+              </div>
+            </Panel>
+          ) : values ? (
+            <AudienceForm
+              workspace={workspace}
+              values={values}
+              takenIds={saved ? undefined : others.map(({ name }) => name)}
+              edit={setText}
+            />
+          ) : (
+            <Notice tone="warn">The form cannot show this text, because it has errors. Edit it as YAML.</Notice>
+          )}
+        </div>
+        <Preview preview={preview} isSaved={saved !== undefined} />
+      </div>
+      {isSaving && (
+        <Save
+          workspace={workspace}
+          saved={saved}
+          text={text}
+          title={title}
+          effect={saved && current && changeWords(current)}
+          close={() => setSaving(false)}
+        />
+      )}
+    </Page>
+  );
+}
+
+async function load(workspace: string, name: string | undefined, signal: AbortSignal): Promise<Start> {
+  if (name === undefined)
+    return { workspace, saved: undefined, text: blankAudience(await zoneForNewJourney(workspace)) };
+  const { audience } = await call(Audiences.method.get, { workspace, name }, signal);
+  return { workspace, saved: audience, text: audience?.text ?? "" };
+}
+
+/** Keeps the revision that editing started from, even if the query is repeated. */
+function Opened({ start }: { start: Start }) {
+  const [first] = useState(start);
+  return <Workbench {...first} />;
+}
+
+export default function AudienceEditorPage({ place }: { place: Extract<WorkspaceRoute, { page: "audience-editor" }> }) {
+  const { workspace, name } = place;
+  // Each visit reads afresh, since editing a cached revision would end in a conflict.
+  const read = useAnswer(["audience to edit", workspace, name, useId()], (signal) => load(workspace, name, signal), {
+    every: false,
+  });
+  if (read.data) return <Opened key={`${workspace}/${name}`} start={read.data} />;
+  const title = name === undefined ? "New audience" : "Edit audience";
+  return (
+    <Page title={title} named={title}>
+      <Shown read={read} lines={8}>
+        {() => null}
+      </Shown>
+    </Page>
+  );
+}

@@ -1,0 +1,123 @@
+// An audience's definition as a form. It edits the YAML in place, so comments stay.
+import { useId, useMemo, useState } from "react";
+import { fieldExpression, useCatalogue } from "../../api/catalogue";
+import { customerFields } from "../../api/customer-fields";
+import { Button, Panel, TextField } from "../../components";
+import { Amount, Input } from "../../components/conditions/controls";
+import { ConditionRows, type Vocabulary } from "../../components/conditions/rows";
+import { type ValueMap, apply, set, textOf, unset } from "../../document";
+import { freeId, isDerived, slug } from "../../document/ids";
+import style from "./audiences.module.css";
+
+const emailSignals = ["email.sent", "email.opened", "email.clicked"];
+
+function useVocabulary(workspace: string): Vocabulary {
+  const catalogue = useCatalogue(workspace).data;
+  return useMemo(() => {
+    const attributes = customerFields(catalogue);
+    const types = (catalogue?.types ?? []).map(({ type, data }) => ({
+      type,
+      fields: data.map(({ path, example }) => ({ expression: fieldExpression("signal.data", path), example })),
+    }));
+    const all = [...attributes, ...types.flatMap(({ fields }) => fields)];
+    return {
+      measures: true,
+      fields: attributes.map(({ expression }) => expression),
+      signals: [...new Set([...types.map(({ type }) => type), ...emailSignals])].toSorted(),
+      properties: new Map(types.map(({ type, fields }) => [type, fields.map(({ expression }) => expression)])),
+      values: new Map(all.map(({ expression, example }) => [expression, example === "" ? [] : [example]])),
+    };
+  }, [catalogue]);
+}
+
+const withKey = (text: string, key: string, value: string | undefined) =>
+  apply(text, value === undefined ? unset(text, [key]) : set(text, [key], value));
+
+interface FormProps {
+  workspace: string;
+  values: ValueMap;
+  /** The IDs of other audiences; undefined once this one is saved and its ID is fixed. */
+  takenIds: readonly string[] | undefined;
+  edit: (change: (text: string) => string) => void;
+}
+
+export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
+  const id = useId();
+  const known = useVocabulary(workspace);
+  const [asExpression, setAsExpression] = useState(false);
+  const value = (key: string) => textOf(values[key]);
+  const put = (key: string, next: string | undefined) => edit((text) => withKey(text, key, next));
+  const setTitle = (title: string) => {
+    const follows = takenIds && (value("title") === "" || isDerived(value("audience"), value("title"), "audience"));
+    put("title", title);
+    if (follows) put("audience", freeId(slug(title, "audience"), takenIds));
+  };
+  return (
+    <>
+      <Panel>
+        <div className={style.pair}>
+          <TextField
+            label="Name"
+            placeholder="Dormant Pro customers"
+            hint={`ID: ${takenIds && value("title") === "" ? "follows the name" : value("audience")}`}
+            maxLength={100}
+            value={value("title")}
+            onChange={({ target }) => setTitle(target.value)}
+          />
+          <TextField
+            label="Description (optional)"
+            spellCheck
+            value={value("description")}
+            onChange={({ target }) => put("description", target.value || undefined)}
+          />
+        </div>
+      </Panel>
+      <Panel
+        title="Members are customers who match"
+        beside={
+          <Button small look="quiet" onClick={() => setAsExpression(!asExpression)}>
+            {asExpression ? "Edit as rows" : "Edit as expression"}
+          </Button>
+        }
+      >
+        <div className={style.stack}>
+          {asExpression ? (
+            <div className={style.line}>
+              <Input code rows={4} aria-label="Expression" value={value("when")} commit={(when) => put("when", when)} />
+            </div>
+          ) : (
+            <ConditionRows
+              subject="customer"
+              known={known}
+              source={value("when")}
+              change={(when) => put("when", when)}
+            />
+          )}
+          <p className={style.hint}>
+            A customer without a value matches only “is not set”. “Did not happen in the last 14 days” matches only
+            customers who have been known for that long, so new sign-ups don’t count as inactive.
+          </p>
+        </div>
+      </Panel>
+      <Panel>
+        <div className={style.setting}>
+          <label className={style.label} htmlFor={id}>
+            Journeys react after
+          </label>
+          <div className={style.line}>
+            <Amount
+              control={{ id, placeholder: "1", "aria-describedby": `${id}-hint` }}
+              label="Journeys react after"
+              initialUnit="m"
+              text={value("settle")}
+              commit={(settle) => put("settle", settle || undefined)}
+            />
+          </div>
+          <p id={`${id}-hint`} className={style.hint}>
+            A customer who joins and leaves again within this time starts no journey. The default is 1 minute.
+          </p>
+        </div>
+      </Panel>
+    </>
+  );
+}

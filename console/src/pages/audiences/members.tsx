@@ -1,0 +1,129 @@
+// An audience's members, a page at a time, and the file that has all of them.
+import { Link } from "../../address";
+import { toApiError, useAnswer } from "../../api";
+import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences";
+import {
+  Button,
+  type Column,
+  Empty,
+  Pager,
+  Panel,
+  Quiet,
+  SaveTable,
+  Shown,
+  Table,
+  Time,
+  usePager,
+} from "../../components";
+import type { Cell } from "../../components/csv";
+import { Failed } from "../../words/api-error";
+import { toDate } from "../../words/times";
+import { WHY_FIELD } from "./why";
+
+const pageSize = 50;
+
+const CustomerLink = ({
+  member: {
+    identifiers: [key],
+  },
+}: {
+  member: AudienceCustomer;
+}) => key && <Link to={{ page: "customer", customer: { name: key.name, value: key.value } }}>{key.value}</Link>;
+
+export const keyOf = ({ identifiers: [key] }: AudienceCustomer) => `${key?.name}=${key?.value}`;
+
+function consentOf({ consent }: AudienceCustomer): string {
+  if (!consent) return "Unknown";
+  if (consent.unsubscribedAt !== undefined && !consent.phoneOnly) return "Unsubscribed";
+  if (consent.blocks.length > 0) return "Suppressed";
+  return consent.phoneOnly ? "No texts" : "Not unsubscribed";
+}
+
+/** The headings and rows of the file, with a column for each attribute. */
+async function allMembers(workspace: string, name: string): Promise<Cell[][]> {
+  const { items } = await listMembers(workspace, name, { most: Number.POSITIVE_INFINITY, attributes: true }).catch(
+    (error: unknown) => Promise.reject(new Failed(toApiError(error))),
+  );
+  const attributes = [...new Set(items.flatMap((member) => Object.keys(member.attributes)))].toSorted();
+  const rows = items.map((member) => {
+    const [key, ...others] = member.identifiers;
+    const values = new Map(Object.entries(member.attributes));
+    return [
+      key?.value,
+      key?.name,
+      others.map((one) => `${one.name}=${one.value}`).join("; "),
+      member.since === undefined ? undefined : toDate(member.since),
+      consentOf(member),
+      ...attributes.map((attribute) => values.get(attribute)),
+    ];
+  });
+  return [["Customer", "Identifier", "Other identifiers", "Joined (UTC)", "Consent", ...attributes], ...rows];
+}
+
+interface MembersProps {
+  workspace: string;
+  audience: Audience;
+  explain: (customer: string) => void;
+}
+
+export function Members({ workspace, audience: { name, revision, members }, explain }: MembersProps) {
+  // A page token expires when the audience is edited.
+  const pager = usePager(String(revision));
+  const from = pager.token;
+  // Listing can scan every customer, so it is repeated only when the count changes, and only for a list of one page.
+  const read = useAnswer(
+    ["members", workspace, name, String(revision), from, String(members > pageSize || members)],
+    async (signal) => ({ from, ...(await listMembers(workspace, name, { most: pageSize, from, signal })) }),
+    { every: false, keep: 4 },
+  );
+  const columns: Column<AudienceCustomer>[] = [
+    { key: "customer", title: "Customer", main: true, render: (row) => <CustomerLink member={row} /> },
+    { key: "name", title: "Name", render: (row) => row.name },
+    { key: "joined", title: "Joined", render: ({ since }) => since !== undefined && <Time at={since} /> },
+    {
+      key: "leaves",
+      title: "Due to leave",
+      render: ({ leavesAt }) => leavesAt !== undefined && <Time at={leavesAt} />,
+    },
+    { key: "consent", title: "Consent", render: (row) => <Quiet>{consentOf(row)}</Quiet> },
+    {
+      key: "why",
+      title: "Explanation",
+      silent: true,
+      render: (row) => (
+        <Button
+          small
+          look="quiet"
+          aria-label={`Why is ${row.identifiers[0]?.value} a member?`}
+          onClick={() => {
+            explain(keyOf(row).replace(/^email=/, ""));
+            document.querySelector<HTMLElement>(`[name="${WHY_FIELD}"]`)?.focus();
+          }}
+        >
+          Why
+        </Button>
+      ),
+    },
+  ];
+  const isEmpty = read.data?.items.length === 0 && from === "";
+  return (
+    <Panel
+      title="Members"
+      flush
+      beside={!isEmpty && <SaveTable file={name} cells={() => allMembers(workspace, name)} />}
+    >
+      <Shown read={read}>
+        {(page) =>
+          isEmpty ? (
+            <Empty title="No members">Customers join as soon as they meet the condition.</Empty>
+          ) : (
+            <>
+              <Table caption="Members" columns={columns} rows={page.items} keyOf={keyOf} />
+              <Pager pager={pager} next={page.next} loading={page.from !== from} />
+            </>
+          )
+        }
+      </Shown>
+    </Panel>
+  );
+}

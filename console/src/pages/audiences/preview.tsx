@@ -1,0 +1,126 @@
+// The live count of a definition that is being edited, with sample members.
+import { useState } from "react";
+import { useAnswer, useSettled } from "../../api";
+import { type PreviewAudienceResponse, previewAudience } from "../../api/audiences";
+import { Button, ErrorBox, Notice, Panel, Quiet, Waiting } from "../../components";
+import { many, number, percent } from "../../words/numbers";
+import { sentence } from "../../words/states";
+import style from "./audiences.module.css";
+import { keyOf } from "./members";
+
+/** Each page takes the server about a second. After this many, the counts are estimated. */
+const quickPages = 2;
+
+/** Counts once the text has stopped changing. Nothing is counted while it is undefined. */
+export function usePreview(workspace: string, text: string | undefined) {
+  const settled = useSettled(text ?? "", 400);
+  const [exactFor, setExactFor] = useState<string>();
+  const isExact = exactFor === settled;
+  const read = useAnswer(
+    ["audience preview", workspace, settled, isExact],
+    async (signal) => ({
+      text: settled,
+      isExact,
+      counts: await previewAudience(workspace, settled, isExact ? Number.POSITIVE_INFINITY : quickPages, signal),
+    }),
+    { every: false, keep: 2, when: settled !== "" },
+  );
+  return {
+    read,
+    isBlank: text === undefined,
+    /** The counts of the current text, if they have arrived. */
+    current: read.data?.text === text ? read.data?.counts : undefined,
+    isCounting: isExact && read.data?.isExact === false,
+    countExactly: () => setExactFor(settled),
+  };
+}
+
+/** A count as "12", or as "about 1,200" if only some customers were examined. */
+function amount({ nextPageToken, progress }: PreviewAudienceResponse, count: bigint): string {
+  if (nextPageToken === "") return number(count);
+  // So few are too small a sample to scale up.
+  return count < 20n
+    ? `at least ${number(count)}`
+    : `about ${number(Number((Number(count) / progress).toPrecision(2)))}`;
+}
+
+export const changeWords = (counts: PreviewAudienceResponse) =>
+  `Saving adds ${amount(counts, counts.added)} and removes ${amount(counts, counts.removed)}.`;
+
+export const errorsOf = ({ problems }: Pick<PreviewAudienceResponse, "problems">) =>
+  problems
+    .filter(({ warning }) => !warning)
+    .map(({ path, message }) =>
+      sentence(path === "when" ? `the condition ${message}` : [path, message].filter(Boolean).join(": ")),
+    );
+
+function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved: boolean }) {
+  const { members, customers, unknown, errors, error, samples, unseenTypes } = counts;
+  return (
+    <>
+      <p className={style.count} role="status">
+        <b>{amount(counts, members)}</b> of {amount(counts, customers)} {customers === 1n ? "customer" : "customers"}
+      </p>
+      {isSaved && <p>{changeWords(counts)}</p>}
+      {unknown > 0n && (
+        <Quiet>
+          Left out because a value is missing or they have not been known for long enough: {amount(counts, unknown)}.
+        </Quiet>
+      )}
+      {errors > 0n && (
+        <Notice tone="warn">
+          Left out because the condition fails for them: {amount(counts, errors)}. {sentence(error)}
+        </Notice>
+      )}
+      {unseenTypes.map((type) => (
+        <Notice key={type} tone="warn">
+          No <code>{type}</code> signal has ever arrived. Check the spelling.
+        </Notice>
+      ))}
+      {samples.length > 0 && (
+        <>
+          <h3>{BigInt(samples.length) < members ? `Sample of ${many(samples.length, "member")}` : "Members"}</h3>
+          <ul className={style.items}>
+            {samples.map((member) => (
+              <li key={keyOf(member)}>
+                {member.identifiers[0]?.value} <Quiet>{member.name}</Quiet>
+              </li>
+            ))}
+          </ul>
+        </>
+      )}
+    </>
+  );
+}
+
+export function Preview({ preview, isSaved }: { preview: ReturnType<typeof usePreview>; isSaved: boolean }) {
+  const { read, isBlank, current, isCounting, countExactly } = preview;
+  const counts = read.data?.counts;
+  const body = () => {
+    if (isBlank) return <Quiet>Complete the conditions to see who matches.</Quiet>;
+    if (read.error) return <ErrorBox error={read.error} again={read.again} />;
+    if (!counts) return <Waiting what="Counting" />;
+    const errors = errorsOf(counts);
+    if (errors.length === 0) return <Counts counts={counts} isSaved={isSaved} />;
+    return errors.map((text) => (
+      <Notice key={text} tone="bad">
+        {text}
+      </Notice>
+    ));
+  };
+  return (
+    <Panel title="Preview" beside={!isBlank && counts && !current && !read.error && <Quiet>Updating…</Quiet>}>
+      <div className={style.stack} aria-busy={!isBlank && !current && !read.error}>
+        {body()}
+        {current && current.nextPageToken !== "" && (
+          <p className={style.hint}>
+            Estimated from {percent(current.progress, 1)} of customers.{" "}
+            <Button small disabled={isCounting} onClick={countExactly}>
+              {isCounting ? "Counting…" : "Count exactly"}
+            </Button>
+          </p>
+        )}
+      </div>
+    </Panel>
+  );
+}

@@ -1,0 +1,88 @@
+// Starts a journey for an audience's current members, after counting them.
+import { useState } from "react";
+import { go } from "../../address";
+import { call, change, Journeys, useAnswer, useRead } from "../../api";
+import { audienceTitle } from "../../api/audience-list";
+import { type Audience, Audiences, countTimeout } from "../../api/audiences";
+import { Check, Decision, SelectField, Shown, useWho } from "../../components";
+import { ReachSummary, useCeiling } from "../../components/reach";
+import { newId } from "../../words/ids";
+import { many } from "../../words/numbers";
+import { journeyTitle } from "../../words/states";
+
+export function StartJourney({
+  workspace,
+  audience,
+  close,
+}: {
+  workspace: string;
+  audience: Audience;
+  close: () => void;
+}) {
+  const who = useWho({ why: false });
+  const [id] = useState(newId);
+  const [journey, setJourney] = useState("");
+  const [again, setAgain] = useState(false);
+  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
+  const request = { workspace, audience: audience.name, journey, again };
+  const read = useAnswer(
+    ["enrolment", id, journey, again],
+    (signal) => call(Audiences.method.enrolAudience, request, signal, countTimeout),
+    { every: false, when: journey !== "" },
+  );
+  const reach = read.data?.reach;
+  const ceiling = useCeiling(reach?.members, "If the audience has more members than this, nobody is enrolled.");
+  const act = async () => {
+    ceiling.freeze();
+    const start = { ...request, id, atMost: ceiling.value, actor: who.actor() };
+    const { batch } = await change(Audiences.method.enrolAudience, start, countTimeout);
+    go({ page: "batches", number: Number(batch?.number) });
+  };
+  return (
+    <Decision
+      title={`Start a journey for ${audienceTitle(audience)}`}
+      verb={reach ? `Enrol ${many(reach.reached, "member")}` : "Enrol members"}
+      ready={reach !== undefined && reach.reached > 0n && ceiling.value !== undefined}
+      needs={[...(journey === "" ? ["a journey"] : []), ...who.needs]}
+      close={close}
+      act={act}
+      done="Enrolment started"
+    >
+      <SelectField
+        data-first
+        label="Journey"
+        hint="Members enter by its trigger for this audience, or else in its first stage. Limits per day don’t apply."
+        value={journey}
+        onChange={({ target }) => setJourney(target.value)}
+      >
+        <option value="" disabled>
+          Choose a journey
+        </option>
+        {journeys.map((one) => (
+          <option key={one.name} value={one.name}>
+            {journeyTitle(one)}
+          </option>
+        ))}
+      </SelectField>
+      <Check
+        label="Also enrol members who have already finished this journey"
+        hint="The journey’s re-entry rule still applies."
+        checked={again}
+        onChange={({ target }) => setAgain(target.checked)}
+      />
+      {journey !== "" && (
+        <Shown read={read} lines={2}>
+          {() =>
+            reach && (
+              <>
+                <ReachSummary reach={reach} verb="enter" />
+                {ceiling.field}
+              </>
+            )
+          }
+        </Shown>
+      )}
+      {who.fields}
+    </Decision>
+  );
+}

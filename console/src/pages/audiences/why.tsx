@@ -1,0 +1,158 @@
+// Explains why a customer is or is not a member of an audience.
+import { useId } from "react";
+import {
+  type Condition,
+  Condition_State,
+  MembershipCause,
+  call,
+  getCustomer,
+  identifierOf,
+  matching,
+  useAnswer,
+  useFound,
+  useSettled,
+} from "../../api";
+import { Audiences, type WhyAudienceResponse } from "../../api/audiences";
+import { ErrorBox, type IconName, Notice, Panel, Tag, TextField, type Tone } from "../../components";
+import { fieldLabel } from "../../document/labels";
+import { audienceLabel } from "../../document/measure";
+import { list } from "../../words/numbers";
+import { sentence } from "../../words/states";
+import { at, micros, moment } from "../../words/times";
+import style from "./audiences.module.css";
+
+/** The name of the input, for buttons that fill it in. */
+export const WHY_FIELD = "explained-customer";
+
+const states: Partial<Record<Condition_State, readonly [string, Tone, IconName]>> = {
+  [Condition_State.HOLDS]: ["met", "good", "check"],
+  [Condition_State.DOES_NOT_HOLD]: ["not met", "warn", "cross"],
+  [Condition_State.ERROR]: ["error", "bad", "warning"],
+};
+
+const quietCauses: Partial<Record<MembershipCause, string>> = {
+  [MembershipCause.UNHEARD]: "no journey was listening",
+  [MembershipCause.DEFINITION]: "it came from saving the audience",
+  [MembershipCause.PAST]: "it came from imported history or a signal over a day old",
+  [MembershipCause.MERGE]: "it came from a manual or backfilled merge",
+  [MembershipCause.LATE]: "it was overdue after an outage or a restore",
+};
+
+/** The server lists missing attributes together with the periods that reach back further than the customer's history. */
+function unknowns({ missing }: Condition, knownSince: bigint | undefined): string[] {
+  const fields = missing.filter((name) => name.startsWith("customer"));
+  const since = knownSince === undefined ? "" : ` The customer has been known since ${moment(knownSince)}.`;
+  return [
+    ...(fields.length > 0 ? [`There is no value for ${list(fields.map(fieldLabel))}.`] : []),
+    ...(fields.length < missing.length ? [`There is not enough history yet to cover the whole period.${since}`] : []),
+  ];
+}
+
+function sentencesOf({ member, condition, membership, knownSince }: WhyAudienceResponse): string[] {
+  const sentences = condition?.state === Condition_State.UNKNOWN ? unknowns(condition, knownSince) : [];
+  if (condition?.error) sentences.push(sentence(`the condition failed: ${condition.error}`));
+  if (!membership) return sentences;
+  const { since, changesAt, settling, cause } = membership;
+  if (member || settling) sentences.push(`${member ? "Joined" : "Left"} ${at(since)}.`);
+  if (settling) sentences.push("Journeys will react if the change lasts.");
+  else if (member && quietCauses[cause]) sentences.push(`Joining started no journey, because ${quietCauses[cause]}.`);
+  if (changesAt !== undefined)
+    sentences.push(`${member ? "Leaves" : "Joins"} ${at(changesAt)}, unless a signal changes that.`);
+  return sentences;
+}
+
+const withLocalTimes = (text: string) =>
+  text.replace(/\b\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) =>
+    Number.isNaN(Date.parse(time)) ? time : moment(micros(Date.parse(time))),
+  );
+
+/** The server's account of a part's value, without the expression that the part's label already gives. */
+const detailWords = (detail: string) =>
+  sentence(
+    withLocalTimes(
+      detail.replace(/^is /, "the value is ").replace(/^`?(?:happened|count|sum)\(.*?\)`? is (?=unknown)/, ""),
+    ),
+  );
+
+function Part({ part: { source, state, detail } }: { part: Condition }) {
+  const [label, tone, icon] = states[state] ?? ["unknown", "quiet", "question"];
+  return (
+    <li>
+      <span title={source}>{audienceLabel(source)}</span>
+      <Tag tone={tone} icon={icon}>
+        {label}
+      </Tag>
+      {detail !== "" && <small>{detailWords(detail)}</small>}
+    </li>
+  );
+}
+
+function Explanation({ why }: { why: WhyAudienceResponse }) {
+  const parts = why.parts.length > 0 ? why.parts : why.condition ? [why.condition] : [];
+  return (
+    <>
+      <p role="status">
+        <b>
+          {why.customer?.value} is {why.member ? "a member" : "not a member"}.
+        </b>{" "}
+        {sentencesOf(why).join(" ")}
+      </p>
+      {why.refusedEntry !== "" && <Notice tone="warn">{sentence(withLocalTimes(why.refusedEntry))}</Notice>}
+      {parts.length > 1 && <p className={style.hint}>{why.anyPartIsEnough ? "One" : "All"} of these must be met:</p>}
+      <ul className={style.items}>
+        {[...parts.entries()].map(([position, part]) => (
+          <Part key={position} part={part} />
+        ))}
+      </ul>
+    </>
+  );
+}
+
+interface WhyProps {
+  workspace: string;
+  name: string;
+  typed: string;
+  type: (text: string) => void;
+}
+
+export function Why({ workspace, name, typed, type }: WhyProps) {
+  const id = useId();
+  const wanted = useSettled(typed.trim(), 300);
+  const found = (useFound(workspace, typed).data?.customers ?? []).flatMap((one) => matching(one, typed) ?? []);
+  const read = useAnswer(
+    ["audience why", workspace, name, wanted],
+    async (signal) => {
+      const [customer] = (await getCustomer(workspace, identifierOf(wanted), signal)).identifiers;
+      return call(Audiences.method.why, { workspace, name, customer }, signal);
+    },
+    { when: wanted !== "" },
+  );
+  return (
+    <Panel title="Check a customer">
+      <div className={style.stack}>
+        <TextField
+          label="Customer"
+          name={WHY_FIELD}
+          placeholder="Email address, or name=value"
+          hint={
+            read.error?.missing
+              ? "No customer has this identifier."
+              : !read.data && "See why someone is or is not a member."
+          }
+          list={id}
+          value={typed}
+          onChange={({ target }) => type(target.value)}
+        />
+        <datalist id={id}>
+          {[...new Set(found.map((one) => (one.name === "email" ? one.value : `${one.name}=${one.value}`)))].map(
+            (text) => (
+              <option key={text} value={text} />
+            ),
+          )}
+        </datalist>
+        {read.error && !read.error.missing && <ErrorBox error={read.error} again={read.again} />}
+        {read.data && <Explanation why={read.data} />}
+      </div>
+    </Panel>
+  );
+}

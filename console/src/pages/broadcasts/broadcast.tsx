@@ -1,0 +1,203 @@
+// One broadcast: its progress and results, and the controls that pause, resume or cancel it.
+import { useState } from "react";
+import { Link, useCan } from "../../address";
+import { change, refreshAll, useRead } from "../../api";
+import { useAudiences } from "../../api/audience-list";
+import { Audiences, type Broadcast, BroadcastState } from "../../api/audiences";
+import {
+  AsCommand,
+  Button,
+  buttonClass,
+  Decision,
+  Notice,
+  Page,
+  Panel,
+  Quiet,
+  Shown,
+  Time,
+  useWho,
+} from "../../components";
+import { useCeiling } from "../../components/reach";
+import { many, number, percent } from "../../words/numbers";
+import { sentence } from "../../words/states";
+import { at } from "../../words/times";
+import style from "./broadcasts.module.css";
+import { ContentRows, Progress, StateTag } from "./status";
+
+const controls = {
+  pause: {
+    verb: "Pause",
+    done: "paused",
+    text: "No more emails are sent until you resume. Those that are then over 24 hours late are dropped.",
+  },
+  resume: {
+    verb: "Resume",
+    done: "resumed",
+    text: "The broadcast continues where it stopped. Emails whose time has come are sent at once.",
+  },
+  cancel: {
+    verb: "Cancel",
+    done: "cancelled",
+    text: "Emails that have not been sent yet are withdrawn. This cannot be undone.",
+  },
+} as const;
+type Control = keyof typeof controls;
+
+const offered: Partial<Record<BroadcastState, readonly Control[]>> = {
+  [BroadcastState.SCHEDULED]: ["pause", "cancel"],
+  [BroadcastState.SENDING]: ["pause", "cancel"],
+  [BroadcastState.PAUSED]: ["resume", "cancel"],
+};
+
+interface Props {
+  workspace: string;
+  broadcast: Broadcast;
+}
+
+function ControlDialog({ workspace, broadcast, control, close }: Props & { control: Control; close: () => void }) {
+  const { name, content, listed, atMost } = broadcast;
+  const { verb, done, text } = controls[control];
+  const who = useWho({ why: false });
+  const members = useAudiences(workspace).data?.audiences.find((one) => one.name === content?.audience)?.members;
+  const hasOutgrown = control === "resume" && listed === undefined && members !== undefined && members > atMost;
+  const ceiling = useCeiling(
+    members,
+    `The audience now has ${many(members ?? 0, "member")}. The limit was ${number(atMost)}.`,
+  );
+  const act = async () => {
+    const request = { workspace, name, actor: who.actor() };
+    await (control === "resume"
+      ? change(Audiences.method.resumeBroadcast, { ...request, atMost: hasOutgrown ? ceiling.value : undefined })
+      : change(Audiences.method[`${control}Broadcast`], request));
+    await refreshAll();
+  };
+  return (
+    <Decision
+      title={`${verb} ${name}`}
+      verb={`${verb} broadcast`}
+      danger={control === "cancel"}
+      ready={!hasOutgrown || ceiling.value !== undefined}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done={`Broadcast ${done}`}
+    >
+      <p>{text}</p>
+      {hasOutgrown && ceiling.field}
+      {who.fields}
+    </Decision>
+  );
+}
+
+function Results({ broadcast }: { broadcast: Broadcast }) {
+  const { counts, listed, startsAt, endedAt, state } = broadcast;
+  if (!counts || listed === undefined) {
+    const when = state === BroadcastState.SCHEDULED ? at(startsAt) : "when sending starts";
+    return (
+      <Panel title="Results">
+        <Quiet>{endedAt === undefined ? `The list of recipients is made ${when}.` : "Nothing was sent."}</Quiet>
+      </Panel>
+    );
+  }
+  const figure = (title: string, count: bigint, isShare = false) => (
+    <div>
+      <dt>{title}</dt>
+      <dd>
+        <b>{number(count)}</b> {isShare && counts.sent > 0n && <Quiet>({percent(count, counts.sent)})</Quiet>}
+      </dd>
+    </div>
+  );
+  return (
+    <Panel title="Results" beside={<Progress broadcast={broadcast} />}>
+      <div className={style.stack}>
+        <dl className={style.numbers}>
+          {figure("Sent", counts.sent)}
+          {figure("Opened", counts.opened, true)}
+          {figure("Clicked", counts.clicked, true)}
+          {figure("Unsubscribed", counts.unsubscribed, true)}
+          {figure("Waiting", counts.waiting)}
+          {figure("Skipped", counts.skipped)}
+          {figure("Failed", counts.failed)}
+        </dl>
+        {counts.skipped > 0n && (
+          <Quiet>
+            Members are skipped if they can’t be contacted, have left the audience, or the broadcast ends first.
+            {counts.timePassed > 0n && ` The local time had already passed for ${number(counts.timePassed)} of them.`}
+          </Quiet>
+        )}
+      </div>
+    </Panel>
+  );
+}
+
+function Details({ workspace, broadcast }: Props) {
+  const { name, note, missingShards, content, timeZone, atMost, createdAt, actor, endedAt } = broadcast;
+  return (
+    <>
+      {note !== "" && <Notice tone="warn">{sentence(note)}</Notice>}
+      {missingShards.length > 0 && (
+        <Notice tone="warn">The counts are incomplete: {many(missingShards.length, "shard")} unavailable.</Notice>
+      )}
+      <Results broadcast={broadcast} />
+      <Panel title="Details">
+        <dl className={style.details}>
+          {content && <ContentRows workspace={workspace} content={content} zone={timeZone} />}
+          <dt>Limit</dt>
+          <dd>{many(atMost, "member")}</dd>
+          <dt>Created</dt>
+          <dd>
+            <Time at={createdAt} /> by {actor}
+          </dd>
+          {endedAt !== undefined && (
+            <>
+              <dt>Ended</dt>
+              <dd>
+                <Time at={endedAt} />
+              </dd>
+            </>
+          )}
+        </dl>
+      </Panel>
+      <AsCommand>{`sojourn broadcast show ${name}`}</AsCommand>
+    </>
+  );
+}
+
+export function BroadcastPage({ workspace, name }: { workspace: string; name: string }) {
+  const [isSending, setSending] = useState(false);
+  const read = useRead(Audiences.method.getBroadcast, { workspace, name }, { every: isSending ? 1_000 : 5_000 });
+  const broadcast = read.data;
+  if (isSending !== (broadcast?.state === BroadcastState.SENDING)) setSending(!isSending);
+  const [open, setOpen] = useState<Control>();
+  const mayPublish = useCan("journeys.publish");
+  return (
+    <Page
+      title={name}
+      named={name}
+      beside={broadcast && <StateTag broadcast={broadcast} />}
+      actions={
+        broadcast && (
+          <>
+            {offered[broadcast.state]
+              ?.filter((control) => control !== "resume" || mayPublish)
+              .map((control) => (
+                <Button key={control} needs="executions.act" onClick={() => setOpen(control)}>
+                  {controls[control].verb}…
+                </Button>
+              ))}
+            {!!broadcast.counts?.entered && (
+              <Link to={{ page: "executions", filter: { journey: [broadcast.journey] } }} className={buttonClass()}>
+                Recipients
+              </Link>
+            )}
+          </>
+        )
+      }
+    >
+      <Shown read={read}>{(found) => <Details workspace={workspace} broadcast={found} />}</Shown>
+      {broadcast && open && (
+        <ControlDialog workspace={workspace} broadcast={broadcast} control={open} close={() => setOpen(undefined)} />
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,94 @@
+// A workspace's broadcasts, with their results.
+import { Link, useCan, type WorkspaceRoute } from "../../address";
+import { useRead } from "../../api";
+import { useAudienceTitles } from "../../api/audience-list";
+import { Audiences, type Broadcast } from "../../api/audiences";
+import { AsCommand, buttonClass, type Column, Empty, Notice, Page, Panel, Shown, Table, Time } from "../../components";
+import { many, number, percent } from "../../words/numbers";
+import { periodName } from "../../words/times";
+import { BroadcastPage } from "./broadcast";
+import { StateTag } from "./status";
+
+function NewBroadcast({ primary, children }: { primary: boolean; children: string }) {
+  if (!useCan("journeys.publish")) return null;
+  return (
+    <Link to={{ page: "new-broadcast" }} className={buttonClass({ look: primary ? "primary" : "plain" })}>
+      {children}
+    </Link>
+  );
+}
+
+const shareColumn = (key: "opened" | "clicked" | "unsubscribed", title: string): Column<Broadcast> => ({
+  key,
+  title,
+  number: true,
+  render: ({ counts }) => (counts?.sent ? `${number(counts[key])} (${percent(counts[key], counts.sent)})` : "–"),
+});
+
+function BroadcastList({ workspace }: { workspace: string }) {
+  const read = useRead(Audiences.method.listBroadcasts, { workspace });
+  const audienceTitle = useAudienceTitles(workspace);
+  const all = read.data?.broadcasts ?? [];
+  const missing = all[0]?.missingShards.length ?? 0;
+  const columns: Column<Broadcast>[] = [
+    {
+      key: "name",
+      title: "Broadcast",
+      main: true,
+      render: ({ name }) => <Link to={{ page: "broadcasts", name }}>{name}</Link>,
+    },
+    { key: "state", title: "State", render: (row) => <StateTag broadcast={row} /> },
+    { key: "audience", title: "Audience", render: ({ content }) => audienceTitle(content?.audience ?? "") },
+    {
+      key: "time",
+      title: "Time",
+      render: ({ content, startsAt }) =>
+        content?.local ? (
+          `${periodName(content.at.slice(0, 10))}, ${content.at.slice(11, 16)} local time`
+        ) : (
+          <Time at={startsAt} />
+        ),
+    },
+    { key: "sent", title: "Sent", number: true, render: ({ counts }) => number(counts?.sent ?? 0) },
+    shareColumn("opened", "Opened"),
+    shareColumn("clicked", "Clicked"),
+    shareColumn("unsubscribed", "Unsubscribed"),
+  ];
+  return (
+    <Page
+      title="Broadcasts"
+      named="Broadcasts"
+      beside={all.length > 0 && many(all.length, "broadcast")}
+      actions={<NewBroadcast primary={all.length > 0}>New broadcast</NewBroadcast>}
+    >
+      {missing > 0 && <Notice tone="warn">The counts are incomplete: {many(missing, "shard")} unavailable.</Notice>}
+      <Panel flush>
+        <Shown read={read}>
+          {() =>
+            all.length > 0 ? (
+              <Table caption="Broadcasts" columns={columns} rows={all} keyOf={({ name }) => name} />
+            ) : (
+              <Empty
+                icon="send"
+                title="No broadcasts yet"
+                action={<NewBroadcast primary>Create a broadcast</NewBroadcast>}
+              >
+                A broadcast sends one email to each member of an audience, now or at a time that you choose.
+              </Empty>
+            )
+          }
+        </Shown>
+      </Panel>
+      <AsCommand>sojourn broadcast list</AsCommand>
+    </Page>
+  );
+}
+
+export default function BroadcastsPage({
+  place: { workspace, name },
+}: {
+  place: Extract<WorkspaceRoute, { page: "broadcasts" }>;
+}) {
+  if (name === undefined) return <BroadcastList workspace={workspace} />;
+  return <BroadcastPage key={name} workspace={workspace} name={name} />;
+}

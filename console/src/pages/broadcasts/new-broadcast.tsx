@@ -1,0 +1,63 @@
+// Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
+import { type BroadcastStep, broadcastSteps, go, type WorkspaceRoute } from "../../address";
+import { Button, Page } from "../../components";
+import { titleOf } from "../../words/states";
+import style from "./broadcasts.module.css";
+import { Review } from "./review";
+import type { Content } from "./status";
+import { AudienceStep, isDateTime, MessagePreview, MessageStep, TimeStep } from "./steps";
+
+type Place = Extract<WorkspaceRoute, { page: "new-broadcast" }>;
+
+const forms = { audience: AudienceStep, message: MessageStep, time: TimeStep };
+
+export default function NewBroadcastPage({ place }: { place: Place }) {
+  const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
+  const content: Content = { audience, template, topic, at, local: local && at !== "" };
+  // The first step that is incomplete, or the review.
+  const furthest = [audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
+  const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
+  const step = broadcastSteps[index] ?? "audience";
+  const show = (next: BroadcastStep | undefined) => go({ ...place, step: next });
+  const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
+  const Form = step === "review" ? undefined : forms[step];
+  return (
+    <Page title="New broadcast" named="New broadcast">
+      <div className={style.wizard}>
+        <ol className={style.steps} aria-label="Steps">
+          {broadcastSteps.map((one, position) => (
+            <li key={one}>
+              <button
+                type="button"
+                aria-current={one === step ? "step" : undefined}
+                data-reached={position <= index}
+                disabled={position > furthest}
+                onClick={() => show(one)}
+              >
+                {position + 1}. {titleOf(one)}
+              </button>
+            </li>
+          ))}
+        </ol>
+        {Form ? (
+          <>
+            <Form
+              workspace={workspace}
+              content={content}
+              choose={(choices) => go({ ...place, step, ...choices }, true)}
+            />
+            <div className={style.buttons}>
+              {back}
+              <Button look="primary" disabled={index >= furthest} onClick={() => show(broadcastSteps[index + 1])}>
+                Next
+              </Button>
+            </div>
+            {step === "message" && template !== "" && <MessagePreview workspace={workspace} content={content} />}
+          </>
+        ) : (
+          <Review key={JSON.stringify([workspace, content])} workspace={workspace} content={content} back={back} />
+        )}
+      </div>
+    </Page>
+  );
+}

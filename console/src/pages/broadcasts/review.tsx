@@ -1,0 +1,148 @@
+// The last step of a new broadcast: who will be contacted, who will not and why, and the confirmation.
+import { type ReactNode, useId, useRef, useState } from "react";
+import { go } from "../../address";
+import { call, change, refreshAll, useAnswer } from "../../api";
+import { useAudiences } from "../../api/audience-list";
+import { Audiences, AudienceState, countTimeout } from "../../api/audiences";
+import {
+  announce,
+  AsCommand,
+  Button,
+  ErrorBox,
+  Notice,
+  Panel,
+  Quiet,
+  Shown,
+  TextField,
+  useWho,
+  useWrite,
+} from "../../components";
+import { ReachSummary, useCeiling } from "../../components/reach";
+import { Failed, refusal } from "../../words/api-error";
+import { many } from "../../words/numbers";
+import { quoted } from "../../words/shell";
+import { sentence } from "../../words/states";
+import { dayKey, now } from "../../words/times";
+import style from "./broadcasts.module.css";
+import { type Content, ContentRows } from "./status";
+import { SampleError, useSample } from "./steps";
+
+const isName = (text: string) => /^[a-z][a-z0-9_-]{0,47}$/.test(text);
+
+/** The same email on the same day gets the same name, so that it is not sent twice by accident. */
+const proposeName = ({ template, at }: Content) =>
+  `${template
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, "-")
+    .slice(0, 37)}-${at.slice(0, 10) || dayKey(now())}`;
+
+const nameTaken = (name: string) =>
+  new Failed(
+    refusal(`The broadcast ${name} already exists`, "Nothing more was sent. To send another one, choose a new name."),
+  );
+
+function command(name: string, { audience, template, topic, at, local }: Content, atMost: bigint | undefined) {
+  const flags = Object.entries({ audience, template, topic, at, "at-most": String(atMost ?? "") });
+  const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${quoted(value)}`));
+  return ["sojourn broadcast send", quoted(name), ...given, ...(local ? ["--local"] : [])].join(" ");
+}
+
+export function Review({ workspace, content, back }: { workspace: string; content: Content; back: ReactNode }) {
+  const who = useWho({ why: false });
+  const [name, setName] = useState(() => proposeName(content));
+  const audience = useAudiences(workspace, 3_000).data?.audiences.find((one) => one.name === content.audience);
+  const isComputing = audience?.state === AudienceState.COMPUTING;
+  const sample = useSample(workspace, content);
+  // Each visit counts afresh.
+  const read = useAnswer(
+    ["broadcast review", useId()],
+    (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, countTimeout),
+    { every: false, when: !isComputing },
+  );
+  const reach = read.error ? undefined : read.data?.reach;
+  const isNow = content.at === "";
+  const ceiling = useCeiling(
+    reach?.members,
+    `If the audience is larger when sending starts, nothing is sent${isNow ? "" : " and the broadcast pauses"}.`,
+  );
+  /** The names whose requests may have succeeded without a response. */
+  const unanswered = useRef(new Set<string>());
+  const send = useWrite(async () => {
+    ceiling.freeze();
+    const request = { workspace, name, content, atMost: ceiling.value, actor: who.actor() };
+    const { duplicate } = await change(Audiences.method.sendBroadcast, request, countTimeout).catch((error: Failed) => {
+      if (error.apiError.unknown) unanswered.current.add(name);
+      throw error.apiError.cause === "exists" ? nameTaken(name) : error;
+    });
+    if (duplicate && !unanswered.current.has(name)) throw nameTaken(name);
+    announce(isNow ? "Broadcast started" : "Broadcast scheduled");
+    go({ page: "broadcasts", name }, true);
+    void refreshAll();
+  });
+  const isReady =
+    reach && (reach.reached > 0n || !isNow) && ceiling.value !== undefined && isName(name) && who.needs.length === 0;
+  const verb = `${isNow ? "Send to" : "Schedule for"} ${reach ? many(reach.reached, "customer") : "members"}`;
+  return (
+    <>
+      <Panel title="Review">
+        <div className={style.stack}>
+          <dl className={style.details}>
+            <ContentRows
+              workspace={workspace}
+              content={content}
+              zone={read.data?.timeZone ?? "the workspace’s time zone"}
+            />
+          </dl>
+          {isComputing && (
+            <Notice tone="warn">The audience is still being computed. The counts follow when it is ready.</Notice>
+          )}
+          {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
+          <Shown read={read} lines={2}>
+            {({ warnings }) =>
+              reach && (
+                <>
+                  <ReachSummary reach={reach} verb="be contacted" />
+                  <Quiet>
+                    These are today’s numbers. Membership, consent and frequency caps are checked again as each email is
+                    sent.
+                  </Quiet>
+                  {warnings.map((warning) => (
+                    <Notice key={warning} tone="warn">
+                      {sentence(warning)}
+                    </Notice>
+                  ))}
+                </>
+              )
+            }
+          </Shown>
+          <SampleError sample={sample.data} />
+          <div className={style.pair}>
+            <TextField
+              code
+              label="Broadcast name"
+              hint="Each name is sent only once."
+              error={
+                isName(name)
+                  ? undefined
+                  : "Use up to 48 lowercase letters, digits, hyphens and underscores, starting with a letter."
+              }
+              readOnly={send.error?.unknown}
+              value={name}
+              onChange={({ target }) => setName(target.value)}
+            />
+            {ceiling.field}
+          </div>
+          {who.fields}
+        </div>
+      </Panel>
+      {send.error && <ErrorBox error={send.error} />}
+      <div className={style.buttons}>
+        {back}
+        <Button needs="journeys.publish" look="primary" disabled={!isReady || send.busy} onClick={send.submit}>
+          {send.busy ? "Working…" : send.error?.unknown ? "Try again" : verb}
+        </Button>
+      </div>
+      <AsCommand>{command(name, content, ceiling.value)}</AsCommand>
+    </>
+  );
+}

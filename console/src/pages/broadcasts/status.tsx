@@ -1,0 +1,80 @@
+// A broadcast's state, progress and content in words.
+import { Link } from "../../address";
+import { useAudienceTitles } from "../../api/audience-list";
+import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences";
+import { useTopics } from "../../api/topics";
+import { type IconName, Tag, type Tone } from "../../components";
+import { number } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import { day, micros, parseDay } from "../../words/times";
+import style from "./broadcasts.module.css";
+
+const states: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
+  [BroadcastState.UNSPECIFIED]: ["Unknown", "quiet", "question"],
+  [BroadcastState.SCHEDULED]: ["Scheduled", "accent", "calendar"],
+  [BroadcastState.SENDING]: ["Sending", "accent", "play"],
+  [BroadcastState.PAUSED]: ["Paused", "held", "pause"],
+  [BroadcastState.SENT]: ["Sent", "good", "check"],
+  [BroadcastState.CANCELLED]: ["Cancelled", "quiet", "stop"],
+  [BroadcastState.DROPPED]: ["Dropped", "bad", "warning"],
+};
+
+export function StateTag({ broadcast }: { broadcast: Broadcast }) {
+  const [label, tone, icon] = states[broadcast.state] ?? states[BroadcastState.UNSPECIFIED];
+  return (
+    <Tag tone={tone} icon={icon}>
+      {label}
+    </Tag>
+  );
+}
+
+export function Progress({ broadcast: { name, listed, counts } }: { broadcast: Broadcast }) {
+  if (!listed || !counts) return null;
+  const done = listed - counts.waiting;
+  return (
+    <span className={style.progress}>
+      <progress aria-label={`Progress of ${name}`} value={Number(done)} max={Number(listed)} />
+      {number(done)} of {number(listed)} done
+    </span>
+  );
+}
+
+export type Content = Pick<BroadcastContent, "audience" | "template" | "topic" | "at" | "local">;
+
+/** "Tuesday 5 January 2027 at 09:00, in each customer’s time zone". `zone` is the workspace's. */
+export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: string): string {
+  if (at === "") return "Immediately";
+  const [, date = "", time] = /^(.{10})T(\d\d:\d\d(?::\d\d)?)$/.exec(at) ?? [];
+  const start = parseDay(date);
+  // The command line also accepts a time with an offset.
+  if (!start) return at;
+  // Seen from 1970, every date shows its weekday and year.
+  return `${day(micros(start), 0n)} at ${time}, in ${local ? "each customer’s time zone" : zone}`;
+}
+
+/** The rows of a description list that say what is sent, to whom and when. */
+export function ContentRows({ workspace, content, zone }: { workspace: string; content: Content; zone: string }) {
+  const { audience, template, topic } = content;
+  const audienceTitle = useAudienceTitles(workspace);
+  const topics = new Map(useTopics(workspace));
+  return (
+    <>
+      <dt>Audience</dt>
+      <dd>
+        <Link to={{ page: "audience", name: audience }}>{audienceTitle(audience)}</Link>
+      </dd>
+      <dt>Message</dt>
+      <dd>
+        <Link to={{ page: "template", name: template }}>{titleOf(template)}</Link>
+      </dd>
+      {topic !== "" && (
+        <>
+          <dt>Topic</dt>
+          <dd>{topics.get(topic) ?? topic}</dd>
+        </>
+      )}
+      <dt>Time</dt>
+      <dd>{timeWords(content, zone)}</dd>
+    </>
+  );
+}

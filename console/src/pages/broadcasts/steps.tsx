@@ -1,0 +1,211 @@
+// The first three steps of a new broadcast: its audience, message and time.
+import { Link } from "../../address";
+import { call, useAnswer, useRead } from "../../api";
+import { audienceTitle, useAudiences } from "../../api/audience-list";
+import { AudienceState, listMembers } from "../../api/audiences";
+import { Templates } from "../../api/templates";
+import { useTopics } from "../../api/topics";
+import { useWorkspace } from "../../api/workspaces";
+import { Check, Notice, Panel, Quiet, SelectField, Shown, TextField } from "../../components";
+import { EmailView } from "../../components/email/email";
+import { audienceLabel } from "../../document/measure";
+import { many } from "../../words/numbers";
+import { sentence, titleOf } from "../../words/states";
+import { dayKey, micros, parseDay } from "../../words/times";
+import style from "./broadcasts.module.css";
+import { type Content, timeWords } from "./status";
+
+interface StepProps {
+  workspace: string;
+  content: Content;
+  choose: (choices: Partial<Content>) => void;
+}
+
+export function AudienceStep({ workspace, content, choose }: StepProps) {
+  const read = useAudiences(workspace, 5_000);
+  const chosen = read.data?.audiences.find(({ name }) => name === content.audience);
+  return (
+    <Panel title="Who gets it?">
+      <Shown read={read} lines={2}>
+        {({ audiences }) => (
+          <div className={style.stack}>
+            <SelectField
+              label="Audience"
+              hint={chosen && `Condition: ${audienceLabel(chosen.when)}`}
+              value={chosen?.name ?? ""}
+              onChange={({ target }) => choose({ audience: target.value })}
+            >
+              <option value="" disabled>
+                {audiences.length > 0 ? "Choose an audience" : "No audiences yet"}
+              </option>
+              {audiences.map((one) => (
+                <option key={one.name} value={one.name}>
+                  {audienceTitle(one)} ({one.state === AudienceState.READY ? many(one.members, "member") : "computing"})
+                </option>
+              ))}
+            </SelectField>
+            <p>
+              The email goes to whoever is a member when sending starts.{" "}
+              <Link to={{ page: "audience-editor" }}>Create an audience</Link>
+            </p>
+          </div>
+        )}
+      </Shown>
+    </Panel>
+  );
+}
+
+/** The email as one of the members would get it. */
+export function useSample(workspace: string, { audience, template }: Content) {
+  return useAnswer(
+    ["broadcast sample", workspace, audience, template],
+    async (signal) => {
+      const customer = (await listMembers(workspace, audience, { most: 1, signal })).items[0]?.identifiers[0];
+      const who = customer ? { customer } : { attributes: JSON.stringify({ email: "sample@example.org" }) };
+      const preview = await call(Templates.method.preview, { workspace, name: template, ...who }, signal);
+      return { ...preview, recipient: customer?.value ?? "a sample customer" };
+    },
+    { every: false, when: template !== "" },
+  );
+}
+
+export const SampleError = ({ sample }: { sample: ReturnType<typeof useSample>["data"] }) =>
+  sample?.error && (
+    <Notice tone="bad">
+      <b>This email would fail for {sample.recipient}.</b> {sentence(sample.error)}
+    </Notice>
+  );
+
+export function MessageStep({ workspace, content, choose }: StepProps) {
+  const read = useRead(Templates.method.list, { workspace });
+  const templates = read.data?.templates.filter(({ isLayout, language }) => !isLayout && !language) ?? [];
+  const topics = useTopics(workspace);
+  const { template, topic } = content;
+  return (
+    <Panel title="What do they get?">
+      <Shown read={read} lines={2}>
+        {() => (
+          <div className={style.stack}>
+            <div className={style.pair}>
+              <SelectField
+                label="Template"
+                value={template}
+                onChange={({ target }) => choose({ template: target.value })}
+              >
+                <option value="" disabled>
+                  {templates.length > 0 ? "Choose a template" : "No templates yet"}
+                </option>
+                {templates.map(({ name }) => (
+                  <option key={name} value={name}>
+                    {titleOf(name)}
+                  </option>
+                ))}
+              </SelectField>
+              {(topics.length > 0 || topic !== "") && (
+                <SelectField
+                  label="Topic"
+                  hint="Members who have left the topic are skipped."
+                  value={topic}
+                  onChange={({ target }) => choose({ topic: target.value || undefined })}
+                >
+                  <option value="">None</option>
+                  {topics.map(([id, title]) => (
+                    <option key={id} value={id}>
+                      {title}
+                    </option>
+                  ))}
+                </SelectField>
+              )}
+            </div>
+            <p>
+              {template === "" ? (
+                <Link to={{ page: "templates" }}>Write a template</Link>
+              ) : (
+                <Link to={{ page: "template", name: template }}>Edit the template or send a test</Link>
+              )}
+            </p>
+          </div>
+        )}
+      </Shown>
+    </Panel>
+  );
+}
+
+export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">) {
+  const sample = useSample(workspace, content);
+  return (
+    <Panel title="Preview" beside={sample.data && <Quiet>For {sample.data.recipient}</Quiet>}>
+      <Shown read={sample}>
+        {(shown) => (
+          <div className={style.stack}>
+            <SampleError sample={shown} />
+            {shown.warnings.map((warning) => (
+              <Notice key={warning} tone="warn">
+                {sentence(warning)}
+              </Notice>
+            ))}
+            {shown.email && <EmailView email={shown.email} />}
+          </div>
+        )}
+      </Shown>
+    </Panel>
+  );
+}
+
+export const isDateTime = (text: string) =>
+  /^.{10}T\d\d:\d\d(?::\d\d)?$/.test(text) && parseDay(text.slice(0, 10)) !== undefined;
+
+export function TimeStep({ workspace, content, choose }: StepProps) {
+  const zone = useWorkspace(workspace).data?.workspace?.timeZone || "UTC";
+  const { at, local } = content;
+  const [date = "", time = ""] = at.split("T");
+  const schedule = (isLocal: boolean) =>
+    choose({ local: isLocal, at: at || `${dayKey(micros(Date.now() + 86_400_000))}T09:00` });
+  const radio = { type: "radio", name: "time" };
+  return (
+    <Panel title="When is it sent?">
+      <div className={style.stack}>
+        <div className={style.options} role="radiogroup" aria-label="Time to send">
+          <Check
+            {...radio}
+            label="Immediately"
+            checked={at === ""}
+            onChange={() => choose({ at: undefined, local: undefined })}
+          />
+          <Check
+            {...radio}
+            label="At the same moment for everyone"
+            hint={`In the workspace’s time zone, ${zone}.`}
+            checked={at !== "" && !local}
+            onChange={() => schedule(false)}
+          />
+          <Check
+            {...radio}
+            label="At each customer’s local time"
+            hint={`By their attribute time_zone, or else in ${zone}.`}
+            checked={local}
+            onChange={() => schedule(true)}
+          />
+        </div>
+        {at !== "" && (
+          <div className={style.pair}>
+            <TextField
+              type="date"
+              label="Date"
+              value={date}
+              onChange={({ target }) => choose({ at: `${target.value}T${time}` })}
+            />
+            <TextField
+              type="time"
+              label="Time of day"
+              value={time}
+              onChange={({ target }) => choose({ at: `${date}T${target.value}` })}
+            />
+          </div>
+        )}
+        {isDateTime(at) && <p>{timeWords(content, zone)}.</p>}
+        <Quiet>Quiet hours and frequency caps still apply.</Quiet>
+      </div>
+    </Panel>
+  );
+}

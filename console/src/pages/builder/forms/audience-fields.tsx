@@ -1,0 +1,185 @@
+// The builder's condition rows, and its fields for audiences and date entries. `on-demand.ts` loads them.
+import type { ReactNode } from "react";
+import { Link, useRoute } from "../../../address";
+import { Customers, useRead } from "../../../api";
+import { useAudienceOptions, useAudiences } from "../../../api/audience-list";
+import { Button } from "../../../components";
+import { ConditionRows, type RowsProps } from "../../../components/conditions/rows";
+import { type Path, type Value, textOf, textsOf } from "../../../document";
+import { proposePerDay } from "../../../document/ceilings";
+import { number } from "../../../words/numbers";
+import { put, together } from "../edits";
+import { useForm, useValue } from "./context";
+import { Chips, Count, Field, Pick, Text, Zone, checkId } from "./fields";
+import style from "./forms.module.css";
+import { Select } from "./input";
+import { Offset } from "./offset";
+import { useFields } from "./use-fields";
+
+export function Rows({ path, ...rows }: { path: Path } & Omit<RowsProps, "known">) {
+  const { known } = useForm();
+  const audiences = useAudienceOptions(useRoute().workspace);
+  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences }} />;
+}
+
+interface AudienceFieldProps {
+  /** The path of `joins` or `leaves`. */
+  path: Path;
+  label?: string;
+  buttons?: ReactNode;
+  /** Replaces setting the value at the path. */
+  choose?: (audience: string) => void;
+}
+
+export function AudienceField({ path, label = "Audience", buttons, choose }: AudienceFieldProps) {
+  const [value, setValue] = useValue(path);
+  const options = useAudienceOptions(useRoute().workspace);
+  const names = textsOf(value);
+  const hint = <Link to={{ page: "audiences" }}>Manage audiences</Link>;
+  if (names.length > 1) {
+    const suggestions = options.map(([name]) => name);
+    return <Chips one keep path={path} label="Any of these audiences" suggestions={suggestions} validate={checkId} />;
+  }
+  return (
+    <Field path={path} label={label} hint={hint}>
+      {(control) => (
+        <>
+          <Select {...control} value={names[0] ?? ""} options={options} choose={choose ?? setValue} />
+          {buttons}
+        </>
+      )}
+    </Field>
+  );
+}
+
+/** Adds joining or leaving an audience to the steps of `all` or `sequence`. */
+export function AddAudienceStep({ add }: { add: (step: Value) => void }) {
+  const audiences = useAudienceOptions(useRoute().workspace);
+  if (audiences.length === 0) return null;
+  const options = audiences.flatMap(([name, title]) => [
+    [`joins ${name}`, `Joins ${title}`] as const,
+    [`leaves ${name}`, `Leaves ${title}`] as const,
+  ]);
+  return (
+    <Select
+      data-secondary
+      aria-label="Add an audience"
+      value=""
+      options={[["", "Add an audience…"], ...options]}
+      choose={(choice) => {
+        const [key = "", name = ""] = choice.split(" ");
+        add({ [key]: name });
+      }}
+    />
+  );
+}
+
+/** Sets a key of an entry trigger. Its `per_day` follows the proposal until someone enters another number. */
+function useSetWithLimit(entry: Path, proposed: number | undefined) {
+  const { act } = useForm();
+  const path = [...entry, "per_day"];
+  const [limit] = useValue(path);
+  return (key: Path, value: Value | undefined, next: number) =>
+    act(together(put(key, value), ...(limit === undefined || limit === proposed ? [put(path, next)] : [])));
+}
+
+function PerDay({ entry, proposed }: { entry: Path; proposed: number | undefined }) {
+  const path = [...entry, "per_day"];
+  const [limit, setLimit] = useValue(path);
+  return (
+    <Count
+      path={path}
+      label="Maximum entries per day"
+      hint={
+        <>
+          Keeps a faulty import from messaging everyone. Customers over the limit are refused, and you get an alert.{" "}
+          {proposed !== undefined && limit !== proposed && (
+            <Button small look="quiet" onClick={() => setLimit(proposed)}>
+              Use the suggested {number(proposed)}
+            </Button>
+          )}
+        </>
+      }
+    />
+  );
+}
+
+export function AudienceEntry({ path }: { path: Path }) {
+  const entry = path.slice(0, -1);
+  const audiences = useAudiences(useRoute().workspace).data?.audiences ?? [];
+  const proposalFor = (names: readonly string[]) => {
+    const sizes = audiences.filter(({ name }) => names.includes(name)).map(({ members }) => Number(members));
+    return proposePerDay(
+      "audience",
+      sizes.reduce((sum, size) => sum + size, 0),
+    );
+  };
+  const names = textsOf(useValue(path)[0]);
+  const proposed = names.length > 0 ? proposalFor(names) : undefined;
+  const set = useSetWithLimit(entry, proposed);
+  return (
+    <>
+      <AudienceField path={path} choose={(name) => set(path, name, proposalFor([name]))} />
+      {path.at(-1) === "joins" && (
+        <p className={style.hint}>
+          Customers enter as they join. To include current members, publish the journey, then choose Start a journey on
+          the audience’s page.
+        </p>
+      )}
+      <PerDay entry={entry} proposed={proposed} />
+    </>
+  );
+}
+
+/** The number of customers, estimated from as many as the server counts in a second. Zero until it is known. */
+function useCustomerCount(): number {
+  const { workspace } = useRoute();
+  const { data } = useRead(Customers.method.list, { workspace, countOnly: true }, { every: false });
+  if (!data) return 0;
+  return Number(data.count) / (data.nextPageToken === "" || data.progress === 0 ? 1 : data.progress);
+}
+
+export function DateEntry({ path }: { path: Path }) {
+  const key = (name: string) => [...path, name];
+  const fields = useForm().known.fields.filter((field) => /^customer\b/.test(field));
+  const [date, every] = [textOf(useValue(key("date"))[0]), textOf(useValue(key("every"))[0])];
+  const customers = useCustomerCount();
+  const proposalFor = (period: string) => proposePerDay(period === "year" ? "year" : "month", customers);
+  const proposed = proposalFor(every);
+  const set = useSetWithLimit(path, proposed);
+  return (
+    <>
+      <Text
+        code
+        whole
+        path={key("date")}
+        label="Date attribute"
+        placeholder="customer.birthday"
+        suggestions={fields}
+        hint="Only future dates count. Customers without a date never enter."
+        commit={(text) => set(key("date"), /^\w+$/.test(text) ? `customer.${text}` : text, proposed)}
+      />
+      <Pick
+        path={key("every")}
+        label="Repeat"
+        options={[
+          ["year", "Every year"],
+          ["month", "Every month"],
+          ["", "Once for each date"],
+        ]}
+        choose={(next) => set(key("every"), next || undefined, proposalFor(next))}
+      />
+      <Offset path={key("offset")} />
+      <div className={style.pair}>
+        <Text path={key("at")} label="Time of day" type="time" />
+        <Zone
+          path={key("zone")}
+          label="Date’s time zone"
+          placeholder="Same as journey"
+          fields={["customer.time_zone"]}
+        />
+      </div>
+      <PerDay entry={path} proposed={date === "" ? undefined : proposed} />
+    </>
+  );
+}

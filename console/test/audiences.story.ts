@@ -1,0 +1,303 @@
+// The three requests that marketers make first, built by mouse: inactive customers, a newsletter at local time, and birthdays.
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createClient } from "@connectrpc/connect";
+import { createGrpcWebTransport } from "@connectrpc/connect-web";
+import { afterEach, expect, inject, test } from "vitest";
+import { Audiences, AudienceState, BroadcastState } from "../src/api/audiences";
+import { plain } from "../src/document";
+import { blankCanvas, button, choose, enter, field, group } from "./canvas";
+import { apiOf } from "./server";
+import { everybodyLeaves, type User } from "./user";
+import { run, send, type Step } from "./world";
+
+const api = apiOf(inject("server"));
+const audiences = createClient(Audiences, createGrpcWebTransport({ baseUrl: inject("server") }));
+
+afterEach(everybodyLeaves);
+
+const DAY = 86_400_000;
+const address = (name: string) => `${name}@example.com`;
+const person = (name: string, attributes: object, ago = 0): Step => ({
+  who: address(name),
+  type: "crm.synced",
+  attributes,
+  ago,
+});
+
+/** A time in UTC, or in a zone that is `hours` ahead of it: 2027-01-05T09:00:00. */
+const wallTime = (at: number, hours = 0) => new Date(at + hours * 3_600_000).toISOString().slice(0, 19);
+
+async function recipients(workspace: string) {
+  const { messages } = await api.templates.listInbox({ workspace });
+  return messages.map(({ email }) => email?.to.split("@")[0]).toSorted();
+}
+
+const putTemplate = (workspace: string, name: string, subject: string) =>
+  api.templates.put({
+    workspace,
+    name,
+    text: `Subject: ${subject}\n\nHello!\n\n[Unsubscribe](unsubscribe:)`,
+    actor: "Ada",
+  });
+
+/** Checks a page's accessibility, and that it fits a phone. Saves screenshots if PICTURES names a directory. */
+async function inspect(user: User, name: string) {
+  const { page } = user;
+  const picture = async (size: string) => {
+    if (process.env.PICTURES)
+      await page.screenshot({ path: join(process.env.PICTURES, `${name}-${size}.png`), fullPage: true });
+  };
+  await picture("wide");
+  expect(await user.barriers(), name).toEqual([]);
+  await page.emulateMedia({ colorScheme: "light" });
+  await page.setViewportSize({ width: 320, height: 640 });
+  await picture("narrow");
+  expect(await page.evaluate(() => document.documentElement.scrollWidth), name).toBeLessThanOrEqual(320);
+  await page.setViewportSize({ width: 1440, height: 900 });
+}
+
+/** Adds an end stage that sends a template. */
+async function addEmail({ panel, block }: Awaited<ReturnType<typeof blankCanvas>>, template: string) {
+  await block("End: converted").click();
+  await block("Send email").click();
+  await choose(panel, "Template", template);
+}
+
+test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, and so do those who join later", async () => {
+  const workspace = `dormant-${run}`;
+  await putTemplate(workspace, "miss_you", "We miss you");
+  // A journey that names the type makes the server record it, as an audience does from the moment it is saved.
+  const text = "journey: logins\nentry: [{ on: app.login }]\nstages: [{ stage: seen, end: seen }]\n";
+  await api.journeys.publish({ workspace, text, actor: "Ada" });
+  const login = (name: string, ago: number): Step => ({ who: address(name), type: "app.login", ago });
+  await send(
+    api,
+    [
+      person("ann", { plan: "pro", name: "=Ann()" }, 60),
+      person("bob", { plan: "pro" }, 60),
+      person("active", { plan: "pro" }, 60),
+      person("free", { plan: "free" }, 60),
+      person("newcomer", { plan: "pro" }, 2),
+      login("ann", 20),
+      login("bob", 15),
+      login("active", 30),
+      login("active", 3),
+      login("free", 20),
+    ],
+    workspace,
+  );
+  const canvas = await blankCanvas(workspace);
+  const { user, page, panel } = canvas;
+  // The builder hides the navigation once it has loaded.
+  await user.open(`/w/${workspace}/journeys`);
+  await user.link("Audiences").click();
+  await user.link("Create an audience").click();
+  await enter(page, "Name", "Dormant Pro");
+  await enter(page, "Field", "plan");
+  await enter(page, "Value", "pro");
+  await user.sees("4 of 5 customers");
+  await button(page, "Add earlier signal").click();
+  const second = group(page, "Condition 2");
+  await enter(second, "Earlier signal", "app.login");
+  await enter(second, "In the last", "14");
+  await choose(second, "Operator", "did not happen in the last");
+  await enter(page, "Journeys react after", "0");
+  await user.sees("2 of 5 customers");
+  await user.sees(/not been known for long enough: 1/);
+  await button(page, "Save…").click();
+  await button(page, "Save audience").click();
+
+  await user.sees("2 members");
+  await enter(page, "Customer", address("newcomer"));
+  await user.sees(/newcomer@example.com is not a member.*not enough history.*Joins on/);
+  await inspect(user, "audience");
+  await user.button("Why is ann@example.com a member?").click();
+  await user.sees(/ann@example.com is a member.*came from saving the audience/);
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
+  const lines = (await readFile(await download.path(), "utf8")).trim().split("\r\n");
+  expect(lines.slice(1).toSorted()).toEqual([
+    expect.stringMatching(/^ann@example.com,.*,'=Ann\(\),pro$/),
+    expect.stringMatching(/^bob@example.com,/),
+  ]);
+
+  // An edit says whom it would remove. It is not saved.
+  await user.link("Edit").click();
+  await button(page, "Add count or sum").click();
+  const third = group(page, "Condition 3");
+  await enter(third, "Signal", "app.login");
+  await enter(third, "In the last", "18");
+  await enter(third, "Value", "1");
+  await user.sees("Saving adds 0 and removes 1.");
+  await inspect(user, "audience-editor");
+  await button(page, "YAML").click();
+  await user.sees('count("app.login", "18d") >= 1');
+
+  await user.open(`/w/${workspace}/draw`);
+  await enter(panel, "Name", "Win back");
+  await choose(panel, "Trigger", "Joins an audience");
+  await choose(panel, "Audience", "Dormant Pro");
+  await button(panel, "Add exit rule").click();
+  await choose(panel, "Trigger", "Leaves an audience");
+  await choose(panel, "Audience", "Dormant Pro");
+  await button(panel, "Add audience").click();
+  await choose(group(panel, "Condition 1"), "Audience", "Dormant Pro");
+  await choose(panel, "Operator", "Is not in audience");
+  await addEmail(canvas, "Miss you");
+  await user.sees("Leaves Dormant pro, if customer is not in Dormant pro");
+  await button(page, "Joins Dormant pro, up to 100 a day").click();
+  await inspect(user, "builder-audience");
+  await canvas.publish();
+
+  await user.open(`/w/${workspace}/audiences`);
+  await user.link("Win back").waitFor();
+  await inspect(user, "audiences");
+  await user.link("Dormant Pro").click();
+  await button(page, "Start a journey…").click();
+  await choose(page, "Journey", "Win back");
+  await user.sees("2 of 2 members will enter");
+  await inspect(user, "start-journey");
+  expect(await recipients(workspace)).toEqual([]);
+  await button(page, "Enrol 2 members").click();
+  await user.sees("2 done");
+  await send(api, [person("free", { plan: "pro" })], workspace);
+  await expect.poll(() => recipients(workspace)).toEqual(["ann", "bob", "free"]);
+
+  await user.open(`/w/${workspace}/customers#email=${address("free")}`);
+  await user.sees("Joined the audience Dormant Pro");
+  await page.getByRole("region", { name: "Audiences" }).getByText("Member", { exact: true }).waitFor();
+  await user.open(`/w/${workspace}/executions#journey=logins`);
+  await user.sees("5 records");
+  await user.pick("Add a filter", "Dormant Pro");
+  await user.sees("3 records");
+  await user.open(`/w/${workspace}/paths#stages=logins`);
+  await user.sees("5 entries, 4 customers");
+  await user.pick("Audience", "Dormant Pro");
+  await user.sees("3 entries, 3 customers");
+  expect(user.errors).toEqual([]);
+});
+
+test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each time zone in its turn", async () => {
+  const workspace = `newsletter-${run}`;
+  await putTemplate(workspace, "newsletter", "This week’s news");
+  const reader = (name: string, zone: string) => person(name, { newsletter: true, time_zone: zone });
+  await send(
+    api,
+    [
+      reader("tokyo", "Asia/Tokyo"),
+      reader("lima", "America/Lima"),
+      reader("auckland", "Pacific/Auckland"),
+      reader("gone", "Asia/Tokyo"),
+      person("other", { newsletter: false, time_zone: "Asia/Tokyo" }),
+      { who: address("gone"), type: "email.unsubscribed" },
+    ],
+    workspace,
+  );
+  await audiences.put({ workspace, text: "audience: readers\nwhen: customer.newsletter == true\n", actor: "Ada" });
+  await expect
+    .poll(async () => (await audiences.get({ workspace, name: "readers" })).audience?.state)
+    .toBe(AudienceState.READY);
+  const { user, page } = await blankCanvas(workspace);
+  await user.open(`/w/${workspace}/journeys`);
+  await user.link("Broadcasts").click();
+  await user.link("Create a broadcast").click();
+  await choose(page, "Audience", "Readers (4 members)");
+  await inspect(user, "step-audience");
+  await button(page, "Next").click();
+  await choose(page, "Template", "Newsletter");
+  await user.sees("This week’s news");
+  await inspect(user, "step-message");
+  await button(page, "Next").click();
+  await page.getByLabel("At each customer’s local time").check();
+  const tuesday = wallTime(Date.now() + (16 - new Date().getUTCDay()) * DAY).slice(0, 10);
+  await enter(page, "Date", tuesday);
+  await enter(page, "Time of day", "09:00");
+  await user.sees(/^Tuesday.* at 09:00, in each customer’s time zone/);
+  await inspect(user, "step-time");
+  await button(page, "Next").click();
+  await user.sees("3 of 4 members will be contacted");
+  await user.sees("1 Unsubscribed");
+  expect(await field(page, "Maximum audience size").inputValue()).toBe("14");
+  await inspect(user, "step-review");
+  await enter(page, "Maximum audience size", "3");
+  await user.sees("The audience already has 4 members.");
+  expect(await button(page, "Schedule for 3 customers").isDisabled()).toBe(true);
+  await enter(page, "Maximum audience size", "5");
+  await button(page, "Schedule for 3 customers").click();
+  const control = async (verb: string) => {
+    await button(page, `${verb}…`).click();
+    await button(page, `${verb} broadcast`).click();
+  };
+  await control("Pause");
+  await control("Resume");
+  await button(page, "Pause…").waitFor();
+  expect(await audiences.getBroadcast({ workspace, name: `newsletter-${tuesday}` })).toMatchObject({
+    state: BroadcastState.SCHEDULED,
+    content: { audience: "readers", template: "newsletter", at: `${tuesday}T09:00`, local: true },
+    atMost: 5n,
+  });
+  await control("Cancel");
+  await user.sees("Nothing was sent.");
+
+  // The test cannot wait for Tuesday, so this one is due in a few seconds in Tokyo.
+  const due = Date.now() + 8_000;
+  await user.open(
+    `/w/${workspace}/new-broadcast#step=review&audience=readers&template=newsletter&at=${wallTime(due, 9)}&local=yes`,
+  );
+  await user.sees("1 Their local time has passed");
+  await button(page, "Schedule for 2 customers").click();
+  await expect.poll(() => recipients(workspace)).toEqual(["tokyo"]);
+  expect(Date.now()).toBeGreaterThan(due - 1_000);
+  await user.sees("3 of 4 done");
+  expect(await page.getByRole("region", { name: "Results" }).locator("dl").textContent()).toMatch(
+    /^Sent1.*Waiting1 Skipped2 Failed0/,
+  );
+  await inspect(user, "broadcast");
+  await control("Cancel");
+  await user.sees("4 of 4 done");
+  await user.link("Broadcasts").click();
+  await page.getByRole("row").nth(2).waitFor();
+  await inspect(user, "broadcasts");
+  expect(await recipients(workspace)).toEqual(["tokyo"]);
+  expect(user.errors).toEqual([]);
+});
+
+test("people are congratulated on their birthday, in their own time zone", async () => {
+  const workspace = `birthday-${run}`;
+  await putTemplate(workspace, "birthday", "Happy birthday");
+  const canvas = await blankCanvas(workspace);
+  const { user, panel } = canvas;
+  await enter(panel, "Name", "Birthday");
+  await choose(panel, "Trigger", "On a date");
+  await enter(panel, "Date attribute", "birthday");
+  await addEmail(canvas, "Birthday");
+  await user.button("Every year on the date in “birthday” at 09:00, up to 100 a day").click();
+  await inspect(user, "builder-date");
+  // Without a time of day a date keeps its own, so the test need not wait until 9:00.
+  await enter(panel, "Time of day", "");
+  await canvas.publish();
+  expect(plain((await api.journeys.get({ workspace, journey: "birthday" })).text)).toMatchObject({
+    entry: [{ date: "customer.birthday", every: "year", zone: "customer.time_zone", per_day: 100 }],
+  });
+
+  const soon = Date.now() + 3_000;
+  // 28 years earlier is a leap year if this one is.
+  const born = (at: number, hours: number) => wallTime(at, hours).replace(/^\d+/, (year) => String(Number(year) - 28));
+  await send(
+    api,
+    [
+      person("lima", { birthday: born(soon - 1_000, 9), time_zone: "America/Lima" }),
+      person("tomorrow", { birthday: born(soon + DAY, 0) }),
+      person("yesterday", { birthday: born(soon - DAY, 0) }),
+      person("unknown", { plan: "pro" }),
+      person("tokyo", { birthday: born(soon, 9), time_zone: "Asia/Tokyo" }),
+      person("utc", { birthday: born(soon, 0) }),
+    ],
+    workspace,
+  );
+  await expect.poll(() => recipients(workspace)).toEqual(["tokyo", "utc"]);
+  await user.open(`/w/${workspace}/customers#email=${address("tokyo")}`);
+  await user.sees("Entry date reached");
+  expect(await recipients(workspace)).toEqual(["tokyo", "utc"]);
+  expect(user.errors).toEqual([]);
+});
