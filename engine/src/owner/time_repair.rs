@@ -94,7 +94,7 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
 /// Whether a record has something that is later than the given time.
 type IsAhead = fn(&CustomerState, Time) -> bool;
 
-/// The numbers of records that one pass over a shard found, and that could not decide its input.
+/// How many records one pass over a shard found, and how many of those refused the input.
 #[derive(Default)]
 pub(super) struct Pass {
     pub found: usize,

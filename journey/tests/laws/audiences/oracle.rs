@@ -20,7 +20,7 @@ pub struct Fact {
     pub trial_ends: Option<Time>,
 }
 
-/// The signals of one type in a period of so many seconds, perhaps only those whose total is above 50.
+/// Signals of one type within a period, optionally limited to those with a total above 50.
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
     kind: &'static str,
