@@ -7,6 +7,7 @@
 
 pub mod coordinator;
 pub mod list;
+pub mod listings;
 pub mod mark;
 pub mod members;
 pub mod owner;

@@ -169,11 +169,17 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     if state.audiences.get(&batch.workspace, audience).is_none() {
         return Some(format!("audience {audience} has been deleted"));
     }
-    (total > at_most).then(|| {
-        format!(
-            "audience {audience} has {total} members, which is more than the ceiling of {at_most}"
-        )
-    })
+    excess(audience, total, at_most)
+}
+
+/// Explains that an audience has more members than a ceiling or a list allows, if it does.
+pub fn excess(audience: &str, members: u64, at_most: u64) -> Option<String> {
+    let why = match limits::BATCH_EXECUTIONS {
+        most if members > most => format!("but one list can have at most {most}"),
+        _ if members > at_most => format!("which is more than the ceiling of {at_most}"),
+        _ => return None,
+    };
+    Some(format!("audience {audience} has {members} members, {why}"))
 }
 
 /// Ends the batches whose lists all have their results. Returns whether any batch is still at work.

@@ -42,51 +42,71 @@ pub(crate) fn is_ready(context: &ShardContext, workspace: &str, name: &str) -> b
     saved.is_none_or(|saved| count(context, workspace, name, saved.revision).is_some())
 }
 
-/// Visits the members, evicted ones too, with the hashes of their records. This blocks.
+/// Visits the members, evicted ones too, with the hashes of their records. It starts at the hash `from`, and reads at least
+/// one page. If it has not finished by `until`, it returns the hash at which to continue. This blocks.
 ///
 /// # Errors
-/// A record cannot be read, or the scan did not finish by `until`.
+/// A record cannot be read.
 pub fn visit(
     context: &ShardContext,
-    workspace: &str,
-    name: &str,
+    (workspace, name): (&str, &str),
+    mut from: u64,
     until: Instant,
     mut visit: impl FnMut(u64, &CustomerState),
-) -> Result<(), String> {
-    let (key, now) = (Key::of(name), context.env.clock.now());
-    let mut next = Some(0);
-    while let Some(from) = next {
-        if Instant::now() >= until {
-            return Err("the scan timed out".to_owned());
-        }
+) -> Result<Option<u64>, String> {
+    let key = Key::of(name);
+    loop {
+        let now = context.env.clock.now();
         let scanned = audience::scan(context, workspace, from, PAGE, &mut |hash, record| {
             if record.customer.audiences.is_member(key, now) {
                 visit(hash, record);
             }
             Ok(())
         });
-        next = scanned.map_err(|error| error.to_string())?;
+        match scanned.map_err(|error| error.to_string())? {
+            Some(next) if Instant::now() < until => from = next,
+            next => return Ok(next),
+        }
     }
-    Ok(())
 }
 
-/// Lists the members. They have no execution yet, so each entry has an ID that only identifies its record. This blocks.
+/// Lists the members for a batch, continuing where its last attempt stopped. They have no execution yet, so each entry has
+/// an ID that only identifies its record. This blocks.
+///
+/// # Errors
+/// The list is not complete by `until`, or the audience is not ready.
 pub(super) fn list(
     context: &ShardContext,
-    workspace: &str,
-    name: &str,
+    batch: u64,
+    (workspace, name): (&str, &str),
     until: Instant,
 ) -> Result<Vec<Entry>, String> {
-    require_ready(context, workspace, name)?;
-    let mut entries = Vec::new();
-    visit(context, workspace, name, until, |record, _| {
-        let execution = ExecutionId {
+    let revision = ready_revision(context, workspace, name)?;
+    let scan = |from: u64, found: &mut Vec<u64>| {
+        let add = |record: u64, _: &CustomerState| found.push(record);
+        visit(context, (workspace, name), from, until, add)
+    };
+    let records = context.listings.advance(batch, revision, scan)?;
+    let records = records.ok_or("its members are still being listed")?;
+    if ready_revision(context, workspace, name)? != revision {
+        return Err(format!("audience {name} was edited during the listing"));
+    }
+    let entry = |record| Entry {
+        record,
+        execution: ExecutionId {
             customer: record,
             slot: 0,
             run: 1,
-        };
-        entries.push(Entry { record, execution });
-    })?;
+        },
+    };
+    Ok(records.into_iter().map(entry).collect())
+}
+
+/// The newest revision of an audience, which the shard must have computed; 0 if there is no such audience.
+fn ready_revision(context: &ShardContext, workspace: &str, name: &str) -> Result<u64, String> {
+    let view = context.view();
+    let space = view.workspace(workspace);
+    let saved = space.and_then(|space| space.audiences.get(name));
     require_ready(context, workspace, name)?;
-    Ok(entries)
+    Ok(saved.map_or(0, |saved| saved.revision))
 }

@@ -171,7 +171,10 @@ async fn select(
         .collect();
     let scan = move || {
         if let Operation::Enrol(enrol) = &selection.operation {
-            return members::list(&context, &selection.workspace, &enrol.audience, until);
+            // Stopping early leaves time to answer, so that the batch's note says that it is making progress.
+            let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
+            let audience = (selection.workspace.as_str(), enrol.audience.as_str());
+            return members::list(&context, batch, audience, until);
         }
         let mut entries = Vec::new();
         let is_late = || Instant::now() >= until;

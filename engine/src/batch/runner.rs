@@ -59,9 +59,15 @@ fn task<'a>(view: &'a View, number: u64, list: &List) -> Option<Task<'a>> {
 pub(crate) async fn run(shard: &Shard) {
     let mut views = shard.context.decides_with();
     let (mut busy, mut working) = (BTreeSet::new(), FuturesUnordered::new());
+    // Scans from an earlier leadership are out of date.
+    shard.context.listings.retain(|_| false);
     loop {
         views.mark_unchanged();
         let view = shard.context.view();
+        shard.context.listings.retain(|number| {
+            let batch = view.batches.get(number);
+            batch.is_some_and(|batch| batch.state() == BatchState::Listing)
+        });
         for (number, list) in shard.context.state.lock().batches.iter() {
             if task(&view, number, list).is_some() && busy.insert(number) {
                 working.push(work(shard, number).map(move |()| number));

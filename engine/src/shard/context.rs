@@ -8,6 +8,7 @@ use super::pending::Pending;
 use super::read::Replica;
 use super::read_stages::StagePaths;
 use super::state::Shared;
+use crate::batch::listings::Listings;
 use crate::catalog::View;
 use crate::history::Store;
 use crate::level::ClusterLevel;
@@ -78,6 +79,8 @@ pub struct ShardContext {
     pub remote: Arc<dyn Remote>,
     /// Its merges, where it is owned.
     pub merges: Merges,
+    /// Its scans for the members that batches enrol, where it is owned.
+    pub(crate) listings: Listings,
     /// Its outgoing attempts.
     pub(crate) outlet: Outlet,
     /// How far its owner is behind with timers and actions.
@@ -129,6 +132,7 @@ impl ShardContext {
             retention: machine.keep.ended,
             remote,
             merges: Merges::default(),
+            listings: Listings::default(),
             outlet: Outlet::default(),
             lag: Mutex::default(),
             env: machine.env.clone(),

@@ -26,6 +26,10 @@ pub const REPLAY_NAMED: usize = 100;
 pub const TRIED_BYTES: usize = 2 << 20;
 /// The batches of one workspace that are listing, running or paused.
 pub const UNFINISHED_BATCHES: usize = 10;
+/// The unfinished counts of members that the catalog's owner keeps.
+pub const UNFINISHED_COUNTS: usize = 64;
+/// How long such a count can be continued after its last request.
+pub const UNFINISHED_COUNT_TIME: std::time::Duration = std::time::Duration::from_secs(120);
 /// The execution IDs that a batch can name.
 pub const BATCH_NAMED_EXECUTIONS: usize = 1_000;
 /// The size of a batch's operation and selection, which the catalog stores.

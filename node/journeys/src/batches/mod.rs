@@ -2,6 +2,7 @@
 
 pub(crate) mod change;
 pub(crate) mod coordinator;
+mod counts;
 mod enrol;
 pub(crate) mod preview;
 pub(crate) mod reach;
@@ -20,6 +21,8 @@ use tonic::{Code, Status};
 service!(BatchesService {
     /// Lets this node scan one shard for a list at a time, which leaves the other processors to signals.
     scans: std::sync::Arc<tokio::sync::Semaphore>,
+    /// The counts of members that a repeated request continues.
+    counts: std::sync::Arc<counts::Counts>,
 });
 
 /// Finds one of a workspace's batches.

@@ -1,8 +1,10 @@
 //! Counts an audience's members on every shard, and predicts whom an enrolment or a broadcast would leave out.
 
 use super::BatchesService;
+use super::counts::Unfinished;
 use crate::limits;
-use sojourn_engine::batch::{coordinator, members};
+use sojourn_engine::batch::coordinator::{Cluster, excess};
+use sojourn_engine::batch::members;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::broadcasts::schedule;
@@ -17,7 +19,9 @@ use sojourn_journey::plan::Enrolment;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast, CountMembers, batch_request::Step};
+use sojourn_proto::stored::{
+    BatchAnswer, BatchRequest, CatalogBroadcast, CountMembers, batch_request::Step,
+};
 use sojourn_proto::v1::{self, SuppressionReason};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -54,32 +58,43 @@ pub(crate) fn request(
 /// Adds up the counts of all shards.
 ///
 /// # Errors
-/// A shard did not answer, or the audience is being computed. A partial count is never returned.
+/// A shard did not answer, or the audience is being computed. A partial count is never returned: if the time runs out, the
+/// same request continues it.
 pub(crate) async fn count(
     api: &BatchesService,
     call: &CallContext,
     wanted: CountMembers,
 ) -> Result<v1::AudienceReach, Status> {
     let give_up = Instant::now() + READY_WITHIN.min(call.left() / 3);
+    let unfinished = |state: &str| {
+        let text = format!("audience {} is still being {state}", wanted.audience);
+        with_reason(Code::FailedPrecondition, "computing", text)
+    };
+    let ask = |shard: u32, from: u64| {
+        let mut wanted = wanted.clone();
+        wanted.from = from;
+        let request = BatchRequest {
+            shard,
+            batch: 0,
+            step: Some(Step::Members(wanted)),
+        };
+        Cluster::ask(api, request, call.left() * 3 / 4)
+    };
     let answers = loop {
-        let step = Step::Members(wanted.clone());
-        let answers = coordinator::ask_each(api, 0, step, call.left() * 3 / 4).await;
-        let answers: Result<Vec<BatchAnswer>, String> = answers.into_iter().collect();
-        let answers = answers.map_err(|why| {
-            let text = format!("the members could not be counted: {why}");
-            with_reason(Code::Unavailable, "busy", text)
-        })?;
-        if !answers.iter().any(|answer| answer.computing) {
-            break answers;
+        match api.counts.advance(&wanted, api.shards.count(), &ask).await {
+            Ok(answers) => break answers,
+            Err(Unfinished::Computing) if Instant::now() < give_up => {
+                tokio::time::sleep(POLL).await;
+            }
+            Err(Unfinished::Computing) => {
+                return Err(unfinished("computed; try again when it is ready"));
+            }
+            Err(Unfinished::Counting) => return Err(unfinished("counted; try again to continue")),
+            Err(Unfinished::Failed(why)) => {
+                let text = format!("the members could not be counted: {why}");
+                return Err(with_reason(Code::Unavailable, "busy", text));
+            }
         }
-        if Instant::now() >= give_up {
-            let text = format!(
-                "audience {} is still being computed; try again when it is ready",
-                wanted.audience
-            );
-            return Err(with_reason(Code::FailedPrecondition, "computing", text));
-        }
-        tokio::time::sleep(POLL).await;
     };
     let members: u64 = answers.iter().map(|answer| answer.total).sum();
     let mut totals: BTreeMap<(String, String), u64> = BTreeMap::new();
@@ -114,16 +129,14 @@ pub(crate) async fn check_ceiling(
 ) -> Result<(), Status> {
     let name = wanted.audience.clone();
     let members = count(api, call, wanted).await?.members;
-    let why = match sojourn_engine::limits::BATCH_EXECUTIONS {
-        _ if members > at_most => format!("which is more than the ceiling of {at_most}"),
-        most if members > most => format!("but one list can have at most {most}"),
-        _ => return Ok(()),
+    let Some(why) = excess(&name, members, at_most) else {
+        return Ok(());
     };
-    let text = format!("audience {name} has {members} members, {why}; nothing was changed");
+    let text = format!("{why}; nothing was changed");
     Err(with_reason(Code::FailedPrecondition, "too_many", text))
 }
 
-/// Answers for one shard, which this node owns.
+/// Answers for one shard, which this node owns, or for as much of it as can be read in time.
 pub(super) async fn of_shard(
     api: &BatchesService,
     shard: Arc<Shard>,
@@ -143,7 +156,14 @@ pub(super) async fn of_shard(
             ..BatchAnswer::default()
         });
     }
-    let _turn = api.scans.acquire().await;
+    // The rest of the time is for answering.
+    let until = until - until.saturating_duration_since(Instant::now()) / 4;
+    let Ok(_turn) = tokio::time::timeout_at(until, api.scans.acquire()).await else {
+        return Ok(BatchAnswer {
+            next: Some(wanted.from),
+            ..BatchAnswer::default()
+        });
+    };
     let (api, wanted) = (api.api.clone(), wanted.clone());
     let scanned = tokio::task::spawn_blocking(move || scan(&api, &shard, &wanted, until));
     scanned.await.map_err(|error| error.to_string())?
@@ -170,10 +190,10 @@ fn scan(
         .as_ref()
         .map(|broadcast| (broadcast, schedule(broadcast)));
     let (mut total, mut reasons) = (0, BTreeMap::<Reason, u64>::new());
-    members::visit(
+    let next = members::visit(
         &shard.context,
-        space,
-        &wanted.audience,
+        (space, &wanted.audience),
+        wanted.from,
         until,
         |_, record| {
             let reason = match (&broadcast, &wanted.enrol) {
@@ -209,6 +229,7 @@ fn scan(
     Ok(BatchAnswer {
         total,
         excluded: excluded.collect(),
+        next,
         ..BatchAnswer::default()
     })
 }

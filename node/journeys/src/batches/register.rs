@@ -12,6 +12,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> BatchesService {
     let service = BatchesService {
         api: registry.api.clone(),
         scans: Arc::new(Semaphore::new(1)),
+        counts: Arc::default(),
     };
     rpcs!(registry, service.clone() => batches {
         Preview => preview::preview, Receiver, ExecutionsRead, needs Batches, limit SMALL_MESSAGE_BYTES;

@@ -1,0 +1,134 @@
+//! Keeps unfinished counts of members on the catalog's owner, because reading every customer can take longer than a request.
+
+use crate::limits;
+use futures::future::join_all;
+use prost::Message;
+use sojourn_proto::stored::{BatchAnswer, CountMembers};
+use std::collections::HashMap;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+/// The unfinished counts, by [`key`], each with the time of its last request.
+#[derive(Default)]
+pub(crate) struct Counts(Mutex<HashMap<Vec<u8>, (Instant, Totals)>>);
+
+/// What each shard has counted so far, and where it continues.
+type Totals = Vec<BatchAnswer>;
+
+/// Why a count has no result yet.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Unfinished {
+    /// A shard has not computed the audience.
+    Computing,
+    /// A shard has more customers to read.
+    Counting,
+    /// A shard did not answer.
+    Failed(String),
+}
+
+/// The part of a request that stays the same when it is repeated.
+fn key(wanted: &CountMembers) -> Vec<u8> {
+    let mut wanted = wanted.clone();
+    if let Some(broadcast) = &mut wanted.broadcast {
+        (broadcast.created_at, broadcast.starts_at) = (0, 0);
+    }
+    wanted.encode_to_vec()
+}
+
+impl Counts {
+    /// Starts or continues a count, and returns each shard's total once all are complete. `ask` has a shard count from a
+    /// hash on.
+    pub(super) async fn advance<F: Future<Output = Result<BatchAnswer, String>>>(
+        &self,
+        wanted: &CountMembers,
+        shards: u16,
+        ask: impl Fn(u32, u64) -> F,
+    ) -> Result<Totals, Unfinished> {
+        let key = key(wanted);
+        let mut totals = self.take(&key).await.unwrap_or_else(|| {
+            let unread = BatchAnswer {
+                next: Some(0),
+                ..BatchAnswer::default()
+            };
+            vec![unread; shards.into()]
+        });
+        let (mut open, mut requests) = (Vec::new(), Vec::new());
+        for (total, shard) in totals.iter_mut().zip(0..) {
+            if let Some(from) = total.next {
+                requests.push(ask(shard, from));
+                open.push(total);
+            }
+        }
+        let answers = join_all(requests).await;
+        let mut obstacle = None;
+        for (total, answer) in open.into_iter().zip(answers) {
+            match answer {
+                Ok(part) if part.computing => obstacle = obstacle.or(Some(Unfinished::Computing)),
+                Ok(part) => {
+                    total.total += part.total;
+                    total.excluded.extend(part.excluded);
+                    total.next = part.next;
+                }
+                Err(why) => obstacle = Some(Unfinished::Failed(why)),
+            }
+        }
+        if totals.iter().all(|total| total.next.is_none()) {
+            return Ok(totals);
+        }
+        // A plain count reads no customers, so it is always made afresh.
+        let is_scan = wanted.enrol.is_some() || wanted.broadcast.is_some();
+        let mut all = self.0.lock().await;
+        if is_scan
+            && obstacle != Some(Unfinished::Computing)
+            && all.len() < limits::UNFINISHED_COUNTS
+        {
+            all.insert(key, (Instant::now(), totals));
+        }
+        Err(obstacle.unwrap_or(Unfinished::Counting))
+    }
+
+    async fn take(&self, key: &[u8]) -> Option<Totals> {
+        let mut all = self.0.lock().await;
+        all.retain(|_, (used, _)| used.elapsed() < limits::UNFINISHED_COUNT_TIME);
+        all.remove(key).map(|(_, totals)| totals)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_proto::stored::CatalogBroadcast;
+
+    /// Makes a request in which each shard reads one customer. Shard 0 has one, and shard 1 has three.
+    async fn request(counts: &Counts, now: i64, is_down: bool) -> Result<Vec<u64>, Unfinished> {
+        let wanted = CountMembers {
+            broadcast: Some(CatalogBroadcast {
+                created_at: now,
+                starts_at: now,
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let ask = |shard: u32, from: u64| async move {
+            let part = BatchAnswer {
+                total: 1,
+                next: Some(from + 1).filter(|next| shard == 1 && *next < 3),
+                ..BatchAnswer::default()
+            };
+            (!is_down).then_some(part).ok_or_else(|| "down".to_owned())
+        };
+        let totals = counts.advance(&wanted, 2, ask).await?;
+        Ok(totals.iter().map(|shard| shard.total).collect())
+    }
+
+    #[tokio::test]
+    async fn a_repeated_request_continues_a_count_until_it_is_complete() {
+        let counts = Counts::default();
+        assert_eq!(request(&counts, 1, false).await, Err(Unfinished::Counting));
+        let down = Unfinished::Failed("down".to_owned());
+        assert_eq!(request(&counts, 2, true).await, Err(down));
+        assert_eq!(request(&counts, 3, false).await, Err(Unfinished::Counting));
+        assert_eq!(request(&counts, 4, false).await, Ok(vec![1, 3]));
+        assert_eq!(request(&counts, 5, false).await, Err(Unfinished::Counting));
+    }
+}
