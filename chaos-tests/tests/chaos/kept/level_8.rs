@@ -7,7 +7,7 @@
 use super::{folder, pack};
 use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
-use serde_json::Value;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::{self, Cli};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
@@ -133,12 +133,23 @@ async fn run_steps(server: &Server, name: &str) -> Result<()> {
     Ok(())
 }
 
+/// Appends the items that lists have gained since level 8 to a query's recorded answer.
+fn add_later_items(query: &str, answer: &mut Value) {
+    if query.ends_with("alert settings")
+        && let Some(Value::Array(rules)) = answer.pointer_mut("/0/default_rules")
+    {
+        for kind in ["ceiling", "late"] {
+            if rules.iter().all(|rule| rule["kind"] != kind) {
+                rules.push(json!({
+                    "kind": kind, "subject": "", "threshold": 1, "period_seconds": null, "disabled": false,
+                }));
+            }
+        }
+    }
+}
+
 /// Lists the values in `then` that are missing from `now` or have changed. Objects may gain fields.
 fn differences(path: &str, then: &Value, now: &Value) -> Vec<String> {
-    // Each new kind of alert appends a default rule.
-    let is_comparable = |then: &[Value], now: &[Value]| {
-        then.len() == now.len() || (path.ends_with("/default_rules") && then.len() < now.len())
-    };
     match (then, now) {
         _ if then == now || VOLATILE.contains(&path) => Vec::new(),
         (Value::Object(then), Value::Object(now)) => then
@@ -148,7 +159,7 @@ fn differences(path: &str, then: &Value, now: &Value) -> Vec<String> {
                 None => vec![format!("{path}/{key} is missing")],
             })
             .collect(),
-        (Value::Array(then), Value::Array(now)) if is_comparable(then, now) => then
+        (Value::Array(then), Value::Array(now)) if then.len() == now.len() => then
             .iter()
             .zip(now)
             .flat_map(|(then, now)| differences(path, then, now))
@@ -232,7 +243,8 @@ async fn write_record(record: &Path) -> Result<()> {
 async fn check_server(server: &Server, record: &Path) -> Result<()> {
     let mut changed = Vec::new();
     for line in fs::read_to_string(record.join("answers.jsonl"))?.lines() {
-        let (query, then): (String, Value) = serde_json::from_str(line)?;
+        let (query, mut then): (String, Value) = serde_json::from_str(line)?;
+        add_later_items(&query, &mut then);
         changed.extend(differences(&query, &then, &admin(server, &query).await?));
     }
     ensure!(changed.is_empty(), "{changed:#?}");
