@@ -4,7 +4,8 @@
 
 use crate::audience::SOURCE;
 use crate::customer::Customer;
-use crate::expr::{Base, Expression, Scope};
+use crate::expr::{Base, Expression, Miss, Scope};
+use crate::problem::short;
 use crate::reminder::Zone;
 use crate::signal::Signal;
 use crate::time::{Span, Time};
@@ -16,6 +17,10 @@ use std::collections::BTreeMap;
 use stored::StoredDate;
 
 mod stored;
+
+/// The advice for a date that a rule cannot read.
+pub const DATE_FORMS: &str = "store dates as 1990-05-17, 1990/05/17, 17.05.1990, 19900517, an ISO 8601 time or Unix time; \
+    ambiguous forms such as 05/06/1990 and placeholders such as 1900-01-01 are never read";
 
 /// The schedule of an entry rule with `date`.
 #[derive(Debug)]
@@ -75,7 +80,7 @@ impl DateRule {
             Zone::Computed(zone) => format!("in {}", zone.source),
         });
         let parts = [
-            Some(format!("the date {}", self.date.source.trim())),
+            Some(format!("the date {}", self.source())),
             every,
             (offset.0 != 0).then(|| format!("offset {offset}")),
             at.map(|(hour, minute)| format!("at {hour:02}:{minute:02}")),
@@ -93,14 +98,40 @@ impl DateRule {
         zone.into_iter().chain([&self.date]).flat_map(fields)
     }
 
-    /// The rule's times for one customer; `None` if they have no readable date. `fired` is the [`Occurrence::mark`] of the
-    /// last one that fired.
-    pub(crate) fn calendar(
+    /// The expression that gives the date, as written.
+    pub fn source(&self) -> &str {
+        self.date.source.trim()
+    }
+
+    /// Explains why the rule cannot use a customer's date. Returns `None` if it can, or if they have no date.
+    pub fn problem(&self, base: &Base, customer: &Customer) -> Option<String> {
+        let (value, zone) = self.evaluate(base, customer)?;
+        let value = match value {
+            Ok(Value::Null) | Err(Miss::Unknown(_)) => return None,
+            Ok(Value::String(text)) if text.trim().is_empty() => return None,
+            Ok(value) => value,
+            Err(Miss::Error(error)) => return Some(error),
+        };
+        let found = short(&value.to_text());
+        match stored::read(&value, &zone) {
+            Some(date) if self.accepts(&date) => None,
+            Some(_) => Some(format!(
+                "`{found}` has no year; store the year, or add `every` to the rule"
+            )),
+            None => Some(format!("`{found}` is not a valid date; {DATE_FORMS}")),
+        }
+    }
+
+    fn accepts(&self, date: &StoredDate) -> bool {
+        date.has_year || self.every.is_some()
+    }
+
+    /// The value of `date` and the rule's zone for one customer; `None` if they have none of the date's fields.
+    fn evaluate(
         &self,
         base: &Base,
         customer: &Customer,
-        fired: Option<Time>,
-    ) -> Option<Calendar<'_>> {
+    ) -> Option<(Result<Value, Miss>, TimeZone)> {
         if fields(&self.date).all(|name| customer.field(name).is_none()) {
             return None;
         }
@@ -120,8 +151,19 @@ impl DateRule {
             None => None,
         };
         let zone = zone.unwrap_or_else(|| base.zone.clone());
-        let value = self.date.eval_in(&zone, base, &scope).ok()?;
-        let date = stored::read(&value, &zone).filter(|d| d.has_year || self.every.is_some())?;
+        Some((self.date.eval_in(&zone, base, &scope), zone))
+    }
+
+    /// The rule's times for one customer; `None` if they have no readable date. `fired` is the [`Occurrence::mark`] of the
+    /// last one that fired.
+    pub(crate) fn calendar(
+        &self,
+        base: &Base,
+        customer: &Customer,
+        fired: Option<Time>,
+    ) -> Option<Calendar<'_>> {
+        let (value, zone) = self.evaluate(base, customer)?;
+        let date = stored::read(&value.ok()?, &zone).filter(|date| self.accepts(date))?;
         // Many systems store a day as midnight in UTC, which must not put a birthday on the evening before.
         let is_day = self.every.is_some() && date.local.time() == civil::Time::midnight();
         let own_zone = date.zone.clone().filter(|_| self.at.is_none() && !is_day);

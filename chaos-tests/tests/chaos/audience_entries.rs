@@ -1,5 +1,6 @@
 //! Entries that no signal causes: `joins` under `per_day`, and dates.
 
+use crate::batches::words;
 use crate::support::{customer, execution, now, publish, says, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -125,5 +126,27 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     greeted("last").await?;
     let count = started(&client, "anniversary").await?;
     ensure!(count == 3, "{count} executions started");
+
+    // An ambiguous date is never guessed. `why` names it, with or without an earlier execution, and validating warns of it.
+    let cli = server.commands();
+    let warnings = async || anyhow::Ok(client.validate(ANNIVERSARY).await?.problems);
+    ensure!(warnings().await?.iter().all(|w| w.path != "entry[0].date"));
+    for (who, code) in [("new", 1), ("live", 0)] {
+        let update = signal("crm.imported", &customer(who), "ambiguous");
+        let update = update.attributes(&json!({ "since": "05/06/1990" }))?;
+        send(&client, update).await?;
+        let why = format!("execution why --journey anniversary --customer id={who}");
+        says(
+            &cli.ends(code, &words(&why)).await?,
+            "cannot use `customer.since`: `05/06/1990` is not a valid date; store dates as 1990-05-17",
+        )?;
+    }
+    let warning = until("validating warns", WHOLE, async || {
+        let mut all = warnings().await?.into_iter();
+        Ok(all.find(|w| w.path == "entry[0].date"))
+    });
+    let warning = warning.await?;
+    ensure!(warning.warning && warning.line == 4, "{warning:?}");
+    says(&warning.message, "a recent `crm.imported` signal")?;
     Ok(())
 }

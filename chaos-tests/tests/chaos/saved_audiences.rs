@@ -2,6 +2,7 @@
 
 mod journeys;
 mod records;
+mod versions;
 
 use crate::batches::{count, words};
 use crate::support::{customer, now, publish, says, send, signal};
@@ -186,8 +187,18 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
         says(&refused, "broken.yaml:3:")?;
         let typo = file(&server, "typo", "happened(crm.sinced, 1d)")?;
         let warned = cli.ends(0, &["audience", command, &typo]).await?;
+        says(&warned, "typo.yaml:3:7: warning")?;
         says(&warned, "no signal of type `crm.sinced`")?;
     }
+    // An import mentions only the signals that nothing uses.
+    let rows = server.scratch().join("rows.csv").display().to_string();
+    let import = "--no-resume --type type --customer id=who";
+    let import = [&["signal", "import", &rows][..], &words(import)].concat();
+    std::fs::write(&rows, "type,who\ncrm.sinced,cem\n")?;
+    let used = cli.ends(0, &import).await?;
+    ensure!(!used.contains("--paths"), "{used}");
+    std::fs::write(&rows, "type,who\ncrm.sinced,dee\napp.other,eve\n")?;
+    says(&cli.ends(0, &import).await?, "uses 1 of these signals")?;
     cli.ends(0, &words("audience delete typo")).await?;
     for command in ["show", "members", "delete"] {
         let missing = cli.ends(1, &["audience", command, "typo"]).await?;

@@ -246,7 +246,8 @@ pub(super) async fn run(
     }
     incidents.tell(output);
     if exit == Exit::Done && total.concerned_nobody() {
-        paths::hint(&client, output).await;
+        let dropped = total.rows().saturating_sub(total.kept_for_paths());
+        paths::hint(&client, dropped, output).await;
     }
     if exit == Exit::Done && (total.failures() > 0 || seen.opt_outs.failures > 0) {
         exit = Exit::No;

@@ -345,7 +345,12 @@ fn located(
         .filter(|h| !h.is_empty())
         .map(|h| format!("\n    help: {h}"))
         .unwrap_or_default();
-    format!("{file}:{line}:{column}: {severity}: {path}{message}{help}")
+    // Line 0 stands for the whole file.
+    let place = match line {
+        0 => file.to_owned(),
+        _ => format!("{file}:{line}:{column}"),
+    };
+    format!("{place}: {severity}: {path}{message}{help}")
 }
 
 /// What a server found in a text, as talk.

@@ -1,8 +1,9 @@
 //! Names what a migration cannot carry over, for the plan.
 
-use super::Versions;
 use super::backfill::rebuilt;
-use crate::compiled::{Compiled, Trigger};
+use super::{Versions, stage_named};
+use crate::audience::notice_of;
+use crate::compiled::{Compiled, Stage, Trigger};
 use std::collections::BTreeSet;
 
 /// Describes what the executions in a stage of the old version may lose.
@@ -32,9 +33,34 @@ pub fn losses(versions: Versions<'_>, stage: &str) -> Vec<String> {
             versions.migration.to
         )
     }));
+    let awaited_before = awaited(old, stage_named(old, stage));
+    let awaited_after = awaited(new, versions.counterpart(stage));
+    found.extend(awaited_after.difference(&awaited_before).filter_map(|kind| {
+        let (audience, joins) = notice_of(kind)?;
+        let (key, already) = match joins {
+            true => ("joins", "in"),
+            false => ("leaves", "outside"),
+        };
+        Some(format!(
+            "`{key}: {audience}` is new in version {}, and does not fire for customers who are already {already} the \
+             audience; to move them too, add a rule with `in_audience({audience})`",
+            versions.migration.to
+        ))
+    }));
     found.sort();
     found.dedup();
     found
+}
+
+/// The signal types that trigger an exit rule, or a transition of a stage, by themselves.
+fn awaited<'a>(version: &'a Compiled, stage: Option<&'a Stage>) -> BTreeSet<&'a String> {
+    let ways = stage.into_iter().flat_map(|stage| &stage.transitions);
+    let in_stage = ways.flat_map(|way| match &way.trigger {
+        Trigger::Any(kinds) => &kinds[..],
+        _ => &[],
+    });
+    let exits = version.exit.iter().flat_map(|exit| &exit.on);
+    in_stage.chain(exits).collect()
 }
 
 /// The `await` names whose status or result a version's conditions test.

@@ -234,6 +234,34 @@ fn a_stored_date_keeps_its_day() {
 }
 
 #[test]
+fn a_date_that_cannot_be_used_is_explained() {
+    let problem = |keys: &str, attributes: &str| {
+        let (journey, record) = (journey(keys), Record::new(keys, attributes));
+        let rule = journey.entry[0].date.as_ref().expect("a date rule");
+        rule.problem(&journey.base, &record.customer)
+    };
+    for value in [r#""05/06/1990""#, r#""1900-01-01""#, "33010", "true"] {
+        let found = problem(YEARLY, &format!(r#"{{"d":{value}}}"#)).expect(value);
+        let expected = format!("`{}` is not a valid date; store", value.trim_matches('"'));
+        assert!(found.starts_with(&expected), "{found}");
+    }
+    let yearless = r#"{"d":"--05-17"}"#;
+    assert_eq!(
+        problem("at: '09:00'", yearless).as_deref(),
+        Some("`--05-17` has no year; store the year, or add `every` to the rule")
+    );
+    for fine in [
+        yearless,
+        r#"{"d":"1990-05-17"}"#,
+        r#"{"d":" "}"#,
+        r#"{"d":null}"#,
+        "{}",
+    ] {
+        assert_eq!(problem(YEARLY, fine), None, "{fine}");
+    }
+}
+
+#[test]
 fn an_edit_never_fires_a_date_twice_in_its_period() {
     const LATER: &str = "2026-03-01T10:00:00Z";
     let fired = |keys: &str| {

@@ -12,6 +12,7 @@ pub mod journeys;
 pub mod limits;
 pub mod linking;
 mod migrations;
+mod position;
 mod tasks;
 mod workers;
 

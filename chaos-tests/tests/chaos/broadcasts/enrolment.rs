@@ -10,6 +10,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::Paths;
 
 const WIN_BACK: &str = r#"
 journey: win_back
@@ -110,7 +111,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sending_needs_two_permissions_and_stopping_only_one() -> Result<()> {
+async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one() -> Result<()> {
     let guarded = Guarded::start().await?;
     let admin = guarded.admin()?;
     prepare(&admin, 1).await?;
@@ -131,6 +132,20 @@ async fn sending_needs_two_permissions_and_stopping_only_one() -> Result<()> {
         )?;
     }
     guarded.ends(&guarded.root, 0, &words(&send)).await?;
+    // A report on an audience reveals its members.
+    for (held, is_allowed) in [
+        (&["paths.read"][..], false),
+        (&["paths.read", "executions.read"], true),
+    ] {
+        let reader = guarded.client(&guarded.token_with("default", held).await?)?;
+        let report = |audience| reader.path_report_within("summary", "{}", Paths::All, audience);
+        report(None).await?;
+        match report(Some("pro")).await {
+            Ok(_) => ensure!(is_allowed),
+            Err(error) if is_allowed => return Err(error.into()),
+            Err(error) => says(&error.to_string(), "executions.read")?,
+        }
+    }
     guarded.workspace("other").await?;
     let elsewhere = admin.with_workspace("other");
     ensure!(elsewhere.broadcasts().await?.is_empty());

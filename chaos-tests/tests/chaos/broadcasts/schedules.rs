@@ -63,10 +63,9 @@ async fn a_scheduled_broadcast_is_listed_when_due_and_pauses_above_its_ceiling()
         &run(&cli, 1, "broadcast show news --wait").await?,
         "has 4 members",
     )?;
-    says(
-        &until_alert(client, AlertKind::Ceiling).await?.title,
-        "Broadcast news",
-    )?;
+    let alert = until_alert(client, AlertKind::Ceiling).await?;
+    says(&alert.title, "Broadcast news")?;
+    says(&alert.description, "Nothing was sent: audience pro has 4")?;
     run(&cli, 0, "broadcast resume news").await?;
     says(
         &run(&cli, 1, "broadcast show news --wait").await?,
@@ -116,6 +115,16 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
     .await?;
     ensure!(now.state() == BroadcastState::Sending);
     ensure!(recipients(&shop.relay) == addresses(0..2));
+
+    // Only the broadcast controls its journey.
+    for line in [
+        "journey migrate broadcast.news --from 1 --to 2 --yes --reason test",
+        "execution migrate --customer email=c3@example.org --journey broadcast.news --from 1 --to 2 --reason test",
+        "journey deactivate broadcast.news --mode drop",
+        "journey delete broadcast.news",
+    ] {
+        says(&run(&cli, 1, line).await?, "generated for a broadcast")?;
+    }
 
     // Moving the last execution on stands in for its time coming, nine hours from now.
     run(&cli, 0, "broadcast cancel news").await?;

@@ -1,7 +1,7 @@
 //! `signal import --paths`: keeps imported signals for path reports even if no journey uses them.
 
-use crate::Output;
 use crate::exit::CliError;
+use crate::{Output, show};
 use sojourn_formats::{ReadSettings, import_definition};
 use sojourn_journey::identifier::is_name;
 use sojourn_sdk::{Client, Code};
@@ -69,13 +69,17 @@ fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, 
     Ok(types)
 }
 
-/// What to say where nothing was kept of any signal.
-pub(super) async fn hint(client: &Client, output: &mut Output) {
+/// Explains how to keep the signals that the server dropped because nothing uses them, if there are any.
+pub(super) async fn hint(client: &Client, dropped: u64, output: &mut Output) {
+    if dropped == 0 {
+        return;
+    }
     let known = client.path_definitions().await;
     if known.is_ok_and(|all| !all.iter().any(|one| one.active)) {
-        output.talk(
-            "no journey starts with these signals and no path definition includes them, so they appear in no report; to \
-             keep them, run the same command with --paths NAME",
-        );
+        output.talk(format_args!(
+            "no journey, audience or path definition uses {} of these signals, so they appear in no report; to keep them, \
+             run the same command with --paths NAME",
+            show::count(dropped)
+        ));
     }
 }

@@ -58,7 +58,7 @@ impl Content {
     }
 
     fn of_alert(api: &ApiContext, workspace: &str, alert: &Alert, resolved: bool) -> Content {
-        let alert = describe(alert);
+        let alert = describe(&api.catalog.state(), workspace, alert);
         let (event, label) = match resolved {
             true => ("alert.resolved", "Resolved"),
             false => ("alert.fired", "Alert"),

@@ -1,6 +1,7 @@
 //! Puts alerts into words.
 
 use super::micros;
+use sojourn_engine::catalog::CatalogState;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::v1::{Alert, AlertKind};
 
@@ -11,7 +12,7 @@ pub(crate) fn kind_name(kind: AlertKind) -> String {
 }
 
 /// Fills in the title and description.
-pub(crate) fn describe(alert: &Alert) -> Alert {
+pub(crate) fn describe(state: &CatalogState, workspace: &str, alert: &Alert) -> Alert {
     let subject = alert.subject.as_str();
     let (group, name) = subject.split_once('/').unwrap_or((subject, ""));
     let broadcast = sojourn_journey::broadcast::of_journey(subject).unwrap_or_default();
@@ -59,10 +60,16 @@ pub(crate) fn describe(alert: &Alert) -> Alert {
         ),
         AlertKind::Ceiling if !broadcast.is_empty() => (
             format!("Broadcast {broadcast} was paused before sending"),
-            format!(
-                "Its audience has more members than allowed, so nothing was sent. Check it with `sojourn broadcast show \
-                 {broadcast}`, then cancel it or resume it with a higher `--at-most`."
-            ),
+            match state.broadcasts.get(workspace, broadcast) {
+                Some(paused) if !is_over && paused.needs_attention && paused.ended_at.is_none() => {
+                    format!(
+                        "Nothing was sent: {}. Check it with `sojourn broadcast show {broadcast}`, then cancel or resume \
+                         it; `--at-most` sets a new ceiling.",
+                        paused.note
+                    )
+                }
+                _ => "Its list of members was too long, or could not be made.".to_owned(),
+            },
         ),
         AlertKind::Late if !broadcast.is_empty() => (
             format!("Broadcast {broadcast} was dropped"),

@@ -7,14 +7,17 @@ use super::snapshot::{Question, View};
 use super::{definitions, generate, keys, members, query, sources, validate};
 use crate::limits;
 use futures::future::join_all;
+use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_node_journeys::journeys;
 use sojourn_node_journeys::linking::is_on;
+use sojourn_node_runtime::access::rule::refused;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::signal_types::titles;
 use sojourn_paths::{PathEnds, Query, report};
+use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -30,13 +33,14 @@ struct Prepared {
 /// Returns one report.
 ///
 /// # Errors
-/// The request is invalid, or the paths cannot be read in time.
+/// The request is invalid or not allowed, or the paths cannot be read in time.
 pub(crate) async fn report(
     api: &PathsService,
     call: &CallContext,
     request: v1::PathReportRequest,
 ) -> Result<v1::PathReportResponse, Status> {
     let space = workspace(&request.workspace)?;
+    authorize(api, call, rpc::paths::Report::PATH, space, &request)?;
     let prepared = prepare(api, space, &request).await?;
     let current = current(api, call, prepared.traces.clone()).await?;
     answer(api, call, prepared, current).await
@@ -45,7 +49,7 @@ pub(crate) async fn report(
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the others.
 ///
 /// # Errors
-/// There are too many, or the paths cannot be read in time.
+/// There are too many, one is not allowed, or the paths cannot be read in time.
 pub(crate) async fn reports(
     api: &PathsService,
     call: &CallContext,
@@ -58,6 +62,9 @@ pub(crate) async fn reports(
             limits::REPORTS_PER_REQUEST
         );
         return Err(errors::invalid_field("reports", text));
+    }
+    for one in &request.reports {
+        authorize(api, call, rpc::paths::Reports::PATH, space, one)?;
     }
     let mut shared: Vec<v1::TracesRequest> = Vec::new();
     let mut all = Vec::new();
@@ -101,6 +108,22 @@ pub(crate) async fn reports(
         });
     }
     Ok(v1::PathReportsResponse { results })
+}
+
+/// Checks that the caller may list an audience's members, because a report that is limited to them reveals who they are.
+fn authorize(
+    api: &PathsService,
+    call: &CallContext,
+    rpc: &str,
+    space: &str,
+    request: &v1::PathReportRequest,
+) -> Result<(), Status> {
+    if request.audience.is_empty() {
+        return Ok(());
+    }
+    let (access, caller) = (api.catalog.access(), &call.caller);
+    let allowed = caller.require(&access, Permission::ExecutionsRead, space);
+    allowed.map_err(|status| refused(api, caller, rpc, space, status))
 }
 
 /// Returns up-to-date paths.

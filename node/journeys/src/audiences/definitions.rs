@@ -2,6 +2,7 @@
 
 use super::{AudiencesService, index, status, usage};
 use crate::executions::reading;
+use crate::position;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_journey::audience::Audience;
@@ -56,13 +57,16 @@ pub(super) async fn unseen_types(
     unseen()
 }
 
-pub(super) fn unseen_warnings(types: &[String]) -> Vec<v1::Problem> {
+/// A warning for each of these types, at the condition in `text`.
+pub(super) fn unseen_warnings(text: &str, types: &[String]) -> Vec<v1::Problem> {
+    let (line, column) = position::of(text, "when", 0);
     let warning = |kind| v1::Problem {
         path: "when".to_owned(),
+        line,
+        column,
         message: format!("no signal of type `{kind}` has been received"),
         help: "check its spelling with `sojourn signal types`".to_owned(),
         warning: true,
-        ..Default::default()
     };
     types.iter().map(warning).collect()
 }
@@ -182,7 +186,7 @@ pub(super) async fn put(
     Ok(v1::PutAudienceResponse {
         audience: Some(status::definition(api, space, name)?),
         changed,
-        problems: unseen_warnings(&unseen),
+        problems: unseen_warnings(&request.text, &unseen),
     })
 }
 
@@ -193,7 +197,8 @@ pub(super) async fn delete(
 ) -> Result<v1::DeleteAudienceResponse, Status> {
     let (api, name) = (&*service.api, request.name.as_str());
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-    let running = usage::journeys_with_executions(api, call, space, name).await?;
+    let counted_at = api.catalog.newest();
+    let running = usage::journeys_with_executions(api, call, &counted_at, space, name).await?;
     let decide = |state: &CatalogState, view: &View| {
         let Some(saved) = state.audiences.get(space, name) else {
             return Ok(Step::Keep);
@@ -213,6 +218,16 @@ pub(super) async fn delete(
                 "audience {name} is used by executions on an earlier version of {}; let them finish, or migrate or stop them",
                 running.join(", ")
             )));
+        }
+        if let Some(batch) = usage::migration_to(state, view, space, name) {
+            return Err(in_use(format!(
+                "batch {batch} is migrating executions to a version that uses audience {name}; let it finish, or run \
+                 `sojourn batch cancel {batch}`"
+            )));
+        }
+        if usage::may_have_gained_executions(state, view, counted_at.position, space, name) {
+            let text = "a journey that used the audience has just changed; try again";
+            return Err(with_reason(Code::Unavailable, "lagging", text));
         }
         Ok(Step::Change(Box::new(DraftChange {
             workspace: space.to_owned(),

@@ -12,7 +12,7 @@ mod preview;
 mod read;
 mod register;
 pub(crate) mod status;
-mod usage;
+pub(crate) mod usage;
 mod walk;
 mod why;
 

@@ -62,7 +62,7 @@ pub(super) async fn preview(
     };
     if request.page_token.is_empty() {
         page.unseen_types = unseen_types(api, space, &audience).await;
-        page.problems = unseen_warnings(&page.unseen_types);
+        page.problems = unseen_warnings(&request.text, &page.unseen_types);
     }
     let now = clock::wall();
     let comparison = Arc::new(Comparison {

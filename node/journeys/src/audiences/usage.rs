@@ -1,12 +1,19 @@
-//! Finds the journeys that depend on an audience.
+//! Finds the journeys that depend on an audience, so that no journey runs without the audiences that it names.
 
 use crate::journeys::figures;
+use sojourn_engine::catalog::batches::{has_ended, operation};
 use sojourn_engine::catalog::{CatalogState, JourneyView, View};
+use sojourn_journey::broadcast::of_journey;
+use sojourn_journey::compiled::Compiled;
 use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_proto::v1::batch_operation::Operation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tonic::Status;
+use tokio::time::Instant;
+use tonic::{Code, Status};
 
 fn journeys(view: &View, space: &str) -> Vec<Arc<JourneyView>> {
     let all = view.workspace(space).into_iter();
@@ -28,39 +35,129 @@ pub(super) fn by_audience(view: &View, space: &str) -> BTreeMap<String, Vec<Stri
     users
 }
 
+/// The versions of each published journey that name an audience, for the journeys that have any. A journey counts even if
+/// it is deleted, because a deletion is undone if somebody has entered in the meantime.
+fn versions_naming<'a>(view: &'a View, space: &str, audience: &str) -> Vec<(&'a str, Vec<u32>)> {
+    let all = view.workspace(space).into_iter();
+    let all = all.flat_map(|workspace| workspace.journeys.values());
+    let mut found = Vec::new();
+    for journey in all.filter(|journey| of_journey(&journey.name).is_none()) {
+        let naming = journey.versions.values().filter(|version| {
+            let mut compiled = version.compiled.iter();
+            compiled.any(|compiled| compiled.audiences().contains(audience))
+        });
+        let versions: Vec<u32> = naming.map(|version| version.version).collect();
+        if !versions.is_empty() {
+            found.push((journey.name.as_str(), versions));
+        }
+    }
+    found
+}
+
 /// The journeys with active executions on any version that names an audience.
 pub(super) async fn journeys_with_executions(
     api: &ApiContext,
     call: &CallContext,
+    view: &View,
     space: &str,
     audience: &str,
 ) -> Result<Vec<String>, Status> {
+    let naming = versions_naming(view, space, audience);
+    // A shard that is behind may still admit customers to such a version.
+    let until = Instant::now() + call.left() / 3;
+    if !naming.is_empty()
+        && let Some(behind) = lagging(api, view.position, until).await.first()
+    {
+        let text = format!(
+            "shard {} has not received the latest journeys yet; try again",
+            behind.shard
+        );
+        return Err(with_reason(Code::Unavailable, "lagging", text));
+    }
     let mut found = Vec::new();
-    for journey in journeys(&api.catalog.newest(), space) {
-        let mut versions = Vec::new();
-        for version in journey.versions.values() {
-            let mut compiled = version.compiled.iter();
-            if compiled.any(|compiled| compiled.audiences().contains(audience)) {
-                versions.push(version.version);
-            }
-        }
-        if versions.is_empty() {
-            continue;
-        }
-        let (tally, _) = figures::exact(api, call, space, &journey.name).await?;
-        let is_active = |version: u32| tally.total(space, &journey.name, version).active() > 0;
+    for (journey, versions) in naming {
+        let (tally, _) = figures::exact(api, call, space, journey).await?;
+        let is_active = |version: u32| tally.total(space, journey, version).active() > 0;
         if versions.into_iter().any(is_active) {
-            found.push(journey.name.clone());
+            found.push(journey.to_owned());
         }
     }
     Ok(found)
 }
 
-/// Whether the view has the live version of each of a workspace's journeys.
+/// Whether a journey that names an audience in any version was published after its executions were counted at a position.
+pub(super) fn may_have_gained_executions(
+    state: &CatalogState,
+    view: &View,
+    position: u64,
+    space: &str,
+    audience: &str,
+) -> bool {
+    let mut naming = versions_naming(view, space, audience).into_iter();
+    naming.any(|(journey, _)| {
+        let stored = state.journeys.get(&(space.to_owned(), journey.to_owned()));
+        stored.is_some_and(|stored| stored.live_position > position)
+    })
+}
+
+/// An unfinished batch that migrates executions to a version that names an audience.
+pub(super) fn migration_to(
+    state: &CatalogState,
+    view: &View,
+    space: &str,
+    audience: &str,
+) -> Option<u64> {
+    let naming = versions_naming(view, space, audience);
+    let mut unfinished = state.batches.of(space).filter(|batch| !has_ended(batch));
+    let found = unfinished.find(|batch| {
+        let (Some(Operation::Migrate(migration)), Some(filter)) = (operation(batch), &batch.filter)
+        else {
+            return false;
+        };
+        naming.iter().any(|(journey, versions)| {
+            filter.journeys.iter().any(|named| named == journey)
+                && versions.contains(&migration.to_version)
+        })
+    });
+    found.map(|batch| batch.number)
+}
+
+/// Whether the view has every version of a workspace's journeys, and knows which of them customers can enter.
 pub(super) fn is_up_to_date(state: &CatalogState, view: &View, space: &str) -> bool {
     let mut stored = state.journeys.iter().filter(|(key, _)| key.0 == space);
     stored.all(|((_, name), stored)| {
         let viewed = view.workspace(space).and_then(|w| w.journeys.get(name));
-        viewed.is_some_and(|viewed| viewed.live == stored.live && viewed.deleted == stored.deleted)
+        viewed.is_some_and(|viewed| {
+            (viewed.live, viewed.rollout, viewed.deleted)
+                == (stored.live, stored.rollout, stored.deleted)
+                && viewed.versions.len() == stored.versions.len()
+        })
     })
+}
+
+/// Checks that the audiences that a journey names exist. Within a change of the catalog, this cannot race with a deletion.
+pub(crate) fn require_existing(
+    state: &CatalogState,
+    space: &str,
+    journey: &Compiled,
+) -> Result<(), String> {
+    let mut named = journey.audiences().into_iter();
+    match named.find(|name| state.audiences.get(space, name).is_none()) {
+        None => Ok(()),
+        Some(name) => Err(format!(
+            "this version of journey {} uses audience {name}, which has been deleted; save the audience again, or publish \
+             a version without it",
+            journey.name
+        )),
+    }
+}
+
+/// Like [`require_existing`], for the versions that customers can enter.
+pub(crate) fn require_for_entry(
+    state: &CatalogState,
+    space: &str,
+    journey: &JourneyView,
+) -> Result<(), String> {
+    let mut open = journey.open_versions().flat_map(|v| &v.compiled);
+    open.try_for_each(|compiled| require_existing(state, space, compiled))
 }

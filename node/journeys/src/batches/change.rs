@@ -74,6 +74,10 @@ pub(crate) async fn start(
             return Ok(None);
         }
         admit(state, &batch)?;
+        // An audience may have been deleted since the batch was checked.
+        if let Some(Operation::Migrate(_)) = operation(&batch) {
+            validate::against_catalog(api, &batch).map_err(|status| status.message().to_owned())?;
+        }
         batch.number = state.batches.last() + 1;
         Ok(Some(Change::Batch(batch.clone())))
     };

@@ -62,7 +62,8 @@ fn why(found: &Found) -> Result<v1::WhyResponse, Status> {
             &found.execution.journey,
             found.execution.instance.as_deref(),
         );
-        let refusal = refusal::latest(&found.shard, found.hash, &found.customer, journey, instance);
+        let refusal =
+            refusal::reasons(&found.shard, found.hash, &found.customer, journey, instance);
         response.refused_entry = refusal.map_err(|e| unreadable(&e))?.unwrap_or_default();
     }
     let view = found.shard.view();

@@ -1,22 +1,24 @@
-//! Finds the last time that a journey refused a customer entry, for `Executions.Why`.
+//! Finds out why a customer has not entered a journey, for `Executions.Why`: the last refusal, and dates that cannot be read.
 
 use super::Target;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
 use sojourn_engine::shard::read::{self, ReadError};
+use sojourn_journey::plan::Catalog;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::fate::Fate;
+use std::collections::BTreeSet;
 use tonic::{Code, Status};
 
-/// Adds the reason to the error that a customer has no execution, if they were refused entry.
+/// Adds the reason to the error that a customer has no execution, if they were refused entry or have an unreadable date.
 pub(super) fn explain(shard: &Shard, target: &Target, status: Status) -> Status {
     let refusal = || {
         let (bucket, _) = read::bucket(shard, target.hash).ok()?;
         let customer = bucket.iter().find(|customer| target.is(customer))?;
         let instance = target.instance.as_deref();
-        latest(shard, target.hash, customer, &target.journey, instance).ok()?
+        reasons(shard, target.hash, customer, &target.journey, instance).ok()?
     };
     let applies = status.code() == Code::NotFound && target.id.is_none();
     match applies.then(refusal).flatten() {
@@ -28,8 +30,42 @@ pub(super) fn explain(shard: &Shard, target: &Target, status: Status) -> Status 
     }
 }
 
+/// Describes what has kept a customer out of a journey (empty: any).
+pub(super) fn reasons(
+    shard: &Shard,
+    hash: u64,
+    customer: &CustomerState,
+    journey: &str,
+    instance: Option<&str>,
+) -> Result<Option<String>, ReadError> {
+    let mut all = Vec::from_iter(latest(shard, hash, customer, journey, instance)?);
+    all.extend(unreadable_dates(shard, customer, journey));
+    Ok((!all.is_empty()).then(|| all.join("; ")))
+}
+
+/// Describes each of the customer's dates that an entry rule of a journey (empty: any) cannot use.
+fn unreadable_dates(shard: &Shard, record: &CustomerState, journey: &str) -> BTreeSet<String> {
+    let (view, mut found) = (shard.view(), BTreeSet::new());
+    let Some(space) = view.workspace(&record.workspace) else {
+        return found;
+    };
+    let listed = space.journeys.values().filter(|one| !one.deleted);
+    for one in listed.filter(|one| journey.is_empty() || one.name == journey) {
+        let Some((_, compiled)) = space.entering(&one.name, &record.customer.key) else {
+            continue;
+        };
+        let rules = compiled.entry.iter().flat_map(|rule| &rule.date);
+        found.extend(rules.filter_map(|rule| {
+            let problem = rule.problem(&compiled.base, &record.customer)?;
+            let (name, date) = (&one.name, rule.source());
+            Some(format!("journey {name} cannot use `{date}`: {problem}"))
+        }));
+    }
+    found
+}
+
 /// Describes the customer's latest refused entry into a journey (empty: any), unless they have entered since.
-pub(super) fn latest(
+fn latest(
     shard: &Shard,
     hash: u64,
     customer: &CustomerState,

@@ -1,7 +1,7 @@
 //! `Journeys.Delete`, which runs on the catalog's owner. It hides a journey that has no active executions, but keeps
 //! its definitions and version numbers so that old timelines stay readable.
 
-use super::{JourneysService, published};
+use super::{JourneysService, published, refuse_generated};
 use sojourn_engine::catalog::view::state_to;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -21,6 +21,7 @@ impl JourneysService {
     ) -> Result<v1::DeleteJourneyResponse, Status> {
         let space = workspace(&request.workspace)?;
         let name = &request.journey;
+        refuse_generated(name)?;
         let journey = published(&self.api, space, name)?;
         if journey.deleted {
             return Ok(v1::DeleteJourneyResponse {});
@@ -85,6 +86,8 @@ impl JourneysService {
                 }
                 if deleted {
                     now.batches.may_delete(space, &key.1, request.version)?;
+                } else {
+                    self.check_return(now, &key)?;
                 }
                 Ok(Some(Change::State(stored::SetJourneyState {
                     workspace: key.0.clone(),

@@ -4,6 +4,7 @@
 
 mod copy;
 mod copy_templates;
+mod date_warnings;
 mod days;
 pub(crate) mod delete;
 pub mod drafts;
@@ -18,6 +19,7 @@ mod register;
 pub(crate) mod replay;
 pub(crate) mod report;
 mod rollout;
+mod state;
 pub mod templates;
 pub mod trial;
 pub(crate) mod ways;
@@ -29,7 +31,7 @@ use endpoints::{disabled, users};
 use prost::Message;
 use report::{look_inside, report};
 use sojourn_engine::actions::email::template::is_layout;
-use sojourn_engine::catalog::view::{state_from, state_to};
+use sojourn_engine::catalog::view::state_to;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
 use sojourn_engine::convert::api::problem_to;
 use sojourn_journey::compile::{Checked, Journey, Known};
@@ -41,7 +43,6 @@ use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::actor;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_node_runtime::live::lagging;
 use sojourn_node_runtime::service;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::{stored, v1};
@@ -97,11 +98,14 @@ impl JourneysService {
             ..self.known(space)
         };
         let templates = self.api.actions.templates(space);
-        let compile = move || {
+        let (api, space) = (self.api.clone(), space.to_owned());
+        let compile = move || -> Result<Checked, Vec<Problem>> {
             let named = templates.all().filter(|t| text.contains(&t.journey));
             let lacking = named.filter(|t| templates.lacks_unsubscribe_link(&t.journey));
             known.without_unsubscribe = lacking.map(|t| t.journey.clone()).collect();
-            Journey::compile(&text, &known)
+            let mut checked = Journey::compile(&text, &known)?;
+            date_warnings::add(&api, &space, &text, &mut checked);
+            Ok(checked)
         };
         tokio::task::spawn_blocking(compile)
             .await
@@ -116,43 +120,6 @@ impl JourneysService {
     ) -> v1::JourneyInfo {
         let counters = figures::loose(&self.api, call, space, &journey.name).await;
         info(space, journey, &counters)
-    }
-
-    async fn set_state(
-        &self,
-        call: &CallContext,
-        space: &str,
-        name: &str,
-        state: v1::JourneyState,
-        actor_name: &str,
-    ) -> Result<v1::JourneyInfo, Status> {
-        let key = (space.to_owned(), name.to_owned());
-        let position = self
-            .api
-            .catalog
-            .change(actor(actor_name)?, call.left(), |now| {
-                let Some(journey) = now.journeys.get(&key) else {
-                    return Err(format!("no journey {} was published", key.1));
-                };
-                if state_to(state_from(journey.state)) == state && !journey.deleted {
-                    return Ok(None);
-                }
-                if journey.deleted {
-                    sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
-                }
-                Ok(Some(Change::State(stored::SetJourneyState {
-                    workspace: key.0.clone(),
-                    journey: key.1.clone(),
-                    state: state as i32 as u32,
-                    deleted: false,
-                    version: 0,
-                })))
-            })
-            .await
-            .map_err(errors::not_changed)?;
-        lagging(&self.api, position, call.until).await;
-        let journey = published(&self.api, space, name)?;
-        Ok(self.info(call, space, &journey).await)
     }
 
     /// Saves an endpoint. It must run on the catalog's owner.
@@ -246,6 +213,18 @@ pub fn published(api: &ApiContext, space: &str, name: &str) -> Result<Arc<Journe
         let text = format!("no journey {name} was published in workspace {space}");
         with_reason(Code::NotFound, "not_found", text)
     })
+}
+
+/// Fails for the journey of a broadcast, which only the broadcast controls.
+pub(crate) fn refuse_generated(name: &str) -> Result<(), Status> {
+    let Some(broadcast) = sojourn_journey::broadcast::of_journey(name) else {
+        return Ok(());
+    };
+    let text = format!(
+        "{name} is generated for a broadcast, and cannot be changed or migrated; use `sojourn broadcast pause {broadcast}`, \
+         `resume` or `cancel`"
+    );
+    Err(with_reason(Code::FailedPrecondition, "generated", text))
 }
 
 fn info(space: &str, journey: &JourneyView, counters: &Tally) -> v1::JourneyInfo {
@@ -349,41 +328,6 @@ impl JourneysService {
             values,
             literal_tags: found.compiled.as_ref().is_ok_and(|c| c.has_literal_tags),
             problem: found.compiled.as_ref().err().cloned().unwrap_or_default(),
-        })
-    }
-
-    pub(super) async fn activate(
-        &self,
-        call: &CallContext,
-        request: &v1::ActivateRequest,
-    ) -> Result<v1::ActivateResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let state = v1::JourneyState::Active;
-        let info = self.set_state(call, space, &request.journey, state, &request.actor);
-        Ok(v1::ActivateResponse {
-            journey: Some(info.await?),
-        })
-    }
-
-    pub(super) async fn deactivate(
-        &self,
-        call: &CallContext,
-        request: &v1::DeactivateRequest,
-    ) -> Result<v1::DeactivateResponse, Status> {
-        let space = workspace(&request.workspace)?;
-        let mode = request.mode();
-        if matches!(
-            mode,
-            v1::JourneyState::Unspecified | v1::JourneyState::Active
-        ) {
-            return Err(errors::invalid_field(
-                "mode",
-                "expected HELD, DROPPED or DRAINING",
-            ));
-        }
-        let info = self.set_state(call, space, &request.journey, mode, &request.actor);
-        Ok(v1::DeactivateResponse {
-            journey: Some(info.await?),
         })
     }
 

@@ -4,6 +4,7 @@ use super::JourneysService;
 use super::drafts;
 use super::plan_publish::numbered;
 use super::rollout;
+use crate::audiences::usage;
 use crate::limits;
 use sha2::Digest;
 use sojourn_engine::convert::api::problem_to;
@@ -111,6 +112,7 @@ impl JourneysService {
                     other = Some(text.clone());
                     return Err(text);
                 }
+                usage::require_existing(now, space, &checked.compiled)?;
                 if journey.is_none() || deleted {
                     sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
                 }

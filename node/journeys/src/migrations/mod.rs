@@ -3,9 +3,10 @@
 pub(crate) mod plan;
 mod summary;
 
+use crate::audiences::usage;
 use crate::executions::ExecutionsService;
 use crate::executions::commands::Order;
-use crate::journeys::published;
+use crate::journeys::{published, refuse_generated};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::migration::migration_from;
 use sojourn_journey::compiled::Compiled;
@@ -57,15 +58,18 @@ impl CheckedMigration {
 /// Checks a migration between two published versions of a journey.
 ///
 /// # Errors
-/// The journey or a version does not exist, or the stage map or share is invalid.
+/// The journey, a version or an audience of the new version does not exist, or the stage map or share is invalid.
 pub(crate) fn validate(
     api: &ApiContext,
     workspace: &str,
     journey: &str,
     migration: &v1::Migration,
 ) -> Result<CheckedMigration, Status> {
+    refuse_generated(journey)?;
     let journey = published(api, workspace, journey)?;
     let new = version(&journey, migration.to_version)?;
+    let complete = usage::require_existing(&api.catalog.state(), workspace, &new);
+    complete.map_err(|why| with_reason(Code::FailedPrecondition, "no_audience", why))?;
     CheckedMigration::of(&journey, migration, new)
 }
 

@@ -2,10 +2,11 @@
 
 use super::summary::{self, Summary};
 use super::{CheckedMigration, required, validate};
+use crate::audiences::{index, membership};
 use crate::executions::filter::{Filter, require_audiences, require_level};
 use crate::executions::list::walk;
 use crate::executions::{reading, unreadable};
-use crate::journeys::{JourneysService, published};
+use crate::journeys::{JourneysService, published, refuse_generated};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{CustomerState, customer_of};
 use sojourn_engine::shard::read::{self, ReadError};
@@ -25,6 +26,7 @@ use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Instant;
 use tonic::Status;
@@ -69,6 +71,7 @@ impl JourneysService {
         if request.text.is_empty() {
             return validate(&self.api, space, &request.journey, migration);
         }
+        refuse_generated(&request.journey)?;
         let journey = published(&self.api, space, &request.journey)?;
         let invalid = |why: String| errors::invalid_field("text", why);
         let new = match self.compile(space, request.text.clone()).await? {
@@ -141,7 +144,8 @@ impl Trial<'_> {
             migration,
             ..
         } = self.checked;
-        let (customer, id) = (self.customer(known, new), execution.id(self.workspace));
+        let customer = self.customer(hash, known, new)?;
+        let id = execution.id(self.workspace);
         let filled = match Backfill::new(migration, (old, new), execution, &customer) {
             None => Ok(Filled::default()),
             Some(mut backfill) => {
@@ -171,9 +175,18 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// The customer, with the earlier signals that `happened` asks about in the new version.
-    fn customer(&self, known: &CustomerState, new: &Compiled) -> Arc<Customer> {
-        let mut customer = known.customer.clone();
+    /// The customer, with their current memberships and the earlier signals that `happened` asks about in the new version.
+    fn customer(
+        &self,
+        hash: u64,
+        known: &CustomerState,
+        new: &Compiled,
+    ) -> Result<Arc<Customer>, ReadError> {
+        let (index, now) = (index(&self.shard.view(), self.workspace), self.moment.at);
+        let mut customer = match membership::current(self.shard, &index, hash, known, now)? {
+            Cow::Borrowed(_) => known.customer.clone(),
+            Cow::Owned(updated) => Arc::new(updated),
+        };
         for kind in &new.happened {
             let number = self.shard.context.state.lock().traces.number_of(kind);
             let steps = sojourn_paths::steps(known.trace.bytes());
@@ -182,6 +195,6 @@ impl Trial<'_> {
                 activity.record(kind, Occurrences::at(Time(step.time)));
             }
         }
-        customer
+        Ok(customer)
     }
 }

@@ -1,0 +1,59 @@
+//! Warns of `date` entry rules that cannot read the values that signals have recently set.
+
+use crate::position;
+use sojourn_journey::compile::Checked;
+use sojourn_journey::customer::{Attribute, Customer};
+use sojourn_journey::problem::{Problem, Severity};
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::time::Time;
+use sojourn_journey::value::Value;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1;
+
+/// Adds the warnings to a journey that was compiled from `text`. They quote no value, because the author may not be allowed
+/// to read customers' data.
+pub(super) fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
+    let Checked { compiled, warnings } = checked;
+    if !compiled.has_date_entries() {
+        return;
+    }
+    let types = api.shards.signal_types.types(space).types;
+    let examples = Vec::from_iter(types.iter().map(|seen| (&seen.r#type, example(seen))));
+    for (index, rule) in compiled.entry.iter().enumerate() {
+        let Some(date) = &rule.date else { continue };
+        let mut all = examples.iter();
+        let Some((kind, _)) = all.find(|(_, one)| date.problem(&compiled.base, one).is_some())
+        else {
+            continue;
+        };
+        let (line, column) = position::of(text, "entry", index);
+        warnings.push(Problem {
+            path: format!("entry[{index}].date"),
+            line,
+            column,
+            message: format!(
+                "a recent `{kind}` signal gave `{}` a value that this rule cannot use as a date, and such customers never \
+                 enter",
+                date.source()
+            ),
+            help: Some(sojourn_journey::date_rule::DATE_FORMS.to_owned()),
+            severity: Severity::Warning,
+        });
+    }
+}
+
+/// A customer with the recent text attributes of a signal type.
+fn example(seen: &v1::SignalType) -> Customer {
+    let mut customer = Customer::new(Identifier {
+        name: "id".to_owned(),
+        value: String::new(),
+    });
+    for field in seen.attributes.iter().filter(|field| field.kind == "text") {
+        let attribute = Attribute {
+            value: Value::String(field.example.clone()),
+            occurred: Time(field.last_seen),
+        };
+        customer.attributes.insert(field.path.clone(), attribute);
+    }
+    customer
+}

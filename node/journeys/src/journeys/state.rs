@@ -1,0 +1,102 @@
+//! `Journeys.Activate` and `Journeys.Deactivate`, which run on the catalog's owner. Both bring a deleted journey back.
+
+use super::{JourneysService, published, refuse_generated};
+use crate::audiences::usage;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::view::{state_from, state_to};
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::fields::{actor, workspace};
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::live::lagging;
+use sojourn_proto::stored::catalog_change::Change;
+use sojourn_proto::{stored, v1};
+use tonic::Status;
+
+impl JourneysService {
+    pub(super) async fn activate(
+        &self,
+        call: &CallContext,
+        request: &v1::ActivateRequest,
+    ) -> Result<v1::ActivateResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let state = v1::JourneyState::Active;
+        let info = self.set_state(call, space, &request.journey, state, &request.actor);
+        Ok(v1::ActivateResponse {
+            journey: Some(info.await?),
+        })
+    }
+
+    pub(super) async fn deactivate(
+        &self,
+        call: &CallContext,
+        request: &v1::DeactivateRequest,
+    ) -> Result<v1::DeactivateResponse, Status> {
+        let space = workspace(&request.workspace)?;
+        let mode = request.mode();
+        if matches!(
+            mode,
+            v1::JourneyState::Unspecified | v1::JourneyState::Active
+        ) {
+            return Err(errors::invalid_field(
+                "mode",
+                "expected HELD, DROPPED or DRAINING",
+            ));
+        }
+        let info = self.set_state(call, space, &request.journey, mode, &request.actor);
+        Ok(v1::DeactivateResponse {
+            journey: Some(info.await?),
+        })
+    }
+
+    async fn set_state(
+        &self,
+        call: &CallContext,
+        space: &str,
+        name: &str,
+        state: v1::JourneyState,
+        actor_name: &str,
+    ) -> Result<v1::JourneyInfo, Status> {
+        refuse_generated(name)?;
+        let key = (space.to_owned(), name.to_owned());
+        let position = self
+            .api
+            .catalog
+            .change(actor(actor_name)?, call.left(), |now| {
+                let Some(journey) = now.journeys.get(&key) else {
+                    return Err(format!("no journey {} was published", key.1));
+                };
+                if state_to(state_from(journey.state)) == state && !journey.deleted {
+                    return Ok(None);
+                }
+                if journey.deleted {
+                    sojourn_node_runtime::workspaces::check_journey_quota(now, space)?;
+                    self.check_return(now, &key)?;
+                }
+                Ok(Some(Change::State(stored::SetJourneyState {
+                    workspace: key.0.clone(),
+                    journey: key.1.clone(),
+                    state: state as i32 as u32,
+                    deleted: false,
+                    version: 0,
+                })))
+            })
+            .await
+            .map_err(errors::not_changed)?;
+        lagging(&self.api, position, call.until).await;
+        let journey = published(&self.api, space, name)?;
+        Ok(self.info(call, space, &journey).await)
+    }
+
+    /// Checks that a deleted journey's audiences still exist. They could be deleted while it was.
+    pub(super) fn check_return(
+        &self,
+        state: &CatalogState,
+        key: &(String, String),
+    ) -> Result<(), String> {
+        let stored = state.journeys.get(key).map(|j| (j.live, j.rollout));
+        let viewed = published(&self.api, &key.0, &key.1).ok();
+        let viewed = viewed.filter(|j| Some((j.live, j.rollout)) == stored);
+        let viewed = viewed.ok_or("the journey has just been published; try again")?;
+        usage::require_for_entry(state, &key.0, &viewed)
+    }
+}
