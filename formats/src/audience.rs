@@ -149,6 +149,19 @@ impl AudienceFile {
             if is_value && column.format() == ColumnFormat::Unspecified {
                 notes.extend(propose::text_warning(&self.table, index));
             }
+            if matches!(column.role(), ColumnRole::Key | ColumnRole::Identifier)
+                && let Some(whole) = propose::decimal_id(&self.table, index)
+            {
+                let (fact, other) = match column.format() {
+                    ColumnFormat::Number => ("are read as whole numbers", "text"),
+                    _ => ("keep their .0, and do not match whole numbers", "number"),
+                };
+                notes.push(format!(
+                    "in column {:?}, IDs such as {whole}.0 {fact} ({whole}); to change that, give the column the format \
+                     {other} with `sojourn customer enrol --column`",
+                    self.table.heading(index)
+                ));
+            }
         }
         let key = columns.iter().find(|c| c.role() == ColumnRole::Key);
         if let (Some(key), Some(usual)) = (key, hints.keys.first())

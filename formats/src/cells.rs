@@ -67,9 +67,40 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     )
 }
 
-/// Refuses an ID that a spreadsheet has turned into a number such as 8,93144E+19.
+/// The text of a workbook's formula that has no saved result.
+pub(super) const UNCALCULATED: &str = "#UNCALCULATED";
+/// The text of a workbook's error that is not one of the usual ones.
+pub(super) const OTHER_ERROR: &str = "#ERROR!";
+#[rustfmt::skip]
+const ERRORS: [&str; 10] = [
+    "#N/A", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#REF!", "#VALUE!", "#SPILL!", "#CALC!", OTHER_ERROR,
+];
+
+pub(super) fn is_error(cell: &str) -> bool {
+    cell.starts_with('#') && ERRORS.contains(&cell)
+}
+
+/// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells keep a text, because
+/// an empty cell in a consent column can mean permission.
+pub(super) fn is_unavailable(cell: &str) -> bool {
+    cell == UNCALCULATED || is_error(cell)
+}
+
+/// The value of a workbook's cell. An error is a missing value, but a formula has one that must not be lost.
+pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
+    match cell {
+        UNCALCULATED => Err(
+            "it is a formula without a saved result; recalculate the workbook in a spreadsheet, and save it again",
+        ),
+        _ if is_error(cell) => Ok(""),
+        _ => Ok(cell),
+    }
+}
+
+/// Refuses an ID that has been turned into a number such as 8,93144E+19.
 pub(super) fn check_digits(text: &str) -> Result<(), String> {
-    let shortened = text.split_once("E+").is_some_and(|(number, power)| {
+    let parts = text.split_once("E+").or_else(|| text.split_once("e+"));
+    let shortened = parts.is_some_and(|(number, power)| {
         let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
         let parts = number.split_once(['.', ',']).unwrap_or((number, "0"));
         digits(parts.0) && digits(parts.1) && digits(power)

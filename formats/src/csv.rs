@@ -1,14 +1,19 @@
 //! Reads rows of delimited text. The header names the columns, and the mapping assigns them to signal fields.
 
+mod sample;
+mod survey;
+
 use super::consent::{FileConsent, Mark};
-use super::header::{Columns, Field, Form, Header};
+use super::header::{Columns, Field, Form, Header, take_id_forms};
 use super::ids::RowIds;
 use super::names::{self, Types};
 use super::notes::Notes;
 use super::open::Opened;
+use super::order_items::OrderItems;
 use super::quotes::Quotes;
 use super::values::{self, shortened};
-use super::{OpenError, ReadSettings, Row, RowError, cells};
+use super::whole_numbers::{IdColumn, WholeNumbers, check_precision};
+use super::{OpenError, ReadSettings, Row, RowError, cells, numbers};
 use jiff::Timestamp;
 use sojourn_proto::v1;
 use sojourn_sdk::Signal;
@@ -44,6 +49,10 @@ pub(super) struct CsvRows {
     event_number: u64,
     notes: Notes,
     consent: Option<FileConsent>,
+    is_workbook: bool,
+    whole_numbers: WholeNumbers,
+    /// The column of order numbers, if the mapping has no ID.
+    orders: Option<(usize, OrderItems)>,
 }
 
 impl CsvRows {
@@ -53,6 +62,7 @@ impl CsvRows {
             mut reader,
             notes,
             contents,
+            size,
             ..
         } = opened;
         let mut mapping = mapping.clone();
@@ -67,6 +77,7 @@ impl CsvRows {
             return Err(OpenError::Mapping(text.to_owned()));
         }
         let mut header = Header::find(&mut reader, &mapping)?;
+        take_id_forms(&mut mapping, &header.columns.names);
         if let Some(forms) = contents.forms.get() {
             let fields = header
                 .columns
@@ -92,6 +103,20 @@ impl CsvRows {
                 Some(RowIds::new(&[name.as_bytes(), &header.text[length..]]))
             }
         };
+        let first_rows =
+            sample::first_rows(&mut header, &mut reader, size.is_none(), mapping.escape);
+        let Columns {
+            ids: id_columns,
+            names,
+            ..
+        } = &header.columns;
+        let whole_numbers = WholeNumbers::new(
+            id_columns,
+            names,
+            &first_rows,
+            &mapping.missing,
+            notes.clone(),
+        );
         if header.columns.respelled {
             let keys = header
                 .columns
@@ -126,6 +151,9 @@ impl CsvRows {
             types: Types::new(notes.clone(), &mapping),
             consent: FileConsent::of(&mapping, name),
             mapping,
+            is_workbook: contents.is_workbook,
+            whole_numbers,
+            orders: survey::orders(&header.columns),
             columns: header.columns,
             ids,
             id: String::new(),
@@ -159,10 +187,26 @@ impl CsvRows {
                     .iter()
                     .map(Some)
                     .chain(std::iter::repeat(None));
-                let cells = self.record.iter().zip(names);
-                let named = cells.filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
+                // Only the first identifier is normalised, because a row must keep its ID while it keeps its customer.
+                let key = self.columns.customer[0];
+                let whole = self.whole_numbers.get(&self.record, key);
+                let is_error =
+                    |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
+                let cells = self
+                    .record
+                    .iter()
+                    .enumerate()
+                    .map(|(column, cell)| match whole {
+                        Some(whole) if column == key => whole.as_bytes(),
+                        _ if is_error(cell) => &[],
+                        _ => cell,
+                    });
+                let named = cells
+                    .zip(names)
+                    .filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
                 self.id = ids.next(named.map(|(cell, _)| cell));
             }
+            self.whole_numbers.apply(&mut self.record);
         }
         Ok(more)
     }
@@ -201,16 +245,19 @@ impl CsvRows {
             }
             let mark = self.read_consent()?;
             if self.columns.stages.is_empty() {
+                let signal = self.signal().map(|signal| mark.apply(signal));
+                self.see_order(signal.as_ref().ok());
                 return Ok(Some(Row {
                     number: self.number,
                     line: self.line(),
-                    signal: self.signal().map(|signal| mark.apply(signal)),
+                    signal,
                 }));
             }
-            self.events = self
+            let events = self
                 .stage_events(mark)
-                .unwrap_or_else(|error| vec![Err(error)])
-                .into();
+                .unwrap_or_else(|error| vec![Err(error)]);
+            self.see_order(events.iter().flatten().next());
+            self.events = events.into();
             if self.events.is_empty() {
                 let line = format!("line {}", self.line());
                 self.notes
@@ -226,7 +273,7 @@ impl CsvRows {
         let names = &self.columns.names;
         let lossy = |column| String::from_utf8_lossy(self.record.get(column).unwrap_or_default());
         let cells = Vec::from_iter(
-            (0..names.len()).map(|column| self.text(column).unwrap_or_else(|_| lossy(column))),
+            (0..names.len()).map(|column| self.cell(column).unwrap_or_else(|_| lossy(column))),
         );
         let named = names
             .iter()
@@ -356,7 +403,20 @@ impl CsvRows {
         Ok(signal)
     }
 
+    /// The value of a cell.
     fn text(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
+        let text = self.cell(column)?;
+        if !(self.is_workbook && cells::is_unavailable(&text)) {
+            return Ok(text);
+        }
+        match cells::workbook_value(&text) {
+            Ok(value) => Ok(Cow::Owned(value.to_owned())),
+            Err(why) => Err(RowError::new(&self.columns.names[column], why)),
+        }
+    }
+
+    /// The text of a cell, even if that is a workbook's error.
+    fn cell(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
         let text = cells::text(self.record.get(column).unwrap_or_default())
             .map_err(|why| RowError::new(&self.columns.names[column], why))?;
         Ok(if self.mapping.is_missing(&text) {
@@ -369,7 +429,12 @@ impl CsvRows {
     /// The text of a cell that holds an ID or an identifier.
     fn name(&self, column: usize) -> Result<String, RowError> {
         let text = self.filled(column)?;
+        let is_text = |id: &IdColumn| id.index == column && id.form == Some(Form::Text);
         cells::check_digits(&text)
+            .and_then(|()| match self.columns.ids.iter().any(is_text) {
+                true => Ok(()),
+                false => check_precision(&text),
+            })
             .map_err(|why| RowError::new(&self.columns.names[column], why))?;
         Ok(text.into_owned())
     }
@@ -377,10 +442,11 @@ impl CsvRows {
     fn filled(&self, column: usize) -> Result<Cow<'_, str>, RowError> {
         let text = self.text(column)?;
         if text.is_empty() {
-            return Err(RowError::new(
-                &self.columns.names[column],
-                "it is empty, expected a value",
-            ));
+            let why = match &*self.cell(column)? {
+                "" => "it is empty, expected a value".to_owned(),
+                error => format!("it has the error {error}, expected a value"),
+            };
+            return Err(RowError::new(&self.columns.names[column], why));
         }
         Ok(text)
     }
@@ -405,8 +471,12 @@ impl CsvRows {
             }
             let name = &self.columns.names[field.column];
             let semicolons = self.separator == b';';
-            let Some(value) = values::json(&self.mapping, name, &text, field.form, semicolons)?
-            else {
+            let value = match field.decimal_comma {
+                // Detection has checked the column, so this fails only for placeholders such as n/a.
+                Some(comma) => numbers::json(&text, Some(comma), semicolons).ok(),
+                None => values::json(&self.mapping, name, &text, field.form, semicolons)?,
+            };
+            let Some(value) = value else {
                 continue;
             };
             json.push(if json.is_empty() { b'{' } else { b',' });

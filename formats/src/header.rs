@@ -4,6 +4,7 @@
 use super::mapping::Mapping;
 use super::quotes::Quotes;
 use super::stages::{self, Stage};
+use super::whole_numbers::IdColumn;
 use super::{OpenError, ReadSettings};
 use std::io::{self, BufRead};
 use unicode_normalization::UnicodeNormalization as _;
@@ -39,6 +40,8 @@ pub(super) struct Columns {
     pub kind: Option<usize>,
     pub stages: Vec<Stage>,
     pub customer: Vec<usize>,
+    /// The columns of `customer` and `id`.
+    pub ids: Vec<IdColumn>,
     pub data: Vec<Field>,
     pub attributes: Vec<Field>,
 }
@@ -50,6 +53,8 @@ pub(super) struct Field {
     pub form: Form,
     /// Whether the mapping gives the form.
     pub is_typed: bool,
+    /// For a column that was detected to hold numbers: whether its decimals follow a comma.
+    pub decimal_comma: Option<bool>,
 }
 
 /// What the text of a cell is.
@@ -280,8 +285,25 @@ pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, Str
     }
 }
 
+/// Removes `:text` or `:number` from the names of a mapping's customer and ID columns, and returns them in that order.
+pub(super) fn take_id_forms(mapping: &mut Mapping, names: &[String]) -> Vec<Option<Form>> {
+    let customer = mapping.customer.iter_mut().map(|i| &mut i.value);
+    let take = |name: &mut String| {
+        let is_its = |(ending, form): &&(&str, Form)| *form != Form::Time && name.ends_with(ending);
+        let (ending, form) = FORMS.iter().find(is_its)?;
+        find(names, "", name).is_err().then(|| {
+            name.truncate(name.len() - ending.len());
+            *form
+        })
+    };
+    customer.chain(&mut mapping.id).map(take).collect()
+}
+
 impl Columns {
     fn new(names: Vec<String>, mapping: &ReadSettings) -> Result<Columns, String> {
+        let mut mapping = mapping.clone();
+        let id_forms = take_id_forms(&mut mapping, &names);
+        let mapping = &mapping;
         let one = |key: &str, name: &Option<String>| {
             name.as_ref().map(|n| find(&names, key, n)).transpose()
         };
@@ -368,7 +390,9 @@ impl Columns {
         }
         let differs = |field: &Field| spelled(&names[field.column]) != names[field.column];
         let respelled = mapping.data.is_none() && data.iter().any(differs);
+        let ids = customer.iter().copied().chain(id).zip(id_forms);
         Ok(Columns {
+            ids: ids.map(|(index, form)| IdColumn { index, form }).collect(),
             id,
             time,
             time_of_day,
@@ -422,5 +446,6 @@ fn field(column: usize, name: &str, form: Form) -> Field {
         key: format!("{}:", serde_json::Value::from(name)),
         form,
         is_typed: false,
+        decimal_comma: None,
     }
 }

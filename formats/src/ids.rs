@@ -58,6 +58,12 @@ impl RowIds {
     }
 }
 
+/// Whether an ID looks like one of these, which only identical rows share.
+pub(super) fn is_derived(id: &str) -> bool {
+    let hash = id.strip_prefix("row-").and_then(|rest| rest.get(..24));
+    hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 fn write(hash: &mut sha2::Sha256, part: &[u8]) {
     hash.update((part.len() as u64).to_be_bytes());
     hash.update(part);

@@ -27,9 +27,11 @@ mod logs;
 mod mapping;
 mod names;
 mod notes;
+mod number_columns;
 mod numbers;
 mod one_event;
 mod open;
+mod order_items;
 mod people;
 mod placeholders;
 #[doc(hidden)]
@@ -43,6 +45,7 @@ mod stages;
 mod unpack;
 mod upload;
 mod values;
+mod whole_numbers;
 pub mod write;
 
 pub use addresses::{AddressList, SuppressionBatch, SuppressionFile, SuppressionOptions};
@@ -250,6 +253,21 @@ impl Reader {
             Rows::Records(rows) => rows.next_row(),
             Rows::Log(rows) => rows.next_row(),
         }?;
+        if !matches!(self.rows, Rows::Csv(_))
+            && let Some(Row {
+                signal: Ok(signal), ..
+            }) = &row
+            && signal
+                .wire
+                .identifiers
+                .iter()
+                .any(|i| whole_numbers::without_decimal(&i.value).is_some())
+        {
+            self.notes.add(
+                "some identifiers are strings that end in .0, and a customer such as 1001.0 is different from 1001; if \
+                 they are whole numbers, export them without the .0",
+            );
+        }
         Ok(row.map(|row| Row {
             signal: row
                 .signal
@@ -281,7 +299,23 @@ impl Reader {
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.notes.all();
         notes.extend(self.placeholders.note());
+        let orders = match &self.rows {
+            Rows::Csv(rows) => rows.order_items(),
+            Rows::Records(rows) => rows.orders.as_ref(),
+            Rows::CloudEvents(_) | Rows::Log(_) => None,
+        };
+        notes.extend(orders.and_then(order_items::OrderItems::note));
         notes
+    }
+
+    /// The identifiers of the last row that the file writes like `1001.0`, if the mapping leaves open whether they are
+    /// whole numbers. Releases up to 0.2.0 kept that spelling.
+    #[doc(hidden)]
+    pub fn converted_identifiers(&self) -> Vec<sojourn_sdk::Identifier> {
+        match &self.rows {
+            Rows::Csv(rows) => rows.converted_identifiers(),
+            _ => Vec::new(),
+        }
     }
 
     /// The signal types read so far whose names had to be changed, with their original names: (`Create_Fine`, `Create

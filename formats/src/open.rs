@@ -38,7 +38,7 @@ pub(super) fn open_with(
     if meta.is_dir() {
         return Err(io::Error::new(
             io::ErrorKind::IsADirectory,
-            "it is a directory, expected a file",
+            "it is a directory, expected a file; name one of the files in it",
         ));
     }
     match meta.is_file() {

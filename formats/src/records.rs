@@ -10,6 +10,7 @@ use super::header::{FORMS, Form};
 use super::ids::RowIds;
 use super::names::{self, Types};
 use super::notes::Notes;
+use super::order_items::{OrderItems, order_column};
 use super::unpack::{Stream, listed};
 use super::values::{self, composed};
 use super::{OpenError, ReadSettings, Row, RowError, cloudevents, json};
@@ -128,6 +129,7 @@ pub(super) struct RecordRows {
     ids: Option<RowIds>,
     number: u64,
     consent: Option<FileConsent>,
+    pub(super) orders: Option<OrderItems>,
 }
 
 impl RecordRows {
@@ -172,7 +174,10 @@ impl RecordRows {
             let text = "--separator and --escape apply only to csv";
             return Err(OpenError::Mapping(text.to_owned()));
         }
+        let is_free =
+            |n: usize| settings.id.is_none() && settings.columns().all(|used| used != fields[n]);
         Ok(RecordRows {
+            orders: order_column(&fields, is_free).map(|n| OrderItems::new(&fields[n])),
             records,
             first,
             types: Types::new(notes, settings),
@@ -202,10 +207,17 @@ impl RecordRows {
             Ok(record) => self.read_consent(record)?,
             Err(_) => Mark::Unchanged,
         };
+        let order = self.orders.as_ref().zip(record.as_ref().ok());
+        let order = order.and_then(|(orders, record)| scalar(path::get(record, orders.column())?));
+        let signal = record.and_then(|record| Ok(mark.apply(self.signal(record)?)));
+        let line = self.records.events.line();
+        if let (Some(orders), Some(order), Ok(signal)) = (&mut self.orders, order, &signal) {
+            orders.see(order.as_bytes(), signal, line);
+        }
         Ok(Some(Row {
             number: self.number,
-            line: self.records.events.line(),
-            signal: record.and_then(|record| Ok(mark.apply(self.signal(record)?))),
+            line,
+            signal,
         }))
     }
 

@@ -2,15 +2,18 @@
 
 use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
 use super::names::TypeNames;
+use super::number_columns::{Detected, NumberColumns};
 use super::open::{self, Opened};
 use super::records::{self, Records};
 use super::unpack::{self, Options};
-use super::{OpenError, Reader, SignalConsent};
+use super::{OpenError, Reader, Rows, SignalConsent};
 use bytes::Bytes;
 use sha2::Digest as _;
+use sojourn_sdk::internal::no_break_space;
 use std::collections::HashSet;
 use std::io::{self, BufRead as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The most sheets that are searched for the mapped columns.
 pub(super) const SHEETS_TRIED: usize = 20;
@@ -45,6 +48,9 @@ pub struct ReadSettings {
     pub case_attributes: bool,
     /// How to read consent columns, as [`ConsentAnswers::parse`](crate::ConsentAnswers::parse) takes it.
     pub consent_answers: Vec<String>,
+    /// Whether a table's data columns become numbers if they hold unambiguous amounts. The file is then read twice.
+    pub detect_numbers: bool,
+    pub(crate) detected: Detected,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
     pub(crate) consent: Option<SignalConsent>,
     /// The path of the file being read, since files in different folders can have the same name.
@@ -86,6 +92,8 @@ struct MoreKeys {
     missing: Vec<String>,
     #[serde(default)]
     consent: Vec<String>,
+    #[serde(default)]
+    detect_numbers: bool,
 }
 
 impl ReadSettings {
@@ -94,16 +102,24 @@ impl ReadSettings {
     /// # Errors
     /// The text is not TOML, or has an unknown key or a value of the wrong type.
     pub fn parse_toml(text: &str) -> Result<(MappingFile, ReadSettings), String> {
-        let wrong = |e: toml::de::Error| e.to_string().trim_end().to_owned();
+        let wrong = |e: toml::de::Error| {
+            no_break_space(text, &e).unwrap_or_else(|| e.to_string().trim_end().to_owned())
+        };
         let MoreKeys {
             sheet,
             stage_columns,
             missing,
             consent,
+            detect_numbers,
         } = toml::from_str(text).map_err(wrong)?;
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
-        table.retain(|key, _| !matches!(key, "sheet" | "stage_columns" | "missing" | "consent"));
+        table.retain(|key, _| {
+            !matches!(
+                key,
+                "sheet" | "stage_columns" | "missing" | "consent" | "detect_numbers"
+            )
+        });
         // Errors in the text have line numbers, which those in a table lack.
         let file = match table.len() == keys {
             true => toml::from_str(text),
@@ -114,6 +130,7 @@ impl ReadSettings {
             stage_columns,
             missing,
             consent_answers: consent,
+            detect_numbers,
             ..ReadSettings::default()
         };
         Ok((file.map_err(wrong)?, settings))
@@ -128,6 +145,7 @@ impl ReadSettings {
         if file.is_none() {
             // Fail before waiting for the standard input.
             self.format_of(path).map_err(OpenError::Mapping)?;
+            check_not_directory(path).map_err(OpenError::File)?;
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let open = |options: &Options| open::open_with(path, self.encoding, options);
@@ -149,6 +167,39 @@ impl ReadSettings {
     }
 
     fn read(
+        &self,
+        name: &str,
+        can_reopen: bool,
+        open: &dyn Fn(&Options) -> io::Result<Opened>,
+    ) -> Result<Reader, OpenError> {
+        let mut reader = self.read_sheet(name, can_reopen, open)?;
+        if self.detect_numbers
+            && !self.activities_only
+            && let Rows::Csv(rows) = &mut reader.rows
+        {
+            if !can_reopen {
+                let text = "--detect-numbers cannot read a pipe twice; name the columns, as in --data amount:number";
+                return Err(OpenError::Mapping(text.to_owned()));
+            }
+            // Clones of these settings share the results, but may select other data.
+            let file = format!("{:?}|{}", self.path, self.fingerprint());
+            let detect = || -> Result<NumberColumns, OpenError> {
+                let survey = self.for_survey().read_sheet(name, true, open)?;
+                Ok(match survey.rows {
+                    Rows::Csv(mut rows) => rows.find_numbers(),
+                    _ => NumberColumns::default(),
+                })
+            };
+            let found = match self.path {
+                Some(_) => self.detected.get_or_detect(&file, detect)?,
+                None => Arc::new(detect()?),
+            };
+            rows.use_numbers(&found);
+        }
+        Ok(reader)
+    }
+
+    fn read_sheet(
         &self,
         name: &str,
         can_reopen: bool,
@@ -204,6 +255,7 @@ impl ReadSettings {
             Some(Ok(mut opened)) => self.detect(&name, &mut opened),
             // Opening the file reports the error.
             Some(Err(_)) => by_name.or(Some(Format::Csv)),
+            None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
             None => by_name,
         };
         format.ok_or_else(|| format!("{}: {UNKNOWN_FORMAT}", path.display()))
@@ -300,7 +352,10 @@ impl ReadSettings {
 
     /// The settings in one line, to recognise them again.
     pub fn fingerprint(&self) -> String {
-        let mapping = self.mapping.fingerprint();
+        let mut mapping = self.mapping.fingerprint();
+        if self.detect_numbers {
+            mapping.push('n');
+        }
         if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
             return mapping;
         }
@@ -310,6 +365,33 @@ impl ReadSettings {
         );
         hex::encode(&sha2::Sha256::digest(text.as_bytes())[..8])
     }
+}
+
+/// Spark, DuckDB and polars write a table as a directory of parts.
+fn check_not_directory(path: &Path) -> Result<(), String> {
+    if !path.is_dir() {
+        return Ok(());
+    }
+    let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+    let names = Vec::from_iter(
+        entries
+            .take(1_000)
+            .map(|e| e.file_name().to_string_lossy().into_owned()),
+    );
+    let part = names
+        .iter()
+        .filter(|name| format_by_extension(&unpack::bare_name(name)).is_some());
+    let advice = match part.filter_map(|name| name.rsplit_once('.')).map(|(_, end)| end).min() {
+        Some(end) => format!("name the files in it, as in {}", path.join(format!("*.{end}")).display()),
+        None if names.iter().any(|name| name.contains('=')) => {
+            "name the files in its partitions, or export one file if you need the columns in the partitions' names".to_owned()
+        }
+        None => "name the files in it".to_owned(),
+    };
+    Err(format!(
+        "{}: it is a directory, expected a file; {advice}",
+        path.display()
+    ))
 }
 
 /// The survey of an upload stops after this many activities, which is more than a server accepts.

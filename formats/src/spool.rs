@@ -2,19 +2,24 @@
 //! limit spill to temporary files.
 
 use super::course::Course;
+use super::ids::is_derived;
 use super::{People, Row, RowError};
 use prost::Message as _;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
 use sojourn_sdk::Signal;
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, HashMap};
 use std::fs::File;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
 use std::sync::Arc;
 
 /// Bytes of rows in memory.
 const MEMORY: usize = 48 << 20;
+
+/// Added to the order of a row that repeats an earlier row's ID, so that it follows that row in either direction.
+const REPEAT: u64 = 1 << 63;
 
 /// Takes the rows.
 #[doc(hidden)]
@@ -34,6 +39,8 @@ pub struct Spool {
     parts: Vec<File>,
     /// Whether rows of equal times are turned round: decided once for all, by the rows that first fill the memory.
     turned: Option<bool>,
+    /// The time of the first row with each ID. Whoever takes the rows keeps the one that comes first.
+    first_times: HashMap<u64, i64>,
     memory: usize,
 }
 
@@ -76,6 +83,7 @@ impl Spool {
             places: Vec::new(),
             parts: Vec::new(),
             turned: None,
+            first_times: HashMap::new(),
             memory: MEMORY,
         }
     }
@@ -106,21 +114,26 @@ impl Spool {
     /// # Errors
     /// When a temporary file cannot be written.
     pub fn push(&mut self, file: u32, row: &Row) -> io::Result<()> {
-        let mut customer = 0;
+        let (mut customer, mut order) = (0, self.count);
         if let Ok(signal) = &row.signal {
             self.course.see(signal);
-            let time = signal.wire.time.unwrap_or(self.time);
+            let mut time = signal.wire.time.unwrap_or(self.time);
+            if let Some(id) = self.id_of(signal) {
+                if self.first_times.contains_key(&id) {
+                    order |= REPEAT;
+                }
+                time = *self.first_times.entry(id).or_insert(time);
+            }
             self.latest = self.latest.max(time);
             self.time = if self.by_time { time } else { self.latest };
             if self.by_customer {
-                let group = self.people.as_ref().and_then(|people| people.group(signal));
-                customer = group.unwrap_or_else(|| customer_of(signal));
+                customer = self.customer(signal);
             }
         }
         let place = RowPlace {
             customer,
             time: self.time,
-            order: self.count,
+            order,
         };
         let begin = self.text.len();
         write(file, row, &mut self.text);
@@ -130,6 +143,28 @@ impl Spool {
             self.put_aside().map_err(of_temporary_files)?;
         }
         Ok(())
+    }
+
+    /// Whether rows are sorted by time, and an earlier one has this signal's customer, source and ID.
+    pub fn has_id_of(&self, signal: &Signal) -> bool {
+        self.id_of(signal)
+            .is_some_and(|id| self.first_times.contains_key(&id))
+    }
+
+    /// A hash of what identifies a signal, if sorting could put a different row with that ID first.
+    fn id_of(&self, signal: &Signal) -> Option<u64> {
+        let id = signal.signal_id();
+        if !self.by_time || id.is_empty() || is_derived(id) {
+            return None;
+        }
+        let mut hasher = DefaultHasher::new();
+        (self.customer(signal), signal.source_name(), id).hash(&mut hasher);
+        Some(hasher.finish())
+    }
+
+    fn customer(&self, signal: &Signal) -> u64 {
+        let group = self.people.as_ref().and_then(|people| people.group(signal));
+        group.unwrap_or_else(|| customer_of(signal))
     }
 
     /// What was seen of the rows so far.
@@ -148,7 +183,7 @@ impl Spool {
             .get_or_insert_with(|| self.by_time && self.course.is_newest_first());
         if turned {
             for (place, _) in &mut self.places {
-                place.order = u64::MAX - place.order;
+                place.order ^= !REPEAT;
             }
         }
         self.places.sort_unstable();

@@ -1,7 +1,10 @@
 //! Files as users have them: given bytes and a mapping, which signals and which errors come out.
 
+mod columnar;
+mod exports;
 mod logs;
 mod spellings;
+mod workbooks;
 
 use super::*;
 use flate2::write::GzEncoder;

@@ -2,8 +2,8 @@
 //! a stream of text. Formats are recognised by their first bytes, whatever the file is called.
 
 mod archive;
-mod consent_cells;
 mod deadline;
+mod merged;
 mod parquet;
 mod pipe;
 mod source;
@@ -11,6 +11,7 @@ mod table;
 mod workbook;
 mod workbook_limits;
 
+pub(super) use archive::CHOOSE_ENTRY;
 pub use deadline::{ReadTimeout, read_until};
 pub(super) use source::Source;
 pub(super) use workbook::sheet_note;
@@ -92,6 +93,8 @@ pub(super) struct Contents {
     pub entry: Option<String>,
     /// Whether the text is CSV that was converted from a workbook or Parquet.
     pub is_table: bool,
+    /// Whether it came from a workbook, and so may have [cells without a value](crate::cells::is_unavailable).
+    pub is_workbook: bool,
     /// The column types of a Parquet file. They are set before its first byte is returned.
     pub forms: Arc<OnceLock<Vec<Form>>>,
     /// A workbook's visible sheets.

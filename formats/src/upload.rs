@@ -98,6 +98,7 @@ impl LogUpload {
         preview.consent_columns = consent.columns();
         surveyed.map_err(|error| error.to_string())?;
         consent.check_answers()?;
+        settings.detect_numbers = true;
         settings.consent = Some(consent);
         open(&settings).map_err(|error| error.to_string())
     }

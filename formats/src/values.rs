@@ -10,6 +10,12 @@ use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 /// What people and programs write where a number is not known.
 const NOT_A_NUMBER: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
 
+pub(super) fn is_unknown_number(text: &str) -> bool {
+    NOT_A_NUMBER
+        .iter()
+        .any(|word| word.eq_ignore_ascii_case(text))
+}
+
 /// `name`: that of the column; `semicolons`: they separate the columns. Returns `None` for a number that is not known.
 pub(super) fn json(
     mapping: &Mapping,
@@ -19,13 +25,7 @@ pub(super) fn json(
     semicolons: bool,
 ) -> Result<Option<String>, RowError> {
     Ok(Some(match form {
-        Form::Number
-            if NOT_A_NUMBER
-                .iter()
-                .any(|word| word.eq_ignore_ascii_case(text)) =>
-        {
-            return Ok(None);
-        }
+        Form::Number if is_unknown_number(text) => return Ok(None),
         Form::Text => quoted(text),
         Form::Time => quoted(&mapping.time(name, text)?.to_string()),
         Form::Number => numbers::json(text, mapping.decimal_comma, semicolons)

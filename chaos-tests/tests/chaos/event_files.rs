@@ -223,7 +223,7 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stage_columns_keep_their_order_when_the_newest_row_comes_first() -> Result<()> {
+async fn exports_with_the_newest_row_first_or_decimal_ids_are_imported_correctly() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (cli, dir) = (server.commands(), TempDir::new()?);
     let rows = "user,ordered,paid\n1,2026-03-03,2026-03-03\n1,2026-03-02,2026-03-02\n1,2026-03-01,2026-03-01\n";
@@ -240,7 +240,58 @@ async fn stage_columns_keep_their_order_when_the_newest_row_comes_first() -> Res
             "{args:?}: {starts}"
         );
     }
+    an_order_keeps_its_first_row(&cli, &dir).await?;
+    stored_ids_that_end_in_a_decimal_are_not_split(&cli, &dir).await
+}
+
+async fn an_order_keeps_its_first_row(cli: &Cli, dir: &TempDir) -> Result<()> {
+    let rows = "user,step,time,order\n1,paid,2026-03-03,c\n1,item,2026-03-03,c\n1,paid,2026-03-02,b\n\
+                1,item,2026-03-02,b\n1,paid,2026-03-01,a\n";
+    let file = write(dir, "items.csv", rows)?;
+    let flags = [&COLUMNS[..], &["--id", "order"]].concat();
+    let expected = json!({ "paid": 1 });
+    let of_file = [&[file.as_str()], &flags[..]].concat();
+    ensure!(report(cli, "end_activities", &of_file).await? == expected);
+    let exported = cli
+        .ends(
+            0,
+            &[&["path", "export", "--to", "csv"], &of_file[..]].concat(),
+        )
+        .await?;
+    ensure!(
+        exported.matches(",paid,").count() == 3 && !exported.contains(",item,"),
+        "{exported}"
+    );
+    for (workspace, mode) in [("live", "--yes"), ("history", "--history")] {
+        let summary = import(cli, workspace, &file, &[&flags[..], &[mode]].concat()).await?;
+        ensure!(summary["fates"]["duplicate"] == 2, "{summary}");
+        let ends = report(cli, "end_activities", &["--workspace", workspace]).await?;
+        ensure!(ends == expected, "{workspace}: {ends}");
+    }
     Ok(())
+}
+
+async fn stored_ids_that_end_in_a_decimal_are_not_split(cli: &Cli, dir: &TempDir) -> Result<()> {
+    let file = write(
+        dir,
+        "pandas.csv",
+        "user,step,time\n1001.0,paid,2026-03-01\n",
+    )?;
+    let flags = |customer| [&["--customer", customer], &COLUMNS[2..]].concat();
+    import(cli, "new", &file, &COLUMNS).await?;
+    let summary = import(cli, "new", &file, &flags("user=user:number")).await?;
+    ensure!(summary["fates"]["duplicate"] == 1, "{summary}");
+
+    import(cli, "old", &file, &flags("user=user:text")).await?;
+    let again = [
+        &["--workspace", "old", "signal", "import", file.as_str()],
+        &COLUMNS[..],
+    ]
+    .concat();
+    says(
+        &cli.ends(2, &again).await?,
+        "the customer user=1001.0 exists",
+    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -116,6 +116,9 @@ pub struct MappingArgs {
         help_heading = HEADING
     )]
     decimal_comma: Option<bool>,
+    /// Read a table's data columns as numbers if they hold unambiguous amounts
+    #[arg(long, help_heading = HEADING)]
+    detect_numbers: bool,
 }
 
 impl MappingArgs {
@@ -185,6 +188,7 @@ impl MappingArgs {
             file.attributes.clone_from(&self.attributes);
         }
         over(&self.sheet, &mut settings.sheet);
+        settings.detect_numbers |= self.detect_numbers;
         if !self.stage_column.is_empty() {
             settings.stage_columns.clone_from(&self.stage_column);
         }

@@ -41,6 +41,7 @@ mod suppressions;
 mod tasks;
 mod templates;
 mod titles;
+mod toml_errors;
 mod topology;
 mod transport;
 mod unmatched;
@@ -80,6 +81,7 @@ pub mod internal {
     pub use crate::ordering::identity_settings;
     pub use crate::receipt::strongest;
     pub use crate::signal::kind_of;
+    pub use crate::toml_errors::no_break_space;
     pub use crate::topology::place;
     pub use crate::transport::socket::SocketPath;
     pub use crate::transport::{Authorizer, Channel, Transport};

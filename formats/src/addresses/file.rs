@@ -5,7 +5,7 @@ use super::rows::{self, Row, Rows};
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind, Verdict};
 use crate::open::{self, Opened};
 use crate::records::table::{JsonTable, is_json};
-use crate::unpack::Options;
+use crate::unpack::{CHOOSE_ENTRY, Options};
 use crate::values::squash;
 use bytes::Bytes;
 use sojourn_journey::contact::topic::check_name;
@@ -118,12 +118,10 @@ impl SuppressionFile {
             sheet: options.sheet.clone(),
             ..Options::upload()
         };
-        let mut file = Self::read(&|| open::from_bytes(bytes.clone(), None, &unpack), options)?;
+        let file = Self::read(&|| open::from_bytes(bytes.clone(), None, &unpack), options);
+        let mut file = file.map_err(|why| without_flags(&why))?;
         for note in &mut file.notes {
-            *note = note.replace(
-                "choose another with --sheet",
-                "to read another, move it to the front",
-            );
+            *note = without_flags(note);
         }
         Ok(file)
     }
@@ -448,4 +446,13 @@ fn topic_column(
         headings[topic], headings[other]
     ));
     None
+}
+
+/// Replaces advice that names flags, which an upload does not have.
+fn without_flags(message: &str) -> String {
+    let message = message.replace(CHOOSE_ENTRY, "extract the one to read");
+    message.replace(
+        "choose another with --sheet",
+        "to read another, move it to the front",
+    )
 }

@@ -5,6 +5,7 @@ use super::{AudienceFile, email_address, sample};
 use crate::consent::{Channel, address_channel};
 use crate::mapping::{DateOrder, Mapping};
 use crate::values::{quoted, shortened};
+use crate::whole_numbers::{check_precision, without_decimal};
 use crate::{cells, numbers};
 use jiff::tz::TimeZone;
 use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_DATA_BYTES, SIGNAL_IDENTIFIERS};
@@ -195,8 +196,11 @@ impl<'a> Converter<'a> {
         let mut identifiers = Vec::new();
         let (mut attributes, mut data) = (Vec::new(), Vec::new());
         for field in &self.fields {
-            let (role, cell) = (field.column.role(), row.cell(field.index));
+            let (role, mut cell) = (field.column.role(), row.cell(field.index));
             let wrong = |why: String| format!("{}: {why}", field.column.heading);
+            if self.table.is_workbook {
+                cell = cells::workbook_value(cell).map_err(|why| wrong(why.to_owned()))?;
+            }
             match role {
                 ColumnRole::Key if cell.is_empty() => {
                     return Err(format!("{} is empty", field.column.heading));
@@ -237,6 +241,10 @@ impl Field<'_> {
         let value = match self.column.name.as_str() {
             "email" => email_address(cell)
                 .ok_or_else(|| format!("{} is not a valid email address", shortened(cell)))?,
+            _ if self.column.format() == ColumnFormat::Number => {
+                check_precision(cell)?;
+                without_decimal(cell).unwrap_or(cell)
+            }
             _ => cell,
         };
         let Identifier { name, value } = Identifier::new(&self.column.name, value)?;

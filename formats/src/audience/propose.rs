@@ -5,8 +5,10 @@ use super::table::Table;
 use super::{ColumnHints, email_address};
 use crate::addresses::EMAIL_COLUMNS;
 use crate::mapping::{DateOrder, Mapping};
+use crate::number_columns::is_code;
 use crate::numbers;
 use crate::values::{fold, shortened, squash};
+use crate::whole_numbers::{has_real_decimals, without_decimal};
 use jiff::tz::TimeZone;
 use sojourn_journey::limits::ATTRIBUTES;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
@@ -20,11 +22,6 @@ const SYNONYMS: [(&str, &[&str]); 4] = [
     ("first_name", &["firstname", "givenname", "fname"]),
     ("last_name", &["lastname", "surname", "familyname", "lname"]),
     ("phone", &["phonenumber", "telephone"]),
-];
-/// Headings with one of these words hold codes, even if all values look like numbers.
-const CODE_WORDS: [&str; 12] = [
-    "id", "code", "zip", "zipcode", "postcode", "postal", "plz", "phone", "mobile", "number", "no",
-    "sku",
 ];
 /// Columns that are not proposed as attributes, because they say the same for everyone who is enrolled.
 #[rustfmt::skip]
@@ -89,6 +86,9 @@ pub(super) fn columns(table: &Table, hints: &ColumnHints) -> Vec<AudienceColumn>
         }
         let format = match role {
             ColumnRole::Attribute | ColumnRole::Data => format(table, index, &own, &kind),
+            ColumnRole::Key | ColumnRole::Identifier if decimal_id(table, index).is_some() => {
+                ColumnFormat::Number
+            }
             _ => ColumnFormat::Unspecified,
         };
         columns.push(AudienceColumn {
@@ -153,8 +153,10 @@ fn format(table: &Table, column: usize, name: &str, known_kind: &str) -> ColumnF
     }
 }
 
-fn is_code(name: &str) -> bool {
-    name.split('_').any(|word| CODE_WORDS.contains(&word))
+/// Whether a column of identifiers has whole numbers that are written like `1001.0`. Returns the first of them.
+pub(super) fn decimal_id(table: &Table, column: usize) -> Option<&str> {
+    let whole = table.values(column).find_map(without_decimal)?;
+    (!has_real_decimals(&table.headings[column], table.values(column))).then_some(whole)
 }
 
 /// Warns of a column that is imported as text although it looks like numbers or dates, which conditions cannot compare.

@@ -6,7 +6,7 @@ use super::propose::names_a_person;
 use crate::header::{SEPARATORS, named_separator};
 use crate::quotes::Quotes;
 use crate::records::table::{JsonTable, is_json};
-use crate::unpack::Options;
+use crate::unpack::{CHOOSE_ENTRY, Options};
 use crate::{cells, mapping, open};
 use csv::ByteRecord;
 use std::io::{Cursor, Read};
@@ -29,6 +29,7 @@ pub(super) struct Table {
     pub headings: Vec<String>,
     pub rows: Vec<Row>,
     pub separator: u8,
+    pub is_workbook: bool,
     pub notes: Vec<String>,
     /// The decimal mark on which all columns agree, once it has been needed.
     pub decimal_comma: OnceLock<Option<bool>>,
@@ -80,7 +81,7 @@ impl Early {
 
 impl Table {
     pub fn read(bytes: Vec<u8>, encoding: &str) -> Result<Table, String> {
-        let (text, mut notes) = decode(bytes, encoding)?;
+        let (text, mut notes, is_workbook) = decode(bytes, encoding)?;
         if is_json(text.as_bytes()) {
             return Table::of_records(text, notes);
         }
@@ -110,6 +111,7 @@ impl Table {
             headings,
             rows,
             separator,
+            is_workbook,
             notes,
             decimal_comma: OnceLock::new(),
         })
@@ -142,6 +144,7 @@ impl Table {
             headings,
             rows,
             separator: b',',
+            is_workbook: false,
             notes,
             decimal_comma: OnceLock::new(),
         })
@@ -159,7 +162,7 @@ impl Table {
     pub fn values(&self, column: usize) -> impl Iterator<Item = &str> {
         let rows = self.rows.iter().filter(|row| row.error.is_none());
         rows.map(move |row| row.cell(column))
-            .filter(|cell| !cell.is_empty())
+            .filter(|cell| !(cell.is_empty() || (self.is_workbook && cells::is_unavailable(cell))))
     }
 }
 
@@ -167,14 +170,17 @@ fn bounded(heading: &str) -> String {
     heading.chars().take(HEADING_LENGTH).collect()
 }
 
-/// The text with `\n` for all line ends, and notes on its encoding.
-fn decode(bytes: Vec<u8>, encoding: &str) -> Result<(String, Vec<String>), String> {
+/// The text with `\n` for all line ends, notes on how it was read, and whether it came from a workbook.
+fn decode(bytes: Vec<u8>, encoding: &str) -> Result<(String, Vec<String>, bool), String> {
     let encoding = match encoding {
         "" => None,
         name => Some(mapping::encoding(name)?),
     };
-    let opened =
-        open::from_bytes(bytes.into(), encoding, &Options::upload()).map_err(|e| e.to_string())?;
+    let opened = open::from_bytes(bytes.into(), encoding, &Options::upload());
+    let opened = opened.map_err(|e| {
+        e.to_string()
+            .replace(CHOOSE_ENTRY, "extract the one to read")
+    })?;
     let mut text = String::new();
     let read = opened.reader.take(TEXT_BYTES + 1).read_to_string(&mut text);
     if read.map_err(|e| e.to_string())? as u64 > TEXT_BYTES {
@@ -194,7 +200,7 @@ fn decode(bytes: Vec<u8>, encoding: &str) -> Result<(String, Vec<String>), Strin
         }
     });
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    Ok((text, notes.collect()))
+    Ok((text, notes.collect(), opened.contents.is_workbook))
 }
 
 /// The header and the first rows of any table, from the start of its text.

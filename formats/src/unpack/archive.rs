@@ -13,6 +13,8 @@ use zip::ZipArchive;
 pub(super) type Archive = ZipArchive<Metered>;
 
 const WHAT: &str = "ZIP archive";
+/// Advice that readers without this flag replace.
+pub(crate) const CHOOSE_ENTRY: &str = "choose one with --entry";
 /// The most files in an archive.
 const ENTRIES: usize = 100_000;
 /// The most bytes that are read to find and load an archive's index, all of which stays in memory.
@@ -156,7 +158,7 @@ fn choose(names: &[String], wanted: &mut Option<String>) -> io::Result<Vec<Strin
         1 => Ok(files),
         _ if wanted.is_none() && files.iter().all(is_json) => Ok(files),
         _ => Err(invalid(format!(
-            "the archive has several files ({}); choose one with --entry",
+            "the archive has several files ({}); {CHOOSE_ENTRY}",
             listed(&files)
         ))),
     }

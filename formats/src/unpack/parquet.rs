@@ -2,20 +2,24 @@
 //! as `device.category`, and lists and maps become JSON.
 
 mod checked;
+mod readable;
 mod schema;
 
 use super::pipe::{self, Pipe};
-use super::{Source, damaged, table};
+use super::{Source, damaged, invalid, table};
 use crate::cells::LOSSY_DOUBLE;
 use crate::header::Form;
 use checked::Checked;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use parquet::basic::{ConvertedType, LogicalType, Repetition, TimeUnit, Type as Physical};
+use parquet::basic::{
+    Compression, ConvertedType, LogicalType, Repetition, TimeUnit, Type as Physical,
+};
 use parquet::file::reader::FileReader as _;
-use parquet::file::serialized_reader::SerializedFileReader;
+use parquet::file::serialized_reader::{ReadOptionsBuilder, SerializedFileReader};
 use parquet::record::{Field, Row};
-use parquet::schema::types::Type;
+use parquet::schema::types::{SchemaDescriptor, Type};
+use readable::{children, is_interval};
 use serde_json::Value;
 use std::io::{self, Write};
 use std::sync::{Arc, OnceLock};
@@ -40,10 +44,33 @@ fn convert(
     max_bytes: Option<u64>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let source = Checked::new(source, max_bytes).map_err(|e| damaged(WHAT, e))?;
-    let file = SerializedFileReader::new(source).map_err(|e| damaged(WHAT, e))?;
+    let checked = || Checked::new(source.clone(), max_bytes).map_err(|e| damaged(WHAT, e));
+    let mut file = SerializedFileReader::new(checked()?).map_err(|e| damaged(WHAT, e))?;
+    let mut chunks = file
+        .metadata()
+        .row_groups()
+        .iter()
+        .flat_map(|group| group.columns());
+    if chunks.any(|chunk| {
+        matches!(
+            chunk.compression(),
+            Compression::BROTLI(_) | Compression::LZO
+        )
+    }) {
+        return Err(invalid(
+            "it is compressed with Brotli or LZO, which are not supported; export it with Snappy, gzip, LZ4 or Zstandard",
+        ));
+    }
+    let declared = file.metadata().file_metadata().schema_descr_ptr();
+    let readable = readable::schema(&declared.root_schema_ptr())?;
+    let leaves = declared.columns();
+    if leaves.iter().any(|leaf| is_interval(leaf.self_type())) {
+        let options = ReadOptionsBuilder::new()
+            .with_parquet_schema(Arc::new(SchemaDescriptor::new(readable)));
+        file = SerializedFileReader::new_with_options(checked()?, options.build())
+            .map_err(|e| damaged(WHAT, e))?;
+    }
     // The library builds a whole list before returning its row, and a tiny file can describe a huge one.
-    let leaves = file.metadata().file_metadata().schema_descr().columns();
     if let Some(list) = leaves
         .iter()
         .find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0)
@@ -54,7 +81,7 @@ fn convert(
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
-    let schema = file.metadata().file_metadata().schema();
+    let schema = declared.root_schema();
     let mut columns = Vec::new();
     describe(schema, "", &mut columns);
     let (mut cells, types): (Vec<String>, Vec<Form>) = columns.into_iter().unzip();
@@ -132,6 +159,12 @@ fn flatten(group: &Type, row: Option<&Row>, cells: &mut Vec<String>) {
             _ if column.name() == PANDAS_INDEX => {}
             Field::Group(row) if is_struct(column) => flatten(column, Some(row), cells),
             _ if is_struct(column) => flatten(column, None, cells),
+            Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_) => {
+                cells.push(json(field, Some(column)).to_string());
+            }
+            Field::Bytes(bytes) if is_interval(column) => {
+                cells.push(readable::interval(bytes.data()).unwrap_or_default());
+            }
             _ => cells.push(text(field, column.get_basic_info().logical_type_ref())),
         }
     }
@@ -159,6 +192,7 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
         (Field::Double(value), _) if value.is_finite() && value.abs() >= LOSSY_DOUBLE => {
             Some(format!("{value:E}").replace('E', "E+"))
         }
+        (Field::Float16(value), _) if !value.is_finite() => None,
         (Field::Float(value), _) => value.is_finite().then(|| value.to_string()),
         (Field::Double(value), _) => value.is_finite().then(|| value.to_string()),
         (Field::Decimal(_), _) => Some(field.to_string().trim_end_matches('.').to_owned()),
@@ -186,26 +220,57 @@ fn text(field: &Field, logical: Option<&LogicalType>) -> String {
             Some(text.map_or_else(|_| hex::encode(bytes.data()), str::to_owned))
         }
         (Field::Group(_) | Field::ListInternal(_) | Field::MapInternal(_), _) => {
-            Some(json(field).to_string())
+            Some(json(field, None).to_string())
         }
         _ => Some(field.to_string()),
     };
     text.unwrap_or_default()
 }
 
-fn json(field: &Field) -> Value {
+/// `column` is the field's declared type, which tells intervals from other bytes.
+fn json(field: &Field, column: Option<&Type>) -> Value {
+    fn child(column: Option<&Type>, index: usize) -> Option<&Type> {
+        children(column?).get(index).map(|child| &**child)
+    }
     match field {
         Field::Null => Value::Null,
         Field::Group(row) => row
             .get_column_iter()
-            .map(|(name, field)| (name.clone(), json(field)))
+            .enumerate()
+            .map(|(index, (name, field))| (name.clone(), json(field, child(column, index))))
             .collect(),
-        Field::ListInternal(list) => list.elements().iter().map(json).collect(),
-        Field::MapInternal(map) => map
-            .entries()
-            .iter()
-            .map(|(key, value)| (text(key, None), json(value)))
-            .collect(),
+        Field::ListInternal(list) => {
+            // A list wraps its elements in a repeated group, except in older layouts.
+            let is_list =
+                column.is_some_and(|c| c.get_basic_info().converted_type() == ConvertedType::LIST);
+            let repeated = if is_list { child(column, 0) } else { column };
+            let is_wrapped = is_list && repeated.is_some_and(|group| children(group).len() == 1);
+            let element = if is_wrapped {
+                child(repeated, 0)
+            } else {
+                repeated
+            };
+            list.elements()
+                .iter()
+                .map(|field| json(field, element))
+                .collect()
+        }
+        Field::MapInternal(map) => {
+            let entry = child(column, 0);
+            let name = |key: &Field| match key {
+                Field::Bytes(bytes) if child(entry, 0).is_some_and(is_interval) => {
+                    readable::interval(bytes.data()).unwrap_or_default()
+                }
+                _ => text(key, None),
+            };
+            let entries = map.entries().iter();
+            entries
+                .map(|(key, value)| (name(key), json(value, child(entry, 1))))
+                .collect()
+        }
+        Field::Bytes(bytes) if column.is_some_and(is_interval) => {
+            readable::interval(bytes.data()).into()
+        }
         Field::Str(_) | Field::Bytes(_) => text(field, None).into(),
         _ => {
             let text = text(field, None);

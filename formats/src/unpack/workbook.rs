@@ -1,13 +1,17 @@
 //! Converts a sheet of an Excel workbook to CSV, cell by cell. Only the workbook's strings and styles are held in memory.
 
-use super::consent_cells::ConsentCells;
+use super::merged::MergedCells;
+use super::workbook_limits::Survey;
 use super::{
     Deadline, Limit, Source, Stream, Unpacker, damaged, invalid, listed, named, pipe, table,
     workbook_limits,
 };
+use crate::cells::{self, OTHER_ERROR, UNCALCULATED};
+use crate::notes::Notes;
 use calamine::{DataRef, ExcelDateTime, Reader as _, SheetType, SheetVisible, Xlsx};
 use jiff::SignedDuration;
 use jiff::civil::{Time, date};
+use std::collections::BTreeSet;
 use std::io::{self, BufReader, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -18,10 +22,10 @@ const COLUMNS: usize = 1 << 14;
 /// The most text in one row. Cells can repeat a long string at almost no cost in the file.
 pub(super) const ROW_BYTES: usize = 16 << 20;
 
-pub(super) type Workbook = Xlsx<BufReader<Source>>;
+type Workbook = Xlsx<BufReader<Source>>;
 
 pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream> {
-    let mut workbook = load(source, &unpacker.limit)?;
+    let (workbook, survey) = load(source, &unpacker.limit)?;
     let visible = visible_sheets(&workbook);
     let sheet = match unpacker.options.sheet.take() {
         Some(wanted) => named(&workbook.sheet_names(), wanted.trim())
@@ -43,11 +47,17 @@ pub(super) fn open(source: Source, unpacker: &mut Unpacker) -> io::Result<Stream
         }
     };
     unpacker.contents.is_table = true;
+    unpacker.contents.is_workbook = true;
     unpacker.contents.sheets = visible;
-    let (comma, deadline) = (unpacker.options.decimal_comma, Deadline::current());
-    let pipe = pipe::spawn(WHAT, move |out| {
-        convert(&mut workbook, &sheet, comma, deadline, out)
-    })?;
+    let sheet = Sheet {
+        workbook,
+        name: sheet,
+        survey,
+        decimal_comma: unpacker.options.decimal_comma,
+        deadline: Deadline::current(),
+        notes: unpacker.notes.clone(),
+    };
+    let pipe = pipe::spawn(WHAT, move |out| sheet.convert(out))?;
     Ok(unpacker.limit.apply(pipe))
 }
 
@@ -60,14 +70,14 @@ pub(crate) fn sheet_note(sheet: &str, all: &[String]) -> String {
 }
 
 pub(super) fn sheets(source: Source, limit: &Limit) -> io::Result<Vec<String>> {
-    load(source, limit).map(|workbook| visible_sheets(&workbook))
+    load(source, limit).map(|(workbook, _)| visible_sheets(&workbook))
 }
 
-fn load(source: Source, limit: &Limit) -> io::Result<Workbook> {
-    workbook_limits::check(&source.uncounted(), limit)?;
+fn load(source: Source, limit: &Limit) -> io::Result<(Workbook, Survey)> {
+    let survey = workbook_limits::check(&source.uncounted(), limit)?;
     let loaded = catch_unwind(AssertUnwindSafe(|| Xlsx::new(BufReader::new(source))));
     let loaded = loaded.map_err(|_| damaged(WHAT, "unexpected content"))?;
-    loaded.map_err(|e| damaged(WHAT, e))
+    Ok((loaded.map_err(|e| damaged(WHAT, e))?, survey))
 }
 
 fn visible_sheets(workbook: &Workbook) -> Vec<String> {
@@ -77,75 +87,161 @@ fn visible_sheets(workbook: &Workbook) -> Vec<String> {
     visible.map(|sheet| sheet.name.clone()).collect()
 }
 
-/// Writes each row on the line of the same number, so that messages point to the right row.
-fn convert(
-    workbook: &mut Workbook,
-    sheet: &str,
-    comma: bool,
+struct Sheet {
+    workbook: Workbook,
+    name: String,
+    survey: Survey,
+    decimal_comma: bool,
     deadline: Deadline,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let is_1904 = workbook.has_1904_epoch();
-    let mut consent =
-        ConsentCells::find(workbook, sheet, deadline).map_err(|e| damaged(WHAT, e))?;
-    let mut cells = workbook
-        .worksheet_cells_reader(sheet)
-        .map_err(|e| damaged(WHAT, e))?;
-    let mut row: Vec<String> = Vec::new();
-    let (mut current, mut width, mut bytes) = (0, 0, 0);
-    while let Some(cell) = cells
-        .next_cell_with_formula_metadata()
-        .map_err(|e| damaged(WHAT, e))?
-    {
-        deadline.check()?;
-        let text = text(&cell.value, is_1904, comma);
-        let text = consent.text(cell.pos, &cell.value, cell.formula.is_some(), text);
-        if text.is_empty() {
-            continue;
+    notes: Notes,
+}
+
+impl Sheet {
+    /// Writes each row on the line of the same number, so that messages point to the right row.
+    fn convert(mut self, out: &mut dyn Write) -> io::Result<()> {
+        let is_1904 = self.workbook.has_1904_epoch();
+        let mut merged = self.merged_cells()?;
+        let uncalculated = self.uncalculated_columns()?;
+        let cells = self.workbook.worksheet_cells_reader(&self.name);
+        let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
+        let mut row: Vec<String> = Vec::new();
+        let (mut current, mut width, mut bytes) = (0, 0, 0);
+        let mut write = |out: &mut dyn Write, number, row: &mut Vec<String>| {
+            // Lookups are often copied down beyond the data, where they yield nothing but errors.
+            if row
+                .iter()
+                .all(|cell| cell.is_empty() || cells::is_error(cell))
+            {
+                row.clear();
+            } else {
+                merged.fill(number, row)?;
+            }
+            width = row.len().max(width);
+            table::write_row(out, row, width)
+        };
+        while let Some(cell) = cells
+            .next_cell_with_formula_metadata()
+            .map_err(|e| damaged(WHAT, e))?
+        {
+            self.deadline.check()?;
+            let (number, column) = cell.pos;
+            let lacks_result = cell.value == DataRef::Empty
+                || (uncalculated.contains(&column) && is_zero(&cell.value));
+            let text = match cell.formula.is_some() && lacks_result {
+                true => UNCALCULATED.to_owned(),
+                false => text(&cell.value, is_1904, self.decimal_comma),
+            };
+            if text.is_empty() {
+                continue;
+            }
+            let column = column as usize;
+            if number < current || number >= ROWS || column >= COLUMNS {
+                return Err(damaged(WHAT, "a cell is out of place"));
+            }
+            note_unavailable(&self.notes, cell.pos, &text);
+            if number > current {
+                write(out, current, &mut row)?;
+                out.write_all(&b"\n".repeat((number - current - 1) as usize))?;
+                row.clear();
+                (current, bytes) = (number, 0);
+            }
+            bytes += text.len();
+            if bytes > ROW_BYTES {
+                return Err(row_too_long(number));
+            }
+            if row.len() <= column {
+                row.resize(column + 1, String::new());
+            }
+            row[column] = text;
         }
-        let (number, column) = cell.pos;
-        let column = column as usize;
-        if number < current || number >= ROWS || column >= COLUMNS {
-            return Err(damaged(WHAT, "a cell is out of place"));
+        if row.is_empty() {
+            return Ok(());
         }
-        if number > current {
-            consent.fill(current, &mut row)?;
-            table::write_row(out, &row, width)?;
-            out.write_all(&b"\n".repeat((number - current - 1) as usize))?;
-            row.clear();
-            (current, bytes) = (number, 0);
-        }
-        bytes += text.len();
-        if bytes > ROW_BYTES {
-            return Err(invalid(format!(
-                "row {} has more than 16 MiB of text",
-                number + 1
-            )));
-        }
-        if row.len() <= column {
-            row.resize(column + 1, String::new());
-        }
-        row[column] = text;
-        width = width.max(row.len());
+        write(out, current, &mut row)
     }
-    if row.is_empty() {
-        return Ok(());
+
+    fn merged_cells(&mut self) -> io::Result<MergedCells> {
+        let ranges = match self.survey.has_merged_cells {
+            true => self.workbook.merge_cells_by_sheet_name(&self.name),
+            false => Ok(Vec::new()),
+        };
+        let ranges = ranges.map_err(|e| damaged(WHAT, e))?;
+        Ok(MergedCells::new(ranges, self.notes.clone()))
     }
-    consent.fill(current, &mut row)?;
-    table::write_row(out, &row, width)
+
+    /// The columns in which 0 only stands in for the results of formulas. XlsxWriter saves it unless it is given a result,
+    /// and marks the workbook for recalculation.
+    fn uncalculated_columns(&mut self) -> io::Result<BTreeSet<u32>> {
+        let (mut zeros, mut results) = (BTreeSet::new(), BTreeSet::new());
+        if !(self.survey.has_formulas && self.survey.needs_recalculation) {
+            return Ok(zeros);
+        }
+        let cells = self.workbook.worksheet_cells_reader(&self.name);
+        let mut cells = cells.map_err(|e| damaged(WHAT, e))?;
+        while let Some(cell) = cells
+            .next_cell_with_formula_metadata()
+            .map_err(|e| damaged(WHAT, e))?
+        {
+            self.deadline.check()?;
+            match &cell.value {
+                _ if cell.formula.is_none() => {}
+                DataRef::Empty | DataRef::Error(_) => {}
+                value if is_zero(value) => _ = zeros.insert(cell.pos.1),
+                _ => _ = results.insert(cell.pos.1),
+            }
+        }
+        Ok(&zeros - &results)
+    }
+}
+
+fn is_zero(value: &DataRef<'_>) -> bool {
+    match value {
+        DataRef::Float(number) => *number == 0.0,
+        DataRef::DateTime(time) => time.as_f64() == 0.0,
+        _ => false,
+    }
+}
+
+fn note_unavailable(notes: &Notes, position: (u32, u32), text: &str) {
+    if text == UNCALCULATED {
+        notes.add_example(
+            "formulas without a saved result cannot be read until the workbook is recalculated and saved in a spreadsheet",
+            cell_name(position),
+        );
+    } else if cells::is_error(text) {
+        let example = format!("{} ({text})", cell_name(position));
+        notes.add_example("cells with errors have no value", example);
+    }
+}
+
+/// A position as spreadsheets write it, such as `AB12`.
+pub(super) fn cell_name((row, column): (u32, u32)) -> String {
+    let mut name = (u64::from(row) + 1).to_string();
+    let mut rest = u64::from(column) + 1;
+    while rest > 0 {
+        name.insert(0, char::from(b'A' + ((rest - 1) % 26) as u8));
+        rest = (rest - 1) / 26;
+    }
+    name
+}
+
+pub(super) fn row_too_long(number: u32) -> io::Error {
+    invalid(format!("row {} has more than 16 MiB of text", number + 1))
 }
 
 fn text(value: &DataRef<'_>, is_1904: bool, comma: bool) -> String {
     match value {
-        // An error such as #N/A is a missing value, not text.
-        DataRef::Empty | DataRef::Error(_) => String::new(),
+        DataRef::Empty => String::new(),
+        DataRef::Error(error) => Some(error.to_string())
+            .filter(|text| cells::is_error(text))
+            .unwrap_or_else(|| OTHER_ERROR.to_owned()),
         DataRef::Int(number) => number.to_string(),
         DataRef::Float(value) if comma => number(*value).replace('.', ","),
         DataRef::Float(value) => number(*value),
         DataRef::Bool(value) => value.to_string(),
-        DataRef::SharedString(text) => (*text).to_owned(),
+        DataRef::SharedString(text) => text.trim().to_owned(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
-            text.clone()
+            text.trim().to_owned()
         }
         DataRef::DateTime(time) => {
             date_time(time, is_1904).unwrap_or_else(|| number(time.as_f64()))

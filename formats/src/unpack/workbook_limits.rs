@@ -32,13 +32,22 @@ const RANGE_BYTES: u64 = 64;
 thread_local! {
     static KEYS: RandomState = RandomState::new();
     /// The keyed hash of the last workbook that passed. An import opens its file several times.
-    static LAST_PASSED: Cell<Option<u64>> = const { Cell::new(None) };
+    static LAST_PASSED: Cell<Option<(u64, Survey)>> = const { Cell::new(None) };
 }
 
-pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<()> {
+/// Features of a workbook that take a further pass over a sheet to handle.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Survey {
+    pub has_merged_cells: bool,
+    pub has_formulas: bool,
+    /// Whether the workbook asks to be recalculated when it is opened, as those written by libraries do.
+    pub needs_recalculation: bool,
+}
+
+pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<Survey> {
     let hash = hash(source, limit)?;
-    if LAST_PASSED.get() == Some(hash) {
-        return Ok(());
+    if let Some((_, survey)) = LAST_PASSED.get().filter(|(last, _)| *last == hash) {
+        return Ok(survey);
     }
     let (mut archive, _) = archive::index(source)?;
     let declared = archive.decompressed_size().unwrap_or(0);
@@ -62,8 +71,8 @@ pub(super) fn check(source: &Source, limit: &Limit) -> io::Result<()> {
     parts.extend(["sharedstrings.xml", "styles.xml", "theme1.xml"].map(str::to_owned));
     estimate.add_parts(&mut archive, &parts, limit)?;
     check_size(&mut archive, limit)?;
-    LAST_PASSED.set(Some(hash));
-    Ok(())
+    LAST_PASSED.set(Some((hash, estimate.survey)));
+    Ok(estimate.survey)
 }
 
 fn hash(source: &Source, limit: &Limit) -> io::Result<u64> {
@@ -127,6 +136,7 @@ struct Estimate {
     longest_path: u64,
     /// The file names of the workbook and its sheets.
     targets: BTreeSet<String>,
+    survey: Survey,
 }
 
 impl Estimate {
@@ -224,7 +234,20 @@ impl Estimate {
         self.memory += match name {
             "c" | "v" | "t" | "row" => return Ok(()),
             "si" => STRING_BYTES,
-            "mergeCell" => RANGE_BYTES,
+            "f" => {
+                self.survey.has_formulas = true;
+                0
+            }
+            "calcPr" => {
+                let flag = tag.try_get_attribute("fullCalcOnLoad").ok().flatten();
+                self.survey.needs_recalculation |=
+                    flag.is_some_and(|flag| matches!(&*flag.value, "1" | "true"));
+                0
+            }
+            "mergeCell" => {
+                self.survey.has_merged_cells = true;
+                RANGE_BYTES
+            }
             "font" | "fill" | "border" | "definedName" => ITEM_BYTES + length,
             "xf" => {
                 self.styles += 1;

@@ -1,6 +1,7 @@
 //! Finds the columns of a file, and their first values, without a mapping.
 
 use crate::audience::first_rows;
+use crate::cells::is_unavailable;
 use crate::mapping::{DateOrder, Format, Mapping};
 use crate::records::{self, Records, path};
 use crate::unpack::Stream;
@@ -124,7 +125,9 @@ impl Layout {
         for (column, name) in header.iter().enumerate() {
             self.add(name, "");
             for value in rows.iter().filter_map(|row| row.get(column)) {
-                self.add(name, value);
+                if !is_unavailable(value) {
+                    self.add(name, value);
+                }
             }
         }
         Ok(())

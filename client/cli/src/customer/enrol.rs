@@ -259,8 +259,10 @@ fn usage(column: &v1::AudienceColumn) -> String {
     let (role, format) = (role.map_or("", |r| r.0), format.map_or("", |f| f.0));
     match column.role() {
         ColumnRole::Unspecified => role.to_owned(),
-        ColumnRole::Key | ColumnRole::Identifier => format!("{role}:{}", column.name),
-        ColumnRole::Attribute | ColumnRole::Data => format!("{role}:{}:{format}", column.name),
+        ColumnRole::Key | ColumnRole::Identifier if column.format() != ColumnFormat::Number => {
+            format!("{role}:{}", column.name)
+        }
+        _ => format!("{role}:{}:{format}", column.name),
     }
 }
 

@@ -83,7 +83,17 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
     let mut spool = Spool::new(true)
         .with_stage_columns(&mapping.stage_columns)
         .by_customer();
+    let mut repeated = 0;
     while let Some(row) = events.reader.next_row().map_err(|e| failed(&e))? {
+        if mapping.id.is_some()
+            && row
+                .signal
+                .as_ref()
+                .is_ok_and(|signal| spool.has_id_of(signal))
+        {
+            repeated += 1;
+            continue;
+        }
         match row
             .signal
             .as_ref()
@@ -101,6 +111,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         output.talk(format_args!("{}: {note}", args.log.display()));
     }
     left_out.tell("event", output);
+    read::tell_repeated(repeated, output);
     let mut rows = spool.rows().map_err(|e| failed(&e))?;
     let next = || events.next_of(&mut rows);
     let written = match args.to {

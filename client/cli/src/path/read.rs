@@ -234,11 +234,7 @@ pub(super) fn log(
         ids,
     } = loaded;
     left_out.tell("event", output);
-    if let Some(repeated) = ids.map(|ids| ids.repeated).filter(|n| *n > 0) {
-        output.talk(format_args!(
-            "{repeated} repeat the id of another event and count once"
-        ));
-    }
+    tell_repeated(ids.map_or(0, |ids| ids.repeated), output);
     log.titles(
         titles
             .iter()
@@ -259,6 +255,18 @@ pub(super) fn log(
         )));
     }
     Ok((log, left_out))
+}
+
+/// Reports the rows that were dropped because of their IDs.
+pub(super) fn tell_repeated(rows: u64, output: &mut Output) {
+    let rows = match rows {
+        0 => return,
+        1 => "1 row repeats".to_owned(),
+        rows => format!("{rows} rows repeat"),
+    };
+    output.talk(format_args!(
+        "{rows} the id of an earlier row; only the first row with each id counts"
+    ));
 }
 
 /// A log that is being read.

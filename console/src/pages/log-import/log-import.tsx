@@ -39,7 +39,8 @@ async function load(file: File): Promise<Upload> {
 }
 
 /** The command that does the same, for files that are too large or arrive regularly. */
-function command(file: string, mapping: EventLogMapping, definition: string, hasOwnFields: boolean): string {
+function command(file: string, mapping: EventLogMapping, definition: string, format: string): string {
+  const hasOwnFields = format === "cloudevents";
   const isEvents = mapping.stageColumns.length === 0 && !hasOwnFields;
   const flags = [
     ["sheet", mapping.sheet],
@@ -58,6 +59,7 @@ function command(file: string, mapping: EventLogMapping, definition: string, has
     ["paths", definition],
   ] as const;
   const given = flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${quoted(value)}`);
+  if (format === "table") given.push("--detect-numbers");
   return `sojourn signal import ${quoted(file)} --history ${given.join(" ")}`;
 }
 
@@ -151,7 +153,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
           {preview.notes
             .filter((note) => !note.startsWith("signal types cannot"))
             .map((note) => (
-              <Notice key={note} tone="warn">
+              <Notice key={note} tone={note.startsWith("these columns are read as numbers") ? "good" : "warn"}>
                 {inOwnWords(note)}
               </Notice>
             ))}
@@ -183,7 +185,7 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
               </div>
             </div>
           </Panel>
-          <AsCommand>{command(upload.name, chosen, definition, preview.format === "cloudevents")}</AsCommand>
+          <AsCommand>{command(upload.name, chosen, definition, preview.format)}</AsCommand>
         </>
       ) : (
         !hasQuestions(preview.consentColumns) && (

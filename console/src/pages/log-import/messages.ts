@@ -6,6 +6,8 @@ const advice: [RegExp, string][] = [
   [/use --date-order (day|month)/, "set the date order to $1 first"],
   [/check --date-order.*/, "check the date order"],
   [/use --missing '(.*)'$/, "enter “$1” under Missing values"],
+  [/use --id '(.*)'$/, "choose “$1” as the ID"],
+  [/write the column's name as ('.*:text')$/, "run the command below with $1 as the column's name"],
   [/ with --(sheet|entry)$/, " under Sheet or file"],
   [/ with --object-type$/, " under Object type"],
   [/ with --encoding/, " under Encoding"],

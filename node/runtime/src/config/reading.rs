@@ -14,7 +14,10 @@ impl figment::providers::Format for Toml {
     const NAME: &'static str = "TOML";
 
     fn from_str<T: DeserializeOwned>(text: &str) -> Result<T, Self::Error> {
-        toml::from_str(text)
+        toml::from_str(text).map_err(|error| {
+            sojourn_sdk::internal::no_break_space(text, &error)
+                .map_or(error, serde::de::Error::custom)
+        })
     }
 }
 

@@ -58,6 +58,10 @@ fn what_is_wrong_is_named() {
         ),
         ("[retention]\nended = \"long\"\n", "retention.ended"),
         ("cluster = ", "TOML"),
+        (
+            "[cluster]\nshards\u{a0}= 4\n",
+            "line 2, column 7: this is a no-break space",
+        ),
     ] {
         std::fs::write(&file, text).unwrap();
         let error = Config::load(Some(&file), &Flags::default()).unwrap_err();

@@ -1,0 +1,71 @@
+//! What a table's rows reveal about its columns: amounts, order numbers and converted IDs.
+
+use super::CsvRows;
+use crate::header::{Columns, Field, Form};
+use crate::number_columns::{Candidate, NumberColumns, choose};
+use crate::order_items::{OrderItems, order_column};
+use sojourn_sdk::{Identifier, Signal};
+
+/// The column of order numbers, unless the mapping has an ID or uses that column for something else.
+pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
+    let is_free =
+        |n| columns.id.is_none() && !columns.customer.contains(&n) && columns.kind != Some(n);
+    let column = order_column(&columns.names, is_free)?;
+    Some((column, OrderItems::new(&columns.names[column])))
+}
+
+impl CsvRows {
+    pub(super) fn see_order(&mut self, signal: Option<&Signal>) {
+        let line = self.line();
+        if let (Some((column, orders)), Some(signal)) = (&mut self.orders, signal) {
+            let order = self.record.get(*column).unwrap_or_default();
+            orders.see(order.trim_ascii(), signal, line);
+        }
+    }
+
+    pub fn order_items(&self) -> Option<&OrderItems> {
+        self.orders.as_ref().map(|(_, orders)| orders)
+    }
+
+    /// The identifiers of the last row as the file has them, where a `.0` was dropped unasked.
+    pub fn converted_identifiers(&self) -> Vec<Identifier> {
+        let columns = self.mapping.customer.iter().zip(&self.columns.customer);
+        let converted = columns.filter(|(_, column)| self.whole_numbers.was_assumed(**column));
+        let original = |(identifier, column): (&Identifier, &usize)| {
+            let whole = self.text(*column).ok()?;
+            Some(Identifier::new(&identifier.name, format!("{whole}.0")))
+        };
+        converted.filter_map(original).collect()
+    }
+
+    /// Reads the table, up to any damage, to find the data columns that hold numbers.
+    pub fn find_numbers(&mut self) -> NumberColumns {
+        let is_text = |field: &&Field| !field.is_typed && field.form == Form::Text;
+        let texts = self.columns.data.iter().filter(is_text);
+        let mut candidates = Vec::from_iter(
+            texts.filter_map(|field| Candidate::new(field, &self.columns.names[field.column])),
+        );
+        while !candidates.is_empty() && self.advance() == Ok(true) {
+            if self.check_width().is_err() {
+                continue;
+            }
+            for candidate in &mut candidates {
+                if let Ok(text) = self.text(candidate.index) {
+                    candidate.see(&text, self.line(), self.is_workbook);
+                }
+            }
+        }
+        choose(&candidates, self.mapping.decimal_comma)
+    }
+
+    pub fn use_numbers(&mut self, found: &NumberColumns) {
+        for field in &mut self.columns.data {
+            let column = found
+                .columns
+                .iter()
+                .find(|(index, _)| *index == field.column);
+            field.decimal_comma = column.map(|(_, comma)| *comma);
+        }
+        found.notes.iter().for_each(|note| self.notes.add(note));
+    }
+}

@@ -1,0 +1,111 @@
+//! Notices an order export with a row per item. Without an ID column, each of those rows counts as another order.
+
+use crate::values::{fold, squash};
+use sojourn_sdk::Signal;
+use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+
+/// The most orders that are remembered.
+const ORDERS: usize = 500_000;
+#[rustfmt::skip]
+const DOCUMENTS: [&str; 11] = [
+    "order", "salesorder", "invoice", "transaction", "receipt", "purchase", "bestell", "rechnungs", "commande", "pedido",
+    "amazonorder",
+];
+const NUMBERS: [&str; 9] = [
+    "",
+    "id",
+    "number",
+    "no",
+    "nr",
+    "nummer",
+    "name",
+    "ref",
+    "reference",
+];
+
+/// The position of the heading that numbers orders or invoices, among those that `is_free` accepts.
+pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool) -> Option<usize> {
+    let squashed = |heading: &String| squash(&fold(heading.rsplit('.').next().unwrap_or_default()));
+    let names = Vec::from_iter(headings.iter().map(squashed));
+    let is_order = |name: &str| {
+        let mut rests = DOCUMENTS.iter().filter_map(|word| name.strip_prefix(word));
+        rests.any(|rest| NUMBERS.contains(&rest))
+    };
+    let find =
+        |test: &dyn Fn(&str) -> bool| (0..names.len()).find(|n| is_free(*n) && test(&names[*n]));
+    // Shopify calls the order's number its name.
+    let has_items = names.iter().any(|name| name.starts_with("lineitem"));
+    find(&is_order).or_else(|| find(&|name| has_items && matches!(name, "name" | "id")))
+}
+
+pub(crate) struct OrderItems {
+    column: String,
+    orders: HashSet<u64>,
+    /// Each order with the types and times that it has had.
+    events: HashSet<u64>,
+    repeated: u64,
+    first_line: u64,
+}
+
+impl OrderItems {
+    pub fn new(column: &str) -> OrderItems {
+        OrderItems {
+            column: column.to_owned(),
+            orders: HashSet::new(),
+            events: HashSet::new(),
+            repeated: 0,
+            first_line: 0,
+        }
+    }
+
+    pub fn column(&self) -> &str {
+        &self.column
+    }
+
+    pub fn see(&mut self, order: &[u8], signal: &Signal, line: u64) {
+        let Some(customer) = signal
+            .wire
+            .identifiers
+            .first()
+            .filter(|_| !order.is_empty())
+        else {
+            return;
+        };
+        let order = hash((&customer.value, order));
+        let event = hash((order, signal.kind(), signal.wire.time));
+        if self.events.contains(&event) {
+            if self.repeated == 0 {
+                self.first_line = line;
+            }
+            self.repeated += 1;
+        } else if self.events.len() < ORDERS {
+            self.events.insert(event);
+            self.orders.insert(order);
+        }
+    }
+
+    pub fn note(&self) -> Option<String> {
+        let (column, line) = (&self.column, self.first_line);
+        let rows = match self.repeated {
+            0 => return None,
+            1 => format!("line {line} repeats"),
+            rows => format!("{rows} rows, the first on line {line}, repeat"),
+        };
+        // As the ID, the order's number would also drop its other events, such as its delivery.
+        let advice = match self.orders.len() == self.events.len() {
+            true => format!("to count only each order's first row, use --id '{column}'"),
+            false => "to count each event once, remove the further rows".to_owned(),
+        };
+        Some(format!(
+            "the file seems to have a row per order item, and every row counts as an event: {rows} the customer, type, \
+             time and {column:?} of an earlier row; {advice}"
+        ))
+    }
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}

@@ -1,0 +1,251 @@
+//! Exports from shops and data frames: amounts, rows per item, and IDs that have become floating point.
+
+use crate::{
+    AudienceFile, ColumnHints, LogUpload, Mapping, ReadSettings, Reader, Spool, TypeNames,
+};
+use sojourn_proto::v1::{ColumnFormat, EventLogMapping, EventLogPreview};
+
+pub(super) const COLUMNS: &str = "customer = ['user=user']\ntype_const = 'paid'\n";
+
+pub(super) fn settings(toml: &str) -> ReadSettings {
+    let (file, mut settings) = ReadSettings::parse_toml(toml).unwrap();
+    settings.mapping = Mapping::from_file(file).unwrap();
+    settings
+}
+
+pub(super) fn open(name: &str, bytes: impl Into<Vec<u8>>, toml: &str) -> Reader {
+    settings(toml)
+        .open_bytes(name, bytes.into().into())
+        .unwrap()
+}
+
+/// Each row's customer and data, or its error; and the notes.
+pub(super) fn rows(mut reader: Reader) -> (Vec<String>, String) {
+    let mut rows = Vec::new();
+    while let Some(row) = reader.next_row().unwrap() {
+        rows.push(match row.signal {
+            Ok(signal) => {
+                let data = String::from_utf8_lossy(signal.data_json());
+                format!("{} {data}", signal.identifiers()[0].value)
+                    .trim_end()
+                    .to_owned()
+            }
+            Err(error) => error.to_string(),
+        });
+    }
+    (rows, reader.notes().join("\n"))
+}
+
+/// The data of an uploaded table with these further columns, and the notes.
+fn upload(headings: &str, values: &[&str]) -> (Vec<String>, String) {
+    let lines = values
+        .iter()
+        .map(|values| format!("a,paid,2026-03-01T00:00:00Z,{values}\n"));
+    let text = format!("user,event,time,{headings}\n{}", String::from_iter(lines));
+    let reader = LogUpload::new("log.csv", text.into()).open(
+        EventLogMapping::default(),
+        true,
+        TypeNames::default(),
+        &mut EventLogPreview::default(),
+    );
+    rows(reader.unwrap())
+}
+
+#[test]
+fn an_upload_reads_unambiguous_amounts_as_numbers() {
+    for (heading, values, numbers) in [
+        ("amount", ["\"1,250.00\"", "20.00"], ["1250.00", "20.00"]),
+        ("Wert", ["\"1.250,00\"", "\"-20,5\""], ["1250.00", "-20.5"]),
+        ("Total", ["\"1,250\"", "3.5"], ["1250", "3.5"]),
+        ("Lineitem quantity", ["2", "10"], ["2", "10"]),
+        ("price", ["1.2505E+03", "2"], ["1.2505E+03", "2"]),
+        ("weight", ["0.125", "1.250"], ["0.125", "1.250"]),
+    ] {
+        let (found, notes) = upload(heading, &values);
+        assert_eq!(found, numbers.map(|n| format!("a {{\"{heading}\":{n}}}")));
+        assert_eq!(
+            notes,
+            format!("these columns are read as numbers: {heading:?}")
+        );
+    }
+    let (found, _) = upload("total,tax", &["\"1,250\",\"2,50\"", "n/a,"]);
+    assert_eq!(found, [r#"a {"total":1.250,"tax":2.50}"#, "a"]);
+}
+
+#[test]
+fn codes_and_ambiguous_amounts_stay_text() {
+    for (heading, values, note) in [
+        ("storeid", ["1001", "1002"], ""),
+        ("sales_order", ["1001.0", "1002.0"], ""),
+        ("Shipping Zip", ["10115", "80331"], ""),
+        ("Postnummer", ["114 55", "411 01"], ""),
+        ("郵便番号", ["1000001", "5300001"], ""),
+        ("Billing Phone", ["555.0100", "555.0101"], ""),
+        ("card", ["1.23457E+17", "4.5E+15"], ""),
+        ("app_version", ["1.10", "1.2"], ""),
+        ("value", ["007", "+4930123"], ""),
+        ("contacto", ["612.345.678", "613.345.678"], "could be codes"),
+        ("amount", ["20", "1,250"], "\"1,250\" on line 3"),
+        ("amount", ["1.250", "20"], "\"1.250\" on line 2"),
+        ("amount", ["1.50", "2,50"], "\"2,50\" on line 3"),
+        ("amount", ["$5.00", "6.00"], "\"$5.00\" on line 2"),
+    ] {
+        let quoted = values.map(|value| format!("\"{value}\""));
+        let (found, notes) = upload(heading, &[&quoted[0], &quoted[1]]);
+        assert_eq!(
+            found,
+            quoted.map(|text| format!("a {{\"{heading}\":{text}}}"))
+        );
+        assert!(
+            notes.contains(note) && notes.is_empty() == note.is_empty(),
+            "{heading}: {notes}"
+        );
+    }
+    let mut late = vec!["1.50"; 3_000];
+    late.push("free");
+    let (found, notes) = upload("price", &late);
+    assert_eq!(found[0], r#"a {"price":"1.50"}"#);
+    assert!(notes.contains("\"free\" on line 3002"), "{notes}");
+}
+
+#[test]
+fn the_first_row_with_an_id_stays_first_in_any_order() {
+    let toml = format!("{COLUMNS}id = 'order'\ntime = 'day'\ntime_zone = 'UTC'");
+    // Each row is an order's letter and a day of the month.
+    for (file, expected) in [
+        ("c3 b2 b2 a1", [4, 2, 3, 1]),
+        ("a1 b2 b2 c3", [1, 2, 3, 4]),
+        ("a5 b4 a1 c6", [2, 1, 3, 4]),
+    ] {
+        let lines = file
+            .split(' ')
+            .map(|row| format!("u,{},2026-03-0{}\n", &row[..1], &row[1..]));
+        let mut reader = open(
+            "a.csv",
+            format!("user,order,day\n{}", String::from_iter(lines)),
+            &toml,
+        );
+        let mut spool = Spool::new(true).by_customer();
+        while let Some(row) = reader.next_row().unwrap() {
+            spool.push(0, &row).unwrap();
+        }
+        let mut sorted = spool.rows().unwrap();
+        let numbers = std::iter::from_fn(|| Some(sorted.next_row().unwrap()?.row.number));
+        assert_eq!(Vec::from_iter(numbers), expected, "{file}");
+    }
+}
+
+#[test]
+fn a_row_per_item_is_reported_unless_the_rows_have_ids() {
+    let notes = |name, text: &str, toml: &str| rows(open(name, text, toml)).1;
+    let shopify = "Name,user,Lineitem name\n#2,a,Hat\n#1,a,Hat\n#2,a,Cap\n";
+    let found = notes("a.csv", shopify, COLUMNS);
+    assert!(
+        found.contains("line 4 repeats") && found.ends_with("use --id 'Name'"),
+        "{found}"
+    );
+    assert_eq!(
+        notes("a.csv", shopify, &format!("{COLUMNS}id = 'Name'")),
+        ""
+    );
+    assert_eq!(
+        notes("a.csv", "order_id,user\n1,a\n2,a\n,a\n,a\n", COLUMNS),
+        ""
+    );
+
+    let json = r#"{"user":"a","order":{"order_id":1}}"#.to_owned() + "\n";
+    assert!(notes("a.jsonl", &json.repeat(2), COLUMNS).ends_with("--id 'order.order_id'"));
+    let steps = "Invoice No,user,step\n1,a,paid\n1,a,paid\n1,a,sent\n";
+    let found = notes("a.csv", steps, "customer = ['user=user']\ntype = 'step'");
+    assert!(found.ends_with("remove the further rows"), "{found}");
+}
+
+#[test]
+fn whole_numbers_written_as_floating_point_are_the_same_ids() {
+    let toml = format!("{COLUMNS}time = 'time'");
+    let first = |text: &str, toml: &str| {
+        let text = format!("user,time,n\n{text},2026-03-01T00:00:00Z,7.0\n");
+        open("a.csv", text, toml)
+            .next_row()
+            .unwrap()
+            .unwrap()
+            .signal
+            .unwrap()
+            .wire
+    };
+    assert_eq!(first("1001.0", &toml), first("1001", &toml));
+    assert_eq!(first("a", &format!("{toml}\nid = 'n'")).id, "7");
+    assert_eq!(first("a", &format!("{toml}\nid = 'n:text'")).id, "7.0");
+
+    for (column, values, expected, is_noted) in [
+        ("user", "1001.0 1002 A7", "1001 1002 A7", true),
+        ("user", "1.0 1.1 2.0", "1.0 1.1 2.0", false),
+        ("user", "007.0 v1.0", "007.0 v1.0", false),
+        ("user:text", "1001.0", "1001.0", false),
+        ("user:number", "1.0 1.1", "1 1.1", false),
+        ("app version", "1.0 2.0", "1.0 2.0", false),
+    ] {
+        let heading = column.split(':').next().unwrap();
+        let text = format!("{heading}\n{}\n", values.replace(' ', "\n"));
+        let toml = format!("customer = ['user={column}']\ntype_const = 'paid'");
+        let (found, notes) = rows(open("a.csv", text, &toml));
+        assert_eq!(found.join(" "), expected);
+        assert_eq!(notes.contains("'user:text'"), is_noted, "{notes}");
+    }
+    let (found, _) = rows(open(
+        "a.csv",
+        "user\n9007199254740992.0\n1.2e+17\n",
+        COLUMNS,
+    ));
+    assert!(
+        found[0].contains("lost digits") && found[1].contains("rounded"),
+        "{found:?}"
+    );
+    let (found, notes) = rows(open("a.jsonl", r#"{"user":"1001.0"}"#, COLUMNS));
+    assert!(
+        found == ["1001.0"] && notes.contains("end in .0"),
+        "{notes}"
+    );
+}
+
+#[test]
+fn a_list_proposes_to_read_such_ids_as_whole_numbers() {
+    let file = AudienceFile::from_bytes(b"id,name\n1001.0,Ann\n".to_vec(), "").unwrap();
+    let hints = ColumnHints::default();
+    let mut columns = file.propose(&hints);
+    for (expected, note) in [
+        ("1001", "read as whole numbers"),
+        ("1001.0", "keep their .0"),
+    ] {
+        let mut keys = Vec::new();
+        let take = |row: sojourn_proto::v1::AudienceRow| {
+            keys.push(row.member.unwrap().identifiers[0].value.clone())
+        };
+        file.each_row(&columns, "", take).unwrap();
+        assert_eq!(keys, [expected]);
+        assert!(file.notes(&columns, &hints)[0].contains(note));
+        columns[0].set_format(ColumnFormat::Unspecified);
+    }
+}
+
+#[test]
+fn a_directory_and_a_no_break_space_are_named() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in ["_SUCCESS", "part-0.snappy.parquet"] {
+        std::fs::write(dir.path().join(name), "").unwrap();
+    }
+    let error = settings(COLUMNS)
+        .open(dir.path())
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        error.contains("is a directory") && error.ends_with("*.parquet"),
+        "{error}"
+    );
+    let error = ReadSettings::parse_toml("source = 'a\u{a0}b'\nid =\u{a0}'id'").unwrap_err();
+    assert!(
+        error.starts_with("line 2, column 5: this is a no-break space"),
+        "{error}"
+    );
+}

@@ -1,0 +1,183 @@
+//! Merged cells, errors and formulas in workbooks.
+
+use super::exports::{COLUMNS, open, rows};
+use crate::{AddressList, AudienceFile, ColumnHints};
+use rust_xlsxwriter::{Format, Formula, Workbook};
+use std::io::{Cursor, Read as _, Write as _};
+
+/// A workbook of rows separated by `/`. A cell such as `=5` is a formula with that result, and `=` one without any.
+/// Each merged range has its first row and column, and its last.
+fn workbook(table: &str, merged: &[(u32, u16, u32, u16)]) -> Vec<u8> {
+    let mut workbook = Workbook::new();
+    let sheet = workbook.add_worksheet();
+    for (top, left, bottom, right) in merged {
+        sheet
+            .merge_range(*top, *left, *bottom, *right, "", &Format::new())
+            .unwrap();
+    }
+    for (row, cells) in (0..).zip(table.split(" / ")) {
+        for (column, cell) in (0..)
+            .zip(cells.split(','))
+            .filter(|(_, cell)| !cell.is_empty())
+        {
+            match cell.strip_prefix('=') {
+                Some("") => sheet.write_formula(row, column, "=1+1"),
+                Some(result) => {
+                    sheet.write_formula(row, column, Formula::new("=1+1").set_result(result))
+                }
+                None => sheet.write(row, column, cell),
+            }
+            .unwrap();
+        }
+    }
+    workbook.save_to_buffer().unwrap()
+}
+
+/// The workbook with a text replaced in all of its parts.
+fn edited(bytes: Vec<u8>, from: &str, to: &str) -> Vec<u8> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
+    let mut copy = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut is_found = false;
+    for index in 0..archive.len() {
+        let (mut part, mut text) = (archive.by_index(index).unwrap(), String::new());
+        part.read_to_string(&mut text).unwrap();
+        is_found |= text.contains(from);
+        let name = String::from_utf8_lossy(part.name_raw()).into_owned();
+        copy.start_file(name.as_str(), zip::write::SimpleFileOptions::default())
+            .unwrap();
+        copy.write_all(text.replace(from, to).as_bytes()).unwrap();
+    }
+    assert!(is_found, "{from}");
+    copy.finish().unwrap().into_inner()
+}
+
+fn read(bytes: Vec<u8>) -> (Vec<String>, String) {
+    rows(open("a.xlsx", bytes, COLUMNS))
+}
+
+#[test]
+fn merged_values_are_repeated_but_titles_are_not() {
+    let table = "Orders / user,x,y / a,1,2 / ,3,4 / b,5 / c,6,7 /  / March";
+    let merged = [
+        (0, 0, 0, 2),
+        (2, 0, 3, 0),
+        (4, 1, 4, 2),
+        (5, 0, 6, 0),
+        (7, 0, 7, 2),
+    ];
+    let (found, notes) = read(workbook(table, &merged));
+    let expected = [
+        r#"a {"x":"1","y":"2"}"#,
+        r#"a {"x":"3","y":"4"}"#,
+        r#"b {"x":"5","y":"5"}"#,
+        r#"c {"x":"6","y":"7"}"#,
+        "March",
+    ];
+    assert_eq!(found, expected);
+    assert!(notes.ends_with("covers: A3:A4, B5:C5, A6:A7"), "{notes}");
+
+    let (found, _) = read(workbook("user,x / ,cm / a,1", &[(0, 0, 1, 0)]));
+    assert_eq!(
+        found,
+        [
+            "column user: it is empty, expected a value",
+            r#"a {"x":"1"}"#
+        ]
+    );
+}
+
+#[test]
+fn a_merged_range_is_not_expanded_beyond_the_table() {
+    let bytes = workbook("user,x / a,1 / b", &[(1, 1, 2, 1)]);
+    let (found, _) = read(edited(bytes, "B2:B3", "B2:XFD1048576"));
+    assert_eq!(found, [r#"a {"x":"1"}"#, r#"b {"x":"1"}"#]);
+}
+
+#[test]
+fn an_error_is_a_missing_value_that_is_reported() {
+    let (found, notes) = read(workbook("user,x / a,=#DIV/0! / =#N/A,1 / =#N/A,=#N/A", &[]));
+    assert_eq!(
+        found,
+        ["a", "column user: it has the error #N/A, expected a value"]
+    );
+    assert!(notes.contains("B2 (#DIV/0!), A3 (#N/A), A4"), "{notes}");
+}
+
+#[test]
+fn a_formula_without_a_result_fails_its_row_if_the_column_is_read() {
+    let zero = workbook("user,x / a,=", &[]);
+    for bytes in [
+        edited(zero.clone(), "</f><v>0</v>", "</f><v></v>"),
+        zero.clone(),
+    ] {
+        let (found, notes) = read(bytes.clone());
+        assert!(
+            found[0].starts_with("column x: it is a formula without"),
+            "{found:?}"
+        );
+        assert!(notes.ends_with(": B2"), "{notes}");
+        assert_eq!(
+            rows(open("a.xlsx", bytes, &format!("{COLUMNS}data = []"))).0,
+            ["a"]
+        );
+    }
+    let saved_by_excel = edited(zero, r#" fullCalcOnLoad="1""#, "");
+    assert_eq!(read(saved_by_excel).0, [r#"a {"x":"0"}"#]);
+    let with_results = workbook("user,x / a,=0 / b,=2", &[]);
+    assert_eq!(read(with_results).0, [r#"a {"x":"0"}"#, r#"b {"x":"2"}"#]);
+}
+
+#[test]
+fn a_list_gets_no_errors_or_formulas_as_attributes() {
+    let table =
+        "email,plan / a@example.org,pro / b@example.org / c@example.org,=#N/A / d@example.org,=";
+    let file = AudienceFile::from_bytes(workbook(table, &[(1, 1, 2, 1)]), "").unwrap();
+    let mut found = Vec::new();
+    file.each_row(&file.propose(&ColumnHints::default()), "", |row| {
+        let attributes = row
+            .member
+            .map(|member| String::from_utf8_lossy(&member.attributes).into_owned());
+        found.push(attributes.unwrap_or(row.error));
+    })
+    .unwrap();
+    assert_eq!(found[..3], [r#"{"plan":"pro"}"#, r#"{"plan":"pro"}"#, ""]);
+    assert!(found[3].starts_with("plan: it is a formula"), "{found:?}");
+}
+
+#[test]
+fn merged_cells_errors_and_formulas_do_not_hide_opt_outs() {
+    let read = |heading: &str, values: [&str; 2]| {
+        let [first, last] = values;
+        let table = format!(
+            "Email,{heading} / a@example.org,{first} / b@example.org / c@example.org,{last}"
+        );
+        AddressList::from_bytes(workbook(&table, &[(1, 1, 2, 1)]), "", Default::default())
+    };
+    for (heading, values) in [
+        ("Unsubscribed", ["yes", ""]),
+        ("List", ["unsubscribed", "subscribed"]),
+    ] {
+        let rows = read(heading, values).unwrap().rows;
+        assert_eq!(Vec::from_iter(rows.iter().map(|(line, _)| *line)), [2, 3]);
+    }
+    for (cell, quoted) in [
+        ("=#N/A", "\"#N/A\" (line 4)"),
+        ("=", "\"#UNCALCULATED\" (line 4)"),
+    ] {
+        let question = read("Unsubscribed", ["yes", cell]).unwrap_err();
+        assert!(question.contains(quoted), "{question}");
+    }
+}
+
+#[test]
+fn a_truncated_workbook_is_refused() {
+    let bytes = workbook("Email / a@example.org", &[]);
+    for length in (4..bytes.len()).step_by(97) {
+        let error =
+            AddressList::from_bytes(bytes[..length].to_vec(), "", Default::default()).unwrap_err();
+        assert!(
+            error.contains("check that it is complete") && !error.contains("unexpected content"),
+            "{error}"
+        );
+    }
+}
