@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
-import type { Card, Metric } from "../src/api/dashboards";
+import type { Card, Compare, Metric } from "../src/api/dashboards";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
@@ -102,8 +102,8 @@ function counts(metric: Metric, path: Path, index: number): boolean {
   return (metric !== "sum" && metric !== "mean") || path.amount !== undefined;
 }
 
-async function put(name: string, cards: Card[], period = "2023-12-01..2024-02-29") {
-  const text = JSON.stringify({ dashboard: name, period, time_zone: "Asia/Tokyo", cards });
+async function put(name: string, cards: Card[], period = "2023-12-01..2024-02-29", compare?: Compare) {
+  const text = JSON.stringify({ dashboard: name, period, time_zone: "Asia/Tokyo", compare, cards });
   await api.dashboards.put({ workspace, text, actor: "Ada" });
 }
 
@@ -122,6 +122,13 @@ async function opens(user: User, link: Locator, expected: readonly Path[], what:
 async function picture(user: User, name: string) {
   if (process.env.PICTURES)
     await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
+}
+
+async function fitsPhone(user: User, name: string) {
+  await user.page.setViewportSize({ width: 390, height: 844 });
+  await expect.poll(() => user.page.evaluate(() => document.documentElement.scrollWidth), { message: name }).toBe(390);
+  await picture(user, `${name}-phone`);
+  await user.page.setViewportSize({ width: 1280, height: 800 });
 }
 
 const metrics: Metric[] = ["paths", "events", "drop_offs", "conversion", "wait", "duration", "sum", "mean"];
@@ -222,12 +229,13 @@ test("a number on every type of card opens exactly the records that it counted",
   await opens(user, detail("Still in time"), [recent], "those who still have time");
   await opens(user, detail("Dropped off"), lost, "those who dropped off");
   const through = paths.filter((path) => isInTime(path) && path.plan === undefined);
-  await opens(user, cell("By plan", /^Not set/, 2), through, "a step of a split funnel");
+  const bar = card(user, "By plan").getByRole("group", { name: "paid, Not set" });
+  await opens(user, bar.getByRole("link"), through, "a step of a split funnel");
 
   const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
   await opens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
   const newest = card(user, "Cohorts").locator("tbody tr").last().getByRole("cell");
-  expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100 %*", "", ""]);
+  expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100.0 %*", "", ""]);
 
   const lastTouch = ({ events }: Path) => events.findLast(({ name }) => name === "ad" || name === "mail")?.name;
   await opens(
@@ -248,6 +256,48 @@ test("a number on every type of card opens exactly the records that it counted",
     paths.filter((path) => has(path, "ad")),
     "a version",
   );
+
+  const ordered = { ...shop, period_of: "events", activities: ["paid"] } as const;
+  const perCart = {
+    ...shop,
+    period_of: "events",
+    formula: "revenue / carts",
+    terms: { revenue: { metric: "sum", variable: "amount", activities: ["paid"] }, carts: { activities: ["cart"] } },
+    unit: { currency: "EUR" },
+  } as const;
+  const compared: Card[] = [
+    { ...ordered, title: "Buyers", type: "number" },
+    { ...perCart, title: "Per cart", type: "number" },
+    { ...perCart, title: "Per plan", type: "pivot", by: "vars.plan" },
+    { ...ordered, title: "Daily", type: "line", by: "day" },
+    { ...perCart, title: "Weekly", type: "bar", by: "week" },
+    { ...perCart, title: "Ranking", type: "bar", by: "vars.plan" },
+    { ...funnel, title: "By plan", split: "vars.plan" },
+    { ...funnel, title: "Checkout" },
+    { ...shop, title: "Credit", type: "attribution", variable: "amount", unit: { currency: "EUR" } },
+  ];
+  await put("compared", compared, "2024-01-01..2024-01-31", "previous");
+  await user.open(`${here}/compared`);
+  const did = (name: string, month: string) =>
+    paths.filter(({ events }) => events.some((event) => event.name === name && periodOf("month", event.at) === month));
+  const december = did("paid", "Dec 2023");
+  const earned = january.reduce((sum, { amount = 0 }) => sum + amount, 0);
+  await card(user, "Per cart")
+    .getByText(`€${(earned / did("cart", "Jan 2024").length).toFixed(2)}`)
+    .waitFor();
+  const growth = ((january.length / december.length - 1) * 100).toFixed(1);
+  await card(user, "Buyers").getByText(`+${growth} % from ${december.length}`).waitFor();
+  await card(user, "Per plan")
+    .getByRole("row", { name: /^pro/ })
+    .locator("summary")
+    .click({ position: { x: 4, y: 8 } });
+  await picture(user, "analytics-compared");
+  await fitsPhone(user, "analytics-compared");
+  expect(await user.barriers()).toEqual([]);
+  const carts = card(user, "Per plan").getByRole("listitem").filter({ hasText: "carts" }).getByRole("link");
+  const proCarts = did("cart", "Dec 2023").filter(({ plan }) => plan === "pro");
+  await opens(user, carts.last(), proCarts, "the earlier value of a term");
+  await opens(user, link("Buyers", `${december.length}`), december, "an earlier value");
   expect(user.errors).toEqual([]);
 });
 
@@ -273,6 +323,15 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await field("Variable").selectOption({ label: "amount (signal field)" });
   const total = paths.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
   await dialog.getByText(total).waitFor();
+  await field("Metric").selectOption({ label: "Formula…" });
+  await dialog.getByRole("group", { name: "Term 1" }).getByLabel("Name").fill("revenue");
+  expect(await field("Formula").inputValue()).toBe("revenue / b");
+  await field("Unit").selectOption({ label: "Currency" });
+  await field("Currency").selectOption("EUR");
+  await dialog.getByText(`€${(Number(total.replace(",", "")) / (paths.length + 1)).toFixed(2)}`).waitFor();
+  await picture(user, "analytics-formula");
+  await fitsPhone(user, "analytics-formula");
+  expect(await user.barriers()).toEqual([]);
   await confirm("Add card");
 
   await user.click(user.button("Add card"));
@@ -288,6 +347,7 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await picture(user, "analytics-editor");
   expect(await user.barriers()).toEqual([]);
   await confirm("Add card");
+  await card(user, "Checkout").getByRole("button", { name: "Table" }).click();
   await card(user, "Checkout")
     .getByRole("row", { name: /^All 13 6 / })
     .waitFor();
@@ -305,8 +365,10 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));
   await field("Position").selectOption({ label: "First" });
   await field("Default period").selectOption({ label: "All time" });
+  await field("Compare with").selectOption({ label: "A year earlier" });
   await picture(user, "analytics-settings");
   await confirm("Save settings");
+  await card(user, "Revenue").getByText("Not compared, because the period has no start.").waitFor();
   const tabs = user.page.getByRole("navigation", { name: "Dashboards" }).getByRole("link");
   await expect.poll(() => tabs.first().textContent()).toBe("Weekly sales");
 
@@ -344,6 +406,8 @@ test("saved reports and funnels appear in Analytics, and a report can become a c
   await picture(user, "analytics-saved");
   await opens(user, card(user, "Old funnel").getByRole("listitem").last().locator("b a"), through, "a saved funnel");
   await card(user, "Old report").getByRole("link", { name: "Old report" }).click();
+  await user.sees("Days, weeks and months are in UTC, the workspace’s time zone.");
+  await fitsPhone(user, "analytics-explore");
   await user.click(user.button("Add to dashboard"));
   await user.page.getByLabel("Card title").fill("Endings");
   await user.page.getByLabel("Dashboard", { exact: true }).selectOption({ label: "New dashboard…" });

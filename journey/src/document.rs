@@ -141,7 +141,7 @@ pub fn read(text: &str) -> Result<Node, Unreadable> {
 }
 
 /// Finds a no-break space in a line's indentation or after a colon or dash, as text copied from a web page may have.
-fn no_break_space(text: &str) -> Option<Unreadable> {
+pub fn no_break_space(text: &str) -> Option<Unreadable> {
     let is_misplaced = |line: &str| {
         line.trim_start_matches([' ', '-']).starts_with('\u{a0}') || line.contains(":\u{a0}")
     };
@@ -231,7 +231,7 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
 }
 
 /// Expressions have commas and brackets, which end a text that is in braces without quotes.
-pub(crate) fn with_advice(message: String) -> String {
+pub fn with_advice(message: String) -> String {
     if message.contains("unsupported tag") {
         return format!("{message}; an expression that starts with `!` needs quotes");
     }

@@ -37,6 +37,7 @@ mod compared;
 mod division;
 pub(crate) mod embedded;
 mod eval;
+mod formula;
 mod functions;
 mod happened;
 mod lookup;
@@ -51,6 +52,7 @@ mod walk;
 mod wanted;
 
 pub use bindings::Bindings;
+pub use formula::Formula;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::Observed;
 pub use walk::MAX_LIST;

@@ -23,6 +23,8 @@ pub enum Feature {
     SavedViews,
     /// Dashboards and their email schedules.
     Dashboards,
+    /// The keys `compare`, `formula`, `terms` and `unit` of dashboards, and the metric `customers`.
+    CardCalculations,
     /// Titles of signal types.
     Titles,
     /// Path definitions and their drafts.
@@ -203,6 +205,7 @@ impl Feature {
             Feature::JourneyDeletion => (7, "journey deletion"),
             Feature::SavedViews => (7, "saved views"),
             Feature::Dashboards => (8, "dashboards"),
+            Feature::CardCalculations => (9, "comparisons, formulas or units in dashboards"),
             Feature::Titles => (7, "signal type titles"),
             Feature::PathDefinitions => (7, "path definitions"),
             Feature::Templates => (7, "templates"),

@@ -15,6 +15,7 @@ mod printed;
 mod syntax;
 pub mod url;
 
+pub use liquid::amount;
 pub use marked::{CLOSE, Filled, Marked, OPEN};
 pub use syntax::{Syntax, has_tags};
 

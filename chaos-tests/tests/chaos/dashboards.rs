@@ -1,9 +1,11 @@
 //! Dashboards: their files, the numbers on their cards, and their email reports.
 
+mod calculations;
+
 use crate::guarded::Guarded;
 use crate::mailing::{Shop, eventually, with_relay};
 use crate::people::invitation;
-use crate::support::{customer, send, signal};
+use crate::support::{customer, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
@@ -124,18 +126,18 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
     assert_eq!(rows(&cards[1]), days);
     assert_eq!(
         rows(&cards[2]),
-        ["Not set: 40", "pro: 600.25", "All: 413.50"]
+        ["Not set: 40.00", "pro: 600.25", "All: 413.50"]
     );
     let funnel = [
-        "pro: 2, 2, 100%, 0, 0",
-        "Not set: 1, 0, 0%, 0, 1",
+        "pro: 2, 2, 100.0%, 0, 0",
+        "Not set: 1, 0, 0.0%, 0, 1",
         "All: 3, 2, 66.7%, 0, 1",
     ];
     assert_eq!(rows(&cards[3]), funnel);
     let credit = [
         "ad: 1, 1,000.50",
-        "cart: 1, 200",
-        "No channel: 1, 40",
+        "cart: 1, 200.00",
+        "No channel: 1, 40.00",
         "All: 3, 1,240.50",
     ];
     assert_eq!(rows(&cards[4]), credit);
@@ -164,6 +166,7 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
             .part("text/plain")
             .contains("/w/default/analytics/sales")
     );
+    Box::pin(calculations::match_the_raw_events(&shop)).await?;
     shop.relay.refuse("gone", "550 no such user");
     let refused = ["dashboard", "send", "sales", "--to", "gone@example.org"];
     ensure!(
@@ -196,6 +199,35 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("type: line, by: activity", "unit of time"),
         ("type: funnel", "`steps`"),
         ("type: attribution, model: magic", "first_touch"),
+        ("type: cohort, compare: year", "cannot be compared"),
+        ("type: number, period: all, compare: previous", "no start"),
+        (
+            "type: number, compare: week",
+            "`compare` cannot be \"week\"",
+        ),
+        ("type: number, formula: a", "set both keys"),
+        ("type: number, formula: a / b, terms: { a: {} }", "uses `b`"),
+        (
+            "type: number, formula: a, terms: { a: {}, n: {} }",
+            "term `n`",
+        ),
+        (
+            "type: number, formula: a > 1, terms: { a: {} }",
+            "operators",
+        ),
+        (
+            "type: number, formula: a, terms: { a: { metric: sum } }",
+            "term a",
+        ),
+        (
+            "type: number, formula: a, terms: { a: {} }, metric: events",
+            "move",
+        ),
+        ("type: number, paths: p, metric: customers", "several paths"),
+        ("type: number, unit: { currency: EUR }", "a count"),
+        ("type: number, unit: { currency: euro }", "three-letter"),
+        ("type: number, unit: { decimals: 7 }", "between 0 and 6"),
+        ("type: number, unit: kg", "{ suffix: kg }"),
     ] {
         let text = format!("dashboard: a\ncards: [{{ title: T, {card} }}]");
         let error = client.put_dashboard(&text, None, "test").await.err();
@@ -219,6 +251,32 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
     ensure!(printed.contains("1 of 2 cards"), "{printed}");
 
     let file = shop.server.scratch().join("a.yaml");
+    let name = file.to_string_lossy();
+    for (rest, message) in [
+        ("title:", "`title` is empty"),
+        ("cards: [{ title: , type: number }]", "`title` is empty"),
+        ("title:\u{a0}A\ncards: []", "no-break space"),
+        ("cards: [{ title: A,\u{a0}type: bar }]", "no-break space"),
+        ("position: first", "`position` must be a whole number"),
+        ("cards: none", "`cards` must be a list"),
+        ("title: [a]", "`title` must be text"),
+        ("cards: [{ title: A }]", "`type` is missing"),
+        ("dashboard: b", "`dashboard` appears twice"),
+    ] {
+        std::fs::write(&file, format!("dashboard: a\n{rest}\n"))?;
+        let printed = shop
+            .server
+            .commands()
+            .ends(1, &["dashboard", "put", &name])
+            .await?;
+        says(&printed, "a.yaml: line 2, column ")?;
+        says(&printed, message)?;
+    }
+    let run = ["dashboard", "run", "--file", &name];
+    says(
+        &shop.server.commands().ends(1, &run).await?,
+        "a.yaml: line 2",
+    )?;
     std::fs::write(&file, "# Kept\ndashboard: a\n")?;
     shop.run(&["dashboard", "put", &file.to_string_lossy()])
         .await?;

@@ -115,7 +115,8 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
     };
     let patient = client.with_deadline(sojourn_client::DEADLINE_MAX);
     for card in patient.run_dashboard(sales).await?.cards {
-        let mut cells = card.rows.iter().flat_map(|row| &row.cells);
+        let cells = card.rows.iter().flat_map(|row| &row.cells);
+        let mut cells = cells.flat_map(|cell| cell.terms.iter().chain([cell]));
         ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
     }
     until("an underwriter has a task", PATIENCE, async || {

@@ -4,8 +4,8 @@ mod print;
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, email};
-use sojourn_sdk::DEADLINE_MAX;
 use sojourn_sdk::wire::{DashboardSchedule, RunDashboardRequest, SendDashboardRequest};
+use sojourn_sdk::{DEADLINE_MAX, Error};
 use std::path::{Path, PathBuf};
 
 /// `sojourn dashboard …`.
@@ -144,7 +144,8 @@ pub(super) async fn run(
         }
         DashboardCommand::Put(args) => {
             let text = read(&args.file)?;
-            let saved = client.put_dashboard(&text, None, args.actor.name()).await?;
+            let saved = client.put_dashboard(&text, None, args.actor.name()).await;
+            let saved = saved.map_err(|e| in_file(&args.file, &e).unwrap_or_else(|| e.into()))?;
             let dashboard = saved.dashboard.unwrap_or_default();
             match output.json() {
                 true => output.value(&print::dashboard_json(&dashboard)),
@@ -162,7 +163,10 @@ pub(super) async fn run(
                 time_zone: args.when.time_zone.unwrap_or_default(),
             };
             let result = patient.run_dashboard(request).await;
-            let result = result.map_err(CliError::reading)?;
+            let result = result.map_err(|error| {
+                let located = args.file.as_deref().and_then(|file| in_file(file, &error));
+                located.unwrap_or_else(|| CliError::reading(error))
+            })?;
             print::result(&result, output);
             let failed = result.cards.iter().filter(|card| !card.error.is_empty());
             let (failed, all) = (failed.count(), result.cards.len());
@@ -215,6 +219,17 @@ pub(super) async fn run(
         }
     }
     Ok(Exit::Done)
+}
+
+/// The server's objection to the text of a file, with the file's name.
+fn in_file(file: &Path, error: &Error) -> Option<CliError> {
+    let violation = error.violations().first()?;
+    let why = match violation.field.as_str() {
+        "text" => violation.description.clone(),
+        "dashboard" => violation.to_string(),
+        _ => return None,
+    };
+    Some(CliError::no(format!("{}: {why}", file.display())))
 }
 
 fn read(file: &Path) -> Result<String, CliError> {

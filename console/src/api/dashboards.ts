@@ -6,9 +6,20 @@ import { type AskOptions, keyOf, queries, useAnswer, useRead } from "./read";
 export * from "./generated/sojourn/v1/dashboards_pb";
 
 export type CardType = "number" | "bar" | "line" | "pivot" | "funnel" | "cohort" | "attribution";
-export type Metric = "paths" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
+export type Metric =
+  "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
 
-export interface Card {
+export type Compare = "none" | "previous" | "year";
+export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
+
+/** What a card, or a name in its formula, measures. */
+export interface Term {
+  metric?: Metric;
+  variable?: string;
+  activities?: readonly string[];
+}
+
+export interface Card extends Term {
   title: string;
   type: CardType;
   wide?: boolean;
@@ -23,9 +34,10 @@ export interface Card {
   variables?: Readonly<Record<string, string>>;
   period?: string;
   period_of?: "starts" | "events";
-  metric?: Metric;
-  variable?: string;
-  activities?: readonly string[];
+  compare?: Compare;
+  formula?: string;
+  terms?: Readonly<Record<string, Term>>;
+  unit?: Unit;
   by?: string;
   split?: string;
   steps?: readonly (string | readonly string[])[];
@@ -41,11 +53,14 @@ export interface Definition {
   position?: number;
   period?: string;
   time_zone?: string;
+  compare?: Compare;
   cards: readonly Card[];
 }
 
 /** The most cards that a dashboard can have. */
 export const mostCards = 50;
+/** The most terms that a formula can have. */
+export const mostTerms = 8;
 
 export const definitionOf = ({ definition }: Dashboard): Definition =>
   (JSON.parse(definition) as Definition | null) ?? { cards: [] };
@@ -57,11 +72,12 @@ interface Run {
   cards: readonly Card[];
   period?: string;
   timeZone?: string;
+  compare?: Compare;
 }
 
 /** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
-export function useCards({ workspace, cards, period, timeZone }: Run, options: AskOptions = {}) {
-  const request = { workspace, text: JSON.stringify({ dashboard: "cards", cards }), period, timeZone };
+export function useCards({ workspace, cards, period, timeZone, compare }: Run, options: AskOptions = {}) {
+  const request = { workspace, text: JSON.stringify({ dashboard: "cards", compare, cards }), period, timeZone };
   const run = async (signal: AbortSignal) => ({
     cards,
     result: await call(Dashboards.method.run, request, signal, 30_000),

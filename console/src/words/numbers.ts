@@ -18,7 +18,19 @@ function make(locale: string | undefined, format = "") {
     return (value: number | bigint) =>
       intl.format(value).replaceAll(/[,.]/g, (mark) => (mark === "," ? chosen.group : chosen.decimal));
   };
+  const made = new Map<string, ReturnType<typeof formatter>>();
   return {
+    fixed(decimals: number, currency: string) {
+      const key = `${decimals} ${currency}`;
+      const digits = {
+        minimumFractionDigits: decimals,
+        maximumFractionDigits: decimals,
+        signDisplay: "negative",
+      } as const;
+      const found = made.get(key) ?? formatter(currency ? { ...digits, style: "currency", currency } : digits);
+      made.set(key, found);
+      return found;
+    },
     whole: formatter({}),
     share: formatter({ style: "percent", maximumFractionDigits: 0 }),
     fine: formatter({ maximumFractionDigits: 1 }),
@@ -44,6 +56,9 @@ export function number(value: number | bigint): string {
 
 /** With one digit after the point, where there is something. */
 export const decimal = (value: number) => formats.fine(value);
+
+/** In full, with exactly these decimals, and with the symbol of a currency if one is given. */
+export const fixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
 
 /** `part` of `all`, as 41 %; nothing of nothing is no share. */
 export function percent(part: number | bigint, all: number | bigint): string {

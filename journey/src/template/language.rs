@@ -134,7 +134,10 @@ pub(crate) fn parse(tag: &str) -> Result<String, String> {
 }
 
 /// Reads a three-letter currency code.
-pub(crate) fn currency(code: &str) -> Result<String, String> {
+///
+/// # Errors
+/// The text is not three letters.
+pub fn currency(code: &str) -> Result<String, String> {
     if code.len() == 3 && code.bytes().all(|b| b.is_ascii_alphabetic()) {
         return Ok(code.to_ascii_uppercase());
     }

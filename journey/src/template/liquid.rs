@@ -16,6 +16,7 @@ mod tree;
 mod values;
 
 pub(super) use evaluate::Fragment;
+pub use filters::amount;
 pub(super) use operand::{is_liquid_path, quoted_name};
 pub(super) use parse::{parse, starts_with_tag_name};
 pub(super) use tree::Program;

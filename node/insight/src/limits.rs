@@ -34,6 +34,16 @@ pub const DASHBOARD_BYTES: usize = 64 << 10;
 pub const DASHBOARD_CARDS: usize = 50;
 /// Bytes of the computed cards of a dashboard.
 pub const DASHBOARD_RESULT_BYTES: usize = 12 << 20;
+/// Path reports that a dashboard needs: one for each card or term of a formula, and two if it is compared.
+pub const DASHBOARD_REPORTS: usize = 200;
+/// Terms of a card's formula.
+pub const FORMULA_TERMS: usize = 8;
+/// Numbers on a card with a formula or comparison, including those of its terms and of the earlier period.
+pub const MATCHED_CARD_NUMBERS: usize = 200_000;
+/// Decimals of a number on a card.
+pub const UNIT_DECIMALS: u8 = 6;
+/// Bytes of the suffix of a card's unit.
+pub const UNIT_SUFFIX_BYTES: usize = 32;
 /// Recipients of a dashboard's email.
 pub const DASHBOARD_RECIPIENTS: usize = 20;
 /// Steps of a funnel card.

@@ -4,8 +4,8 @@ use crate::table::{Align, Table};
 use crate::{Output, email, json, show};
 use serde_json::{Value, json};
 use sojourn_sdk::wire::{
-    CardCell, CardHeading, CardRecords, CardResult, Dashboard, DashboardDelivery,
-    DashboardSchedule, RunDashboardResponse,
+    CardCell, CardComparison, CardFormat, CardHeading, CardRecords, CardResult, CardTerm,
+    Dashboard, DashboardDelivery, DashboardSchedule, RunDashboardResponse,
 };
 
 pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
@@ -129,7 +129,16 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
             "{}; {}",
             card.metric, card.scope
         )));
+        if let Some(comparison) = &card.comparison {
+            output.data(email::printable(&comparison.text));
+        }
         output.data(card_text(card));
+        let total = card.rows.last().and_then(|row| row.cells.last());
+        for (term, total) in card.terms.iter().zip(total.iter().flat_map(|c| &c.terms)) {
+            let total = non_empty(&total.text).unwrap_or("none");
+            let line = format!("{}: {}, {total} in total", term.name, term.metric);
+            output.data(email::printable(&line));
+        }
         email::warn(&card.warnings, output);
     }
 }
@@ -140,7 +149,17 @@ fn card_text(card: &CardResult) -> String {
         false => text.to_owned(),
     };
     let label = |heading: &CardHeading| marked(&heading.label, heading.incomplete);
-    let value = |cell: &CardCell| marked(&cell.text, cell.incomplete);
+    let value = |cell: &CardCell| {
+        let text = marked(&cell.text, cell.incomplete);
+        let Some(previous) = cell.previous.as_ref().filter(|one| one.value.is_some()) else {
+            return text;
+        };
+        let previous = marked(&previous.text, previous.incomplete);
+        match cell.change_text.as_str() {
+            "" => format!("(was {previous})"),
+            change => format!("{text} ({change} from {previous})"),
+        }
+    };
     if card.r#type == "number" {
         return card.rows.iter().flat_map(|r| &r.cells).map(value).collect();
     }
@@ -155,28 +174,63 @@ fn card_text(card: &CardResult) -> String {
     email::printable(&table.to_string())
 }
 
+/// The last word of an enum value's name.
+fn word(name: &str) -> String {
+    name.rsplit('_').next().unwrap_or(name).to_lowercase()
+}
+
+fn cell_json(cell: &CardCell) -> Value {
+    let records = |records: &CardRecords| json!({ "count": records.count, "condition": parsed(&records.condition) });
+    json!({
+        "value": cell.value,
+        "unit": cell.value.map(|_| word(cell.unit().as_str_name())),
+        "text": cell.text,
+        "records": cell.records.as_ref().map(records),
+        "base": cell.base.as_ref().map(records),
+        "incomplete": cell.incomplete,
+        "previous": cell.previous.as_deref().map(cell_json),
+        "change": cell.change,
+        "change_text": non_empty(&cell.change_text),
+        "terms": Vec::from_iter(cell.terms.iter().map(cell_json)),
+    })
+}
+
+fn format_json(format: &CardFormat) -> Value {
+    json!({
+        "decimals": format.decimals,
+        "currency": non_empty(&format.currency),
+        "suffix": non_empty(&format.suffix),
+    })
+}
+
 fn card_json(card: &CardResult) -> Value {
-    let word = |name: &str| name.rsplit('_').next().unwrap_or(name).to_lowercase();
     let heading = |heading: &CardHeading| {
         json!({
             "label": heading.label,
             "kind": word(heading.kind().as_str_name()),
             "incomplete": heading.incomplete,
+            "format": heading.format.as_ref().map(format_json),
+            "previous_label": non_empty(&heading.previous_label),
         })
     };
-    let records = |records: &CardRecords| json!({ "count": records.count, "condition": parsed(&records.condition) });
-    let cell = |cell: &CardCell| {
+    let comparison = |comparison: &CardComparison| {
         json!({
-            "value": cell.value,
-            "unit": cell.value.map(|_| word(cell.unit().as_str_name())),
-            "text": cell.text,
-            "records": cell.records.as_ref().map(records),
-            "base": cell.base.as_ref().map(records),
-            "incomplete": cell.incomplete,
+            "period": non_empty(&comparison.period),
+            "text": comparison.text,
+            "config": parsed(&comparison.config),
+        })
+    };
+    let term = |term: &CardTerm| {
+        json!({
+            "name": term.name,
+            "metric": term.metric,
+            "config": parsed(&term.config),
+            "previous_config": parsed(&term.previous_config),
+            "format": term.format.as_ref().map(format_json),
         })
     };
     let rows = card.rows.iter().map(|row| {
-        let cells = Vec::from_iter(row.cells.iter().map(cell));
+        let cells = Vec::from_iter(row.cells.iter().map(cell_json));
         json!({ "heading": row.heading.as_ref().map(heading), "cells": cells })
     });
     json!({
@@ -190,6 +244,8 @@ fn card_json(card: &CardResult) -> Value {
         "columns": Vec::from_iter(card.columns.iter().map(heading)),
         "rows": Vec::from_iter(rows),
         "config": parsed(&card.config),
+        "comparison": card.comparison.as_ref().map(comparison),
+        "terms": Vec::from_iter(card.terms.iter().map(term)),
     })
 }
 

@@ -7,6 +7,10 @@ export interface Series {
   name: string;
   /** One for each place, or `null` if there is no value. */
   values: readonly (number | null)[];
+  /** The names of its places in tooltips, if they are not those on the axis. */
+  places?: readonly string[];
+  /** For each place, whether this series is incomplete there, even if the others are not. */
+  partial?: readonly boolean[];
 }
 
 export interface ChartProps {
@@ -30,8 +34,8 @@ export const space = { top: 12, bottom: 28, left: 64 };
 
 export const colourOf = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
 
-export const isPartial = ({ partial }: ChartProps, at: number) =>
-  typeof partial === "number" ? at >= partial : partial?.[at] === true;
+export const isPartial = ({ partial, series }: ChartProps, of: number, at: number) =>
+  series[of]?.partial?.[at] === true || (typeof partial === "number" ? at >= partial : partial?.[at] === true);
 
 /** Round values that cover zero and all of `values`. Whole numbers get whole ticks. */
 export function ticks(values: readonly number[]): number[] {
@@ -106,9 +110,9 @@ export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
 /** A point or bar with its tooltip and link. Marks are not tab stops, because a chart can have hundreds. */
 export function Mark({ chart, of, at, children }: { chart: ChartProps; of: number; at: number; children: ReactNode }) {
   const can = usePermissions();
-  const { name = "", values = [] } = chart.series[of] ?? {};
-  const partial = isPartial(chart, at);
-  const text = `${name}, ${chart.places[at]}: ${chart.words(values[at] ?? 0)}${partial ? " (incomplete)" : ""}`;
+  const { name = "", values = [], places = chart.places } = chart.series[of] ?? {};
+  const partial = isPartial(chart, of, at);
+  const text = `${name}, ${places[at]}: ${chart.words(values[at] ?? 0)}${partial ? " (incomplete)" : ""}`;
   const mark = (
     <g className={partial ? style.partial : undefined}>
       <title>{text}</title>

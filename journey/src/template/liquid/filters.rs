@@ -1,6 +1,6 @@
 //! The table of filters, and the checks of their arguments when a text is saved.
 
-mod amount;
+pub mod amount;
 mod date;
 mod edits;
 mod list;

@@ -21,7 +21,7 @@ pub(super) fn midnight(day: Date, zone: &TimeZone) -> Timestamp {
 }
 
 /// A calendar unit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Grain {
     Day,
     Week,
@@ -67,6 +67,20 @@ impl Grain {
         })
     }
 
+    /// The number of units from the one that contains `from` to the one that contains `to`.
+    pub fn between(self, from: Date, to: Date) -> i32 {
+        let (from, to) = (self.start(from), self.start(to));
+        let days = (to - from).get_days();
+        let months = i32::from(to.year() - from.year()) * 12 + i32::from(to.month() - from.month());
+        match self {
+            Grain::Day => days,
+            Grain::Week => days / 7,
+            Grain::Month => months,
+            Grain::Quarter => months / 3,
+            Grain::Year => months / 12,
+        }
+    }
+
     /// The name that reports give the unit that contains `day`.
     pub fn label(self, day: Date) -> String {
         match self {
@@ -87,6 +101,17 @@ impl Grain {
 pub(super) struct Period {
     pub first: Option<Date>,
     pub last: Option<Date>,
+    pub basis: Basis,
+}
+
+/// How a period was given, which decides what it is compared with.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Basis {
+    #[default]
+    Dates,
+    Week,
+    /// A number of days, even if they happen to be a whole month.
+    Days,
 }
 
 impl Period {
@@ -105,6 +130,10 @@ impl Period {
         let unit = |grain: Grain, offset: i32| Period {
             first: Some(grain.shift(today, offset)),
             last: grain.shift(today, offset + 1).yesterday().ok(),
+            basis: match grain {
+                Grain::Week => Basis::Week,
+                _ => Basis::Dates,
+            },
         };
         if let Some((first, last)) = text.split_once("..") {
             let day = |text: &str| match text {
@@ -116,7 +145,8 @@ impl Period {
             };
             let (first, last) = (day(first)?, day(last)?);
             let is_ordered = first.zip(last).is_none_or(|(first, last)| first <= last);
-            return is_ordered.then_some(Period { first, last });
+            let basis = Basis::Dates;
+            return is_ordered.then_some(Period { first, last, basis });
         }
         Some(match (text, text.split_once('_')) {
             ("all", _) => Period::default(),
@@ -130,6 +160,7 @@ impl Period {
                 Period {
                     first: Some(Grain::Day.shift(today, 1 - days)),
                     last: Some(today),
+                    basis: Basis::Days,
                 }
             }
         })

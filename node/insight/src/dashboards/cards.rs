@@ -2,9 +2,18 @@
 
 mod attribution;
 mod cohort;
+mod formula;
 mod funnel;
 mod headings;
 mod pivot;
+mod previous;
+mod table;
+mod text;
+
+pub(super) use formula::combined;
+pub(super) use previous::compared;
+pub(super) use table::{TOO_MANY_CELLS, Table};
+pub(super) use text::format;
 
 use super::calendar::Period;
 use super::definition::{Kind, PeriodOf};
@@ -12,9 +21,7 @@ use super::plan::Plan;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sojourn_paths::report::key::{self, Key};
-use sojourn_proto::v1::{
-    CardCell, CardHeading, CardHeadingKind, CardRecords, CardResult, CardUnit,
-};
+use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardRecords, CardUnit};
 
 /// The error for a card that needs a goal and has none.
 const NO_GOAL: &str =
@@ -23,9 +30,9 @@ const NO_GOAL: &str =
 const CUT_OFF: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
 
 /// Builds a card's table from the JSON that its request returned.
-pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
+pub(super) fn table(plan: &Plan, json: &str) -> Result<Table, String> {
     let reports: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
-    let mut card = match plan.card.kind {
+    let mut table = match plan.card.kind {
         Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => {
             pivot::table(plan, &read(&key::PIVOT, &reports)?)?
         }
@@ -36,6 +43,7 @@ pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
         Kind::Cohort => cohort::table(plan, &read(&key::COHORTS, &reports)?)?,
         Kind::Attribution => attribution::table(plan, &read(&key::ATTRIBUTION, &reports)?),
     };
+    let card = &mut table.card;
     // A journey's own goal is not a typo, even if nobody has reached it yet.
     let is_goal = |name: &String| plan.default_goals.contains(name);
     let warnings = read(&key::WARNINGS, &reports)?.into_iter();
@@ -49,7 +57,7 @@ pub(super) fn table(plan: &Plan, json: &str) -> Result<CardResult, String> {
     }
     card.scope = scope(plan);
     card.config = plan.selection().to_string();
-    Ok(card)
+    Ok(table)
 }
 
 /// Says what the card's period selects, and whether a filter narrows that further.
@@ -84,7 +92,7 @@ fn heading(label: impl Into<String>, kind: CardHeadingKind) -> CardHeading {
     CardHeading {
         label: label.into(),
         kind: kind.into(),
-        incomplete: false,
+        ..Default::default()
     }
 }
 
@@ -108,7 +116,6 @@ fn cell(value: Option<f64>, unit: CardUnit, records: Option<CardRecords>) -> Car
     CardCell {
         value,
         unit: unit.into(),
-        text: value.map(|value| format(value, unit)).unwrap_or_default(),
         records,
         ..Default::default()
     }
@@ -127,35 +134,4 @@ fn share((part, of_part): (u64, &Value), (base, of_base): (u64, &Value)) -> Card
         base: records(Some(base), of_base),
         ..cell(value, CardUnit::Share, records(Some(part), of_part))
     }
-}
-
-fn format(value: f64, unit: CardUnit) -> String {
-    match unit {
-        CardUnit::Share => format!("{}%", decimal(value * 100.0, 1)),
-        CardUnit::Seconds => {
-            let units = [("d", 86_400.0), ("h", 3_600.0), ("min", 60.0)];
-            let fitting = units.into_iter().find(|(_, size)| value >= *size);
-            let (name, size) = fitting.unwrap_or(("s", 1.0));
-            format!("{} {name}", decimal(value / size, 1))
-        }
-        CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => decimal(value, 2),
-    }
-}
-
-/// Formats a number with thousands separators. A whole number has no decimals.
-fn decimal(value: f64, decimals: usize) -> String {
-    let plain = format!("{:.decimals$}", value.abs());
-    let (integer, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
-    let mut text = String::from(if value < 0.0 { "-" } else { "" });
-    for (at, digit) in integer.chars().enumerate() {
-        if at > 0 && (integer.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    if fraction.bytes().any(|digit| digit != b'0') {
-        text.push('.');
-        text.push_str(fraction);
-    }
-    text
 }

@@ -1,12 +1,12 @@
 //! The dashboard file format, as described in docs/analytics.md.
 
-use super::calendar::{self, Grain, Period};
+use super::comparison::Compare;
+use super::formula::Term;
+use super::syntax;
 use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use sojourn_journey::marks::Sources;
-use sojourn_paths::{By, Query};
 use std::collections::BTreeMap;
 
 /// The attribution models that Path Finder computes, with their display names.
@@ -33,6 +33,7 @@ pub(crate) struct Dashboard {
     pub position: i32,
     pub period: Option<String>,
     pub time_zone: Option<String>,
+    pub compare: Option<Compare>,
     #[serde(default)]
     pub cards: Vec<Card>,
 }
@@ -63,6 +64,7 @@ pub(crate) struct Card {
     pub variables: BTreeMap<String, String>,
     pub period: Option<String>,
     pub period_of: Option<PeriodOf>,
+    pub compare: Option<Compare>,
 
     pub metric: Option<Metric>,
     pub variable: Option<String>,
@@ -70,6 +72,10 @@ pub(crate) struct Card {
     pub activities: Vec<String>,
     pub by: Option<String>,
     pub split: Option<String>,
+    pub formula: Option<String>,
+    #[serde(default)]
+    pub terms: BTreeMap<String, Term>,
+    pub unit: Option<Value>,
 
     #[serde(default)]
     pub steps: Vec<Names>,
@@ -96,11 +102,12 @@ pub(crate) enum Kind {
     Attribution,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Metric {
-    #[default]
     Paths,
+    /// The same as `Paths`, for the data sources that have one path per customer.
+    Customers,
     Events,
     DropOffs,
     Conversion,
@@ -138,7 +145,7 @@ impl Names {
     }
 }
 
-fn names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+pub(super) fn names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     Ok(Names::deserialize(from)?.all().to_vec())
 }
 
@@ -159,27 +166,35 @@ impl Dashboard {
                 "the dashboard has {bytes} bytes; the limit is {limit}"
             ));
         }
-        let dashboard: Dashboard = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
+        let dashboard: Dashboard =
+            serde_saphyr::from_str(text).map_err(|error| syntax::explain(text, &error))?;
         let (cards, limit) = (dashboard.cards.len(), limits::DASHBOARD_CARDS);
         if cards > limit {
             return Err(format!(
                 "the dashboard has {cards} cards; the limit is {limit}"
             ));
         }
+        let periods = |card: &Card| 1 + usize::from(card.compared(dashboard.compare).is_some());
+        let reports = |card: &Card| card.terms.len().max(1) * periods(card);
+        let reports: usize = dashboard.cards.iter().map(reports).sum();
+        let limit = limits::DASHBOARD_REPORTS;
+        if reports > limit {
+            return Err(format!(
+                "the dashboard needs {reports} reports, one for each card or term in each period; the limit is {limit}"
+            ));
+        }
         Ok(dashboard)
     }
 
-    /// Checks everything that does not depend on the workspace.
-    pub fn validate(&self) -> Result<(), String> {
-        check_title(self.title())?;
-        check_period(self.period.as_deref())?;
-        if let Some(name) = &self.time_zone {
-            calendar::zone(name)?;
-        }
-        self.cards.iter().zip(1..).try_for_each(|(card, number)| {
-            let named = |why| format!("card {number} ({}): {why}", card.short_title());
-            card.validate().map_err(named)
-        })
+    /// Whether the dashboard needs [`Feature::CardCalculations`](sojourn_journey::feature::Feature::CardCalculations).
+    pub fn has_calculations(&self) -> bool {
+        self.compare.is_some()
+            || self.cards.iter().any(|card| {
+                card.compare.is_some()
+                    || card.formula.is_some()
+                    || card.unit.is_some()
+                    || card.metric == Some(Metric::Customers)
+            })
     }
 
     /// The display name.
@@ -211,29 +226,20 @@ impl Kind {
             Kind::Attribution => "attribution",
         }
     }
-
-    /// Whether a card of this type may have a key.
-    fn accepts(self, key: &str) -> bool {
-        let is_chart = matches!(self, Kind::Bar | Kind::Line | Kind::Pivot);
-        let has_metric = is_chart || self == Kind::Number;
-        match key {
-            "activities" => has_metric,
-            "metric" => has_metric || self == Kind::Cohort,
-            "variable" => has_metric || self == Kind::Attribution,
-            "by" => is_chart || matches!(self, Kind::Funnel | Kind::Cohort),
-            "split" => is_chart || self == Kind::Funnel,
-            "steps" | "step_windows" | "strict" => self == Kind::Funnel,
-            "window" => matches!(self, Kind::Funnel | Kind::Attribution),
-            "periods" => self == Kind::Cohort,
-            "model" | "channels" => self == Kind::Attribution,
-            _ => true,
-        }
-    }
 }
 
 impl Card {
     pub fn metric(&self) -> Metric {
-        self.metric.unwrap_or_default()
+        match self.metric {
+            None | Some(Metric::Customers) => Metric::Paths,
+            Some(metric) => metric,
+        }
+    }
+
+    /// What the card is compared with, given its dashboard's `compare`.
+    pub fn compared(&self, default: Option<Compare>) -> Option<Compare> {
+        let compare = self.compare.or(default);
+        compare.filter(|compare| *compare != Compare::None)
     }
 
     /// The groupings in `by` and `split`.
@@ -244,7 +250,8 @@ impl Card {
     /// The variables that the card measures or groups by.
     pub fn used_variables(&self) -> impl Iterator<Item = &str> {
         let grouped = self.axes().filter_map(|axis| axis.strip_prefix("vars."));
-        grouped.chain(self.variable.as_deref())
+        let of_terms = self.terms.values().filter_map(|t| t.variable.as_deref());
+        grouped.chain(self.variable.as_deref()).chain(of_terms)
     }
 
     /// The title, cut to a length that suits an error message.
@@ -252,74 +259,9 @@ impl Card {
         self.title.chars().take(60).collect()
     }
 
-    fn to_json(&self) -> Value {
+    /// The card as JSON, without the keys that are not set.
+    pub fn to_json(&self) -> Value {
         without_unset(serde_json::json!(self))
-    }
-
-    /// Checks everything that does not depend on the workspace.
-    pub fn validate(&self) -> Result<(), String> {
-        check_title(&self.title)?;
-        let json = self.to_json();
-        let mut keys = json.as_object().into_iter().flat_map(|card| card.keys());
-        if let Some(key) = keys.find(|key| !self.kind.accepts(key)) {
-            let kind = self.kind.name();
-            return Err(format!("`{key}` does not apply to {kind} cards; remove it"));
-        }
-        self.validate_source()?;
-        check_period(self.period.as_deref())?;
-        let windows = self.step_windows.iter().flatten();
-        for window in windows.chain(&self.window) {
-            seconds(window)?;
-        }
-        match self.kind {
-            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => self.validate_metric(),
-            Kind::Funnel => self.validate_funnel(),
-            Kind::Cohort => self.validate_cohort(),
-            Kind::Attribution => {
-                let names = MODELS.map(|(name, _)| name);
-                require(
-                    self.model.as_deref().is_none_or(|m| names.contains(&m)),
-                    &format!("`model` must be one of {}", names.join(", ")),
-                )
-            }
-        }
-    }
-
-    fn validate_source(&self) -> Result<(), String> {
-        let sources = [&self.paths, &self.stages_of, &self.signals_of];
-        require(
-            sources.into_iter().flatten().count() <= 1,
-            "a card has one data source; keep only one of `paths`, `stages_of` and `signals_of`",
-        )?;
-        let needs_stages =
-            self.version.is_some() || self.details || self.axes().any(|axis| axis == "version");
-        require(
-            self.stages_of.is_some() || !needs_stages,
-            "versions and `details` belong to a journey; name it in `stages_of`",
-        )?;
-        let filter = serde_json::json!({ "filter": self.filter });
-        serde_json::from_value::<Query>(filter).map_err(|error| error.to_string())?;
-        let variables = self.variables.iter();
-        Sources::read(variables.map(|(name, from)| (name.as_str(), from.as_str())))?;
-        Ok(())
-    }
-
-    fn validate_metric(&self) -> Result<(), String> {
-        let axes = self.axes().map(|axis| By::try_from(axis.to_owned()));
-        let axes = axes.collect::<Result<Vec<By>, String>>()?;
-        require(
-            self.kind == Kind::Number || self.by.is_some(),
-            "`by` is missing; say what to group by, such as `week` or `activity`",
-        )?;
-        require(
-            self.kind != Kind::Line || matches!(axes.first(), Some(By::Time(_) | By::Begun(_))),
-            "a line needs a unit of time in `by`, such as `day` or `begun_week`; use a bar card for categories",
-        )?;
-        let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean);
-        require(
-            is_measured == self.variable.is_some(),
-            "`variable` names what the metrics `sum` and `mean` measure; set both keys or neither",
-        )
     }
 
     /// Whether the card's numbers depend on events outside its period, which `period_of: events` cuts off.
@@ -332,54 +274,6 @@ impl Card {
             || !per_event.contains(&self.metric())
             || self.axes().any(of_paths)
             || conditions.any(|keys| keys.keys().any(|key| key != "vars" && key != "version"))
-    }
-
-    fn validate_funnel(&self) -> Result<(), String> {
-        let (steps, limit) = (self.steps.len(), limits::FUNNEL_CARD_STEPS);
-        require(
-            (1..=limit).contains(&steps) && self.steps.iter().all(|s| !s.all().is_empty()),
-            &format!("a funnel needs 1 to {limit} `steps`, each with at least one activity"),
-        )?;
-        require(
-            self.step_windows.is_empty() || self.step_windows.len() + 1 == steps,
-            "`step_windows` needs one entry for each step after the first; use null for no limit",
-        )?;
-        require(
-            !(self.strict && self.has_window()),
-            "a funnel with consecutive steps has no time limit; remove `strict` or the windows",
-        )?;
-        require(
-            self.by.is_none() || self.split.is_none(),
-            "a funnel can have `by` or `split`, but not both",
-        )?;
-        require(
-            self.by.iter().all(|by| Grain::named(by).is_some()),
-            "a funnel's `by` must be day, week, month, quarter or year",
-        )?;
-        let can_split = |split: &String| {
-            split.starts_with("vars.") || ["version", "first", "last"].contains(&split.as_str())
-        };
-        require(
-            self.split.iter().all(can_split),
-            "a funnel's `split` must be vars.NAME, version, first or last",
-        )
-    }
-
-    fn validate_cohort(&self) -> Result<(), String> {
-        require(
-            matches!(self.by.as_deref(), None | Some("week" | "month")),
-            "a cohort card's `by` must be week or month",
-        )?;
-        require(
-            matches!(self.metric(), Metric::Paths | Metric::Conversion),
-            "a cohort card's `metric` must be paths or conversion",
-        )?;
-        let limit = limits::COHORT_CARD_PERIODS;
-        require(
-            self.periods
-                .is_none_or(|count| (1..=limit).contains(&count)),
-            &format!("`periods` must be between 1 and {limit}"),
-        )
     }
 
     /// Whether a funnel's steps have a time limit.
@@ -396,23 +290,6 @@ pub(super) fn seconds(text: &str) -> Result<f64, String> {
     seconds
         .filter(|seconds| *seconds > 0.0)
         .ok_or_else(|| format!("{text:?} is not a valid window; use a duration such as 2h or 30d"))
-}
-
-fn require(holds: bool, otherwise: &str) -> Result<(), String> {
-    holds.then_some(()).ok_or_else(|| otherwise.to_owned())
-}
-
-fn check_title(title: &str) -> Result<(), String> {
-    let limit = limits::TITLE_BYTES;
-    require(
-        !title.trim().is_empty() && title.len() <= limit && !title.contains(char::is_control),
-        &format!("the title must be one line of 1 to {limit} bytes"),
-    )
-}
-
-fn check_period(period: Option<&str>) -> Result<(), String> {
-    let any_day = jiff::civil::date(2000, 1, 1);
-    period.map_or(Ok(()), |period| Period::read(period, any_day).map(drop))
 }
 
 /// Whether a value is anything but null, false or an empty collection.

@@ -71,12 +71,22 @@ impl Body {
             return;
         }
         self.note(&format!("{}; {}", card.metric, card.scope));
+        if let Some(comparison) = &card.comparison {
+            self.note(&comparison.text);
+        }
+        let cell = card.rows.last().and_then(|row| row.cells.last());
         if card.r#type == "number" {
-            let cell = card.rows.first().and_then(|row| row.cells.first());
             let number = cell.map(value).unwrap_or_default();
             self.line("p", "margin:0;font-size:28px;font-weight:600", &number);
+            if let Some(change) = cell.and_then(change) {
+                self.line("p", "margin:0", &change);
+            }
         } else {
             self.table(card);
+        }
+        for (term, total) in card.terms.iter().zip(cell.iter().flat_map(|c| &c.terms)) {
+            let (name, total) = (&term.name, value(total));
+            self.note(&format!("{name}: {}, {total} in total", term.metric));
         }
         for warning in &card.warnings {
             self.note(&format!("Note: {warning}"));
@@ -109,7 +119,7 @@ impl Body {
         }
         self.html += "</table>\n";
         self.text_table(&lines);
-        if lines.iter().flatten().any(|text| text.ends_with(" *")) {
+        if lines.iter().flatten().any(|text| text.contains(" *")) {
             self.note("* Incomplete period.");
         }
         if rows.len() < card.rows.len() || columns.len() < card.columns.len() {
@@ -167,7 +177,10 @@ fn selection(headings: &[&CardHeading], limit: usize) -> Vec<usize> {
 fn row(heading: &CardHeading, row: &CardRow, columns: &[usize]) -> Vec<String> {
     let cells = columns.iter().filter_map(|at| row.cells.get(*at));
     std::iter::once(label(heading))
-        .chain(cells.map(value))
+        .chain(cells.map(|cell| match change(cell) {
+            Some(change) => format!("{} ({change})", value(cell)),
+            None => value(cell),
+        }))
         .collect()
 }
 
@@ -183,6 +196,16 @@ fn value(cell: &CardCell) -> String {
         Some(_) => marked(cell.text.clone(), cell.incomplete),
         None => "–".to_owned(),
     }
+}
+
+/// How a cell has changed, such as `+25.0% from 80`.
+fn change(cell: &CardCell) -> Option<String> {
+    let previous = cell.previous.as_deref().filter(|one| one.value.is_some());
+    let previous = value(previous?);
+    Some(match cell.change_text.as_str() {
+        "" => format!("was {previous}"),
+        change => format!("{change} from {previous}"),
+    })
 }
 
 fn marked(text: String, is_incomplete: bool) -> String {

@@ -2,24 +2,31 @@
 //!
 //! The console, the CLI and emails all show the tables that [`run`] returns, so their numbers agree.
 
+mod calculation;
 mod calendar;
 mod cards;
+mod comparison;
 pub(crate) mod definition;
 pub(crate) mod delivery;
 mod email;
+mod formula;
 mod plan;
 pub(crate) mod recipients;
 mod register;
 pub(crate) mod schedule;
 pub(crate) mod service;
+mod syntax;
+mod unit;
+mod validation;
 
 pub(crate) use register::register;
 
 use crate::limits;
+use calculation::Calculation;
 use calendar::Period;
 use definition::Dashboard;
 use jiff::Timestamp;
-use plan::{Plan, Setting};
+use plan::Setting;
 use prost::Message as _;
 use sojourn_engine::catalog::TextKind;
 use sojourn_node_journeys::executions::reading;
@@ -68,7 +75,7 @@ pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard
     name.map_or("UTC", String::as_str).to_owned()
 }
 
-/// Computes every card with one call to Path Finder. A card that fails carries its own error. `period` and `zone`
+/// Computes every card. A card that fails carries its own error. `period` and `zone`
 /// override the dashboard's unless they are empty. Periods such as `yesterday` count from `now`.
 ///
 /// # Errors
@@ -103,54 +110,76 @@ pub(crate) async fn run(
         zone,
         zone_name,
         period,
+        until: None,
         now,
     };
     let context = api.clone();
     let planned = reading(move || {
+        let compare = dashboard.compare;
         let plans = dashboard.cards.into_iter().map(|card| {
             let blank = v1::CardResult {
                 title: card.title.clone(),
                 r#type: card.kind.name().to_owned(),
                 ..Default::default()
             };
-            (blank, Plan::new(&context, card, &setting))
+            (blank, Calculation::new(&context, card, &setting, compare))
         });
         Ok(plans.collect::<Vec<_>>())
     });
     let planned = planned.await?;
-    let plans = planned.iter().filter_map(|(_, plan)| plan.as_ref().ok());
-    let request = v1::PathReportsRequest {
-        workspace: workspace.to_owned(),
-        reports: plans.map(Plan::request).collect(),
-    };
-    let results = match request.reports.is_empty() {
-        true => Vec::new(),
-        false => {
-            let reports = crate::paths::reports(api, call, request);
-            Box::pin(reports).await?.results
-        }
-    };
+    let mut results = Vec::new();
+    for reports in batches(&planned) {
+        let request = v1::PathReportsRequest {
+            workspace: workspace.to_owned(),
+            reports,
+        };
+        let reports = crate::paths::reports(api, call, request);
+        results.extend(Box::pin(reports).await?.results);
+    }
     reading(move || Ok(assemble(response, planned, results))).await
 }
 
-/// Adds the cards to a response. `results` has one entry for each card that has a plan.
+/// A card's title and type, and how to compute the rest.
+type Planned = (v1::CardResult, Result<Calculation, String>);
+
+/// The cards' requests, in as few calls as possible. Those of one card stay together, so that they see the same events.
+fn batches(planned: &[Planned]) -> Vec<Vec<v1::PathReportRequest>> {
+    let mut batches: Vec<Vec<_>> = Vec::new();
+    for calculation in planned.iter().filter_map(|(_, one)| one.as_ref().ok()) {
+        let requests = calculation.requests();
+        match batches.last_mut() {
+            Some(batch) if batch.len() + requests.len() <= limits::REPORTS_PER_REQUEST => {
+                batch.extend(requests);
+            }
+            _ => batches.push(requests),
+        }
+    }
+    batches
+}
+
+/// Adds the cards to a response. `results` has one entry for each of their requests.
 fn assemble(
     mut response: v1::RunDashboardResponse,
-    planned: Vec<(v1::CardResult, Result<Plan, String>)>,
+    planned: Vec<Planned>,
     results: Vec<v1::PathReportResult>,
 ) -> v1::RunDashboardResponse {
     let mut results = results.into_iter();
     let mut room = limits::DASHBOARD_RESULT_BYTES;
-    for (blank, plan) in planned {
-        let card = plan.and_then(|plan| {
-            let result = results.next().unwrap_or_default();
-            let report = result.response.ok_or(result.error)?;
-            response.missing_shards.extend(report.missing_shards);
-            response.dropped = response.dropped.max(report.dropped);
-            let card = cards::table(&plan, &report.report)?;
-            room = room.checked_sub(card.encoded_len()).ok_or(
-                "the dashboard has too many cells; choose a shorter period, or group by week or month",
-            )?;
+    for (blank, calculation) in planned {
+        let card = calculation.and_then(|calculation| {
+            // All of the card's results are taken first, so that an error leaves none for the next card.
+            let own: Vec<_> = results.by_ref().take(calculation.reports()).collect();
+            let mut reports = Vec::new();
+            for result in own {
+                let report = result.response.ok_or(result.error)?;
+                response.missing_shards.extend(report.missing_shards);
+                response.dropped = response.dropped.max(report.dropped);
+                reports.push(report.report);
+            }
+            let card = calculation.result(&reports)?;
+            room = room
+                .checked_sub(card.encoded_len())
+                .ok_or(cards::TOO_MANY_CELLS)?;
             Ok(card)
         });
         response.cards.push(match card {

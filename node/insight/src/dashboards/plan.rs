@@ -1,6 +1,7 @@
 //! Turns a card into a request for a Path Finder report.
 
 use super::calendar::Period;
+use super::comparison::Comparison;
 use super::definition::{Card, Kind, Metric, PeriodOf, seconds};
 use crate::paths;
 use jiff::Timestamp;
@@ -24,10 +25,13 @@ pub(super) struct Setting {
     pub zone: TimeZone,
     pub zone_name: String,
     pub period: Period,
+    /// The instant at which an earlier period is cut, on its last day.
+    pub until: Option<Timestamp>,
     pub now: Timestamp,
 }
 
 /// A valid card, with everything needed to request its report and present the result.
+#[derive(Clone)]
 pub(super) struct Plan {
     pub card: Card,
     /// The run's setting, with the card's own period if it has one.
@@ -84,6 +88,44 @@ impl Plan {
             plan.learn_stages(&journey);
         }
         Ok(plan)
+    }
+
+    /// The plan for another card with the same data source and period.
+    pub fn with_card(&self, card: Card) -> Plan {
+        Plan {
+            card,
+            ..self.clone()
+        }
+    }
+
+    /// The plan for the same card in the earlier period.
+    pub fn earlier(&self, comparison: &Comparison) -> Plan {
+        let mut plan = self.clone();
+        plan.setting.period = comparison.period();
+        plan.setting.until = comparison.until(&self.setting.zone);
+        plan
+    }
+
+    /// Whether the numbers may still change as the selected paths continue, which favours an earlier period.
+    pub fn awaits_later_events(&self) -> bool {
+        let (card, setting) = (&self.card, &self.setting);
+        if card.period_of == Some(PeriodOf::Events) {
+            return false;
+        }
+        let is_fixed =
+            |axis: &str| axis.starts_with("begun_") || ["first", "version"].contains(&axis);
+        let counts_starts = card.metric() == Metric::Paths
+            && !matches!(card.kind, Kind::Funnel | Kind::Attribution)
+            && card.activities.is_empty()
+            && card.filter.is_empty()
+            && card.axes().all(is_fixed);
+        let end = setting.period.bounds(&setting.zone).1;
+        let window = window(&card.window).as_f64();
+        let is_settled = card.kind == Kind::Funnel
+            && end.zip(window).is_some_and(|(end, window)| {
+                setting.now.duration_since(end).as_secs_f64() >= window
+            });
+        !counts_starts && !is_settled
     }
 
     /// Takes the stage titles and goals from all versions. As on a journey's page, exit rules can convert too.
@@ -160,6 +202,7 @@ impl Plan {
         let mut config = json!({ "time_zone": setting.zone_name });
         let mut filter = card.filter.clone();
         let (from, to) = setting.period.bounds(&setting.zone);
+        let to = setting.until.or(to);
         let mut range = json!({});
         set(&mut range, "from", json!(from));
         set(&mut range, "to", json!(to));

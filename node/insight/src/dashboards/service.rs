@@ -8,6 +8,7 @@ use crate::notify;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
+use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::journeys::drafts::{self, Saving};
 use sojourn_node_runtime::errors;
@@ -64,6 +65,9 @@ impl DashboardsService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
+        if dashboard.has_calculations() {
+            self.api.require(Feature::CardCalculations)?;
+        }
         let name = dashboard.dashboard.clone();
         let draft = CatalogDraft {
             workspace: space.to_owned(),

@@ -22,6 +22,35 @@ cards:
     by: week
     split: activity
     period_of: events
+  - title: Shop orders in 30 days
+    type: number
+    stages_of: abandoned_cart
+    metric: events
+    activities: [purchased, recovered]
+    period: 30d
+    period_of: events
+    compare: previous
+  - title: Revenue per cart in 30 days
+    type: number
+    stages_of: abandoned_cart
+    variables: { total: signal.data.total }
+    formula: revenue / carts
+    terms:
+      revenue: { metric: sum, variable: total, activities: [purchased, recovered] }
+      carts: { metric: paths, activities: shopping }
+    unit: { currency: GBP }
+    period: 30d
+    period_of: events
+    compare: previous
+  - title: Enquiries in 30 days
+    type: line
+    paths: home_buyers
+    metric: events
+    activities: Enquiry
+    by: day
+    period: 30d
+    period_of: events
+    compare: previous
   - title: From enquiry to purchase
     type: funnel
     paths: home_buyers
@@ -34,6 +63,7 @@ cards:
     metric: sum
     variable: total
     activities: [purchased, recovered]
+    unit: { currency: GBP }
     by: week
     period_of: events
   - title: Buyers by channel

@@ -2,14 +2,15 @@
 import { Link } from "../../../address";
 import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/dashboards";
 import { Notice, Quiet } from "../../../components";
-import { colourOf, Legend } from "../../../components/chart/axes";
+import { colourOf, Legend, type Series } from "../../../components/chart/axes";
 import { Bars } from "../../../components/chart/bars";
 import { Lines } from "../../../components/chart/lines";
-import { decimal, many } from "../../../words/numbers";
-import { withDates } from "../../../words/times";
+import { many } from "../../../words/numbers";
+import { periodName, withDates } from "../../../words/times";
 import style from "./analytics.module.css";
 import { isTime } from "./cards";
-import { CardTable, type Computed, format, isTotal, labelOf, linkOf, shareStyle, Value } from "./cells";
+import { CardTable, Change, type Computed, Figure, isTotal, labelOf, linkOf, shareStyle, Terms, Value } from "./cells";
+import { format, tick } from "./formats";
 
 /** The number of series that colours can tell apart. */
 const mostSeries = 5;
@@ -32,8 +33,22 @@ function OverTime(of: Computed) {
   // The remainder is not a period, so it is never a point on the axis.
   const rows = result.rows.filter(({ heading }) => !isTotal(heading) && heading?.kind !== CardHeadingKind.REMAINDER);
   const { shown, isCut } = seriesOf(of);
-  const unit = rows[0]?.cells[0]?.unit ?? CardUnit.COUNT;
-  const isAmount = unit === CardUnit.NUMBER || unit === CardUnit.COUNT;
+  const unit = result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT;
+  const series: Series[] = shown.map((at) => ({
+    name: labelOf(result.columns[at], card.split),
+    values: rows.map(({ cells }) => cells[at]?.value ?? null),
+  }));
+  // Beside several series, those of the earlier period could not be told apart.
+  const isCompared = Boolean(result.comparison?.period);
+  const hasEarlier = isCompared && shown.length === 1;
+  if (hasEarlier) {
+    series.push({
+      name: "Earlier period",
+      values: rows.map(({ cells }) => cells[shown[0] ?? 0]?.previous?.value ?? null),
+      partial: rows.map(({ cells }) => cells[shown[0] ?? 0]?.previous?.incomplete === true),
+      places: rows.map(({ heading }) => periodName(heading?.previousLabel ?? "") || labelOf(heading, card.by)),
+    });
+  }
   const short = rows.map(({ heading }) => labelOf(heading, card.by, true));
   // Without the year, a period that spans several would be ambiguous.
   const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
@@ -44,18 +59,17 @@ function OverTime(of: Computed) {
       <Chart
         label={`${result.metric}, as ${card.type}s`}
         places={ticks}
-        series={shown.map((at) => ({
-          name: labelOf(result.columns[at], card.split),
-          values: rows.map(({ cells }) => cells[at]?.value ?? null),
-        }))}
-        words={(value) => format(value, unit)}
-        tick={(value) => (isAmount && Math.abs(value) >= 1_000_000 ? `${decimal(value / 1_000_000)}M` : undefined)}
+        series={series}
+        words={(value) => format(value, unit, result.columns.at(-1)?.format)}
+        tick={(value) => tick(value, unit)}
         partial={rows.map(({ heading }) => heading?.incomplete === true)}
-        href={(series, at) => {
-          const [row, column = 0] = [rows[at], shown[series]];
-          return row && linkOf(of, row, column, row.cells[column]?.records);
+        href={(index, place) => {
+          const [row, isEarlier] = [rows[place], hasEarlier && index === 1];
+          return row && linkOf({ of, row, at: shown[isEarlier ? 0 : index] ?? 0, isEarlier });
         }}
       />
+      {isCompared && !hasEarlier && <p className={style.note}>The table has the comparison.</p>}
+      {result.terms.length > 0 && <p className={style.note}>The table has the terms, which open their records.</p>}
       {(isCut || rows.length < result.rows.length - 1) && <Cut />}
     </>
   );
@@ -79,7 +93,7 @@ function BarList(of: Computed) {
                 <div key={at}>
                   <i style={{ ...colourOf(series), ...shareStyle((row.cells[at]?.value ?? 0) / (highest || 1)) }} />
                   <span>
-                    <Value of={of} row={row} at={at} withBase />
+                    <Figure of={of} row={row} at={at} withBase />
                   </span>
                 </div>
               ))}
@@ -105,12 +119,13 @@ function Funnel(of: Computed) {
             <b>
               <Value of={of} row={row} at={0} />
             </b>
-            <Quiet>{format(row.cells[1]?.value ?? 0, CardUnit.SHARE)}</Quiet>
+            <Quiet>{format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)}</Quiet>
           </div>
           <div className={style.track}>
             <i style={{ ...colourOf(0), ...shareStyle(row.cells[1]?.value ?? 0) }} />
           </div>
           <p className={style.details}>
+            <Change of={of} row={row} at={0} />
             {[...columns.entries()].map(
               ([at, { label }]) =>
                 at > 1 &&
@@ -127,18 +142,57 @@ function Funnel(of: Computed) {
   );
 }
 
+/** A split funnel has a row for each group and starts with a column for each step. Bars are shares of the group's first step. */
+function SplitFunnel(of: Computed) {
+  const { card, result } = of;
+  const groups = result.rows.filter(({ heading }) => !isTotal(heading));
+  const shown = groups.slice(0, mostSeries);
+  const steps = result.columns.slice(0, card.steps?.length);
+  const rate = result.columns[steps.length]?.format;
+  return (
+    <>
+      <dl className={`${style.bars} ${style.split}`}>
+        {[...steps.entries()].map(([at, { label }]) => (
+          <div key={at}>
+            <dt>{label}</dt>
+            <dd>
+              {[...shown.entries()].map(([series, row]) => {
+                const share = (row.cells[at]?.value ?? 0) / (row.cells[0]?.value || 1);
+                return (
+                  <div key={series} role="group" aria-label={`${label}, ${labelOf(row.heading)}`}>
+                    <i style={{ ...colourOf(series), ...shareStyle(share) }} />
+                    <span>
+                      <Value of={of} row={row} at={at} />
+                      {at > 0 && <Quiet> ({format(share, CardUnit.SHARE, rate)})</Quiet>}
+                      <Change of={of} row={row} at={at} />
+                    </span>
+                  </div>
+                );
+              })}
+            </dd>
+          </div>
+        ))}
+      </dl>
+      <Legend names={shown.map(({ heading }) => labelOf(heading))} />
+      {shown.length < groups.length && <Cut />}
+    </>
+  );
+}
+
 /** Whether a card is drawn, so that its table is a second view. */
-export const isDrawn = ({ type, by, split }: Computed["card"]) =>
-  type === "bar" || type === "line" || (type === "funnel" && by === undefined && split === undefined);
+export const isDrawn = ({ type, by }: Computed["card"]) =>
+  type === "bar" || type === "line" || (type === "funnel" && by === undefined);
 
 function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   const { card, result } = of;
   const [first] = result.rows;
   if (card.type === "number" && first) {
     return (
-      <p className={style.number}>
-        {first.cells[0]?.value === undefined ? "–" : <Value of={of} row={first} at={0} withBase />}
-      </p>
+      <div className={style.number}>
+        {first.cells[0]?.value === undefined ? <span>–</span> : <Value of={of} row={first} at={0} withBase />}
+        <Change of={of} row={first} at={0} />
+        {result.terms.length > 0 && <Terms of={of} row={first} at={0} />}
+      </div>
     );
   }
   if (
@@ -149,7 +203,10 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   }
   const hasIncomplete =
     result.columns.some(({ incomplete }) => incomplete) ||
-    result.rows.some(({ heading, cells }) => heading?.incomplete || cells.some(({ incomplete }) => incomplete));
+    result.rows.some(
+      ({ heading, cells }) =>
+        heading?.incomplete || cells.some(({ incomplete, previous }) => incomplete || previous?.incomplete),
+    );
   if (asTable || !isDrawn(card)) {
     return (
       <>
@@ -158,7 +215,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
       </>
     );
   }
-  if (card.type === "funnel") return <Funnel {...of} />;
+  if (card.type === "funnel") return card.split === undefined ? <Funnel {...of} /> : <SplitFunnel {...of} />;
   if (!isTime(card.by)) return <BarList {...of} />;
   return (
     <>
@@ -170,7 +227,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
 
 /** `bare` leaves out the line that says what is counted, for pages whose controls say it. */
 export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bare?: boolean }) {
-  const { error, warnings, metric, scope } = props.result;
+  const { error, warnings, metric, scope, comparison } = props.result;
   if (error !== "") {
     return (
       <div className={style.padded}>
@@ -186,6 +243,7 @@ export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bar
         </p>
       )}
       <Body {...props} />
+      {comparison && <p className={style.note}>{withDates(comparison.text)}.</p>}
       {warnings.map((warning) => (
         <p key={warning} className={`${style.note} ${style.warning}`}>
           Note: {warning}.
@@ -194,6 +252,10 @@ export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bar
     </>
   );
 }
+
+export const ZoneNote = ({ result }: { result: RunDashboardResponse }) => (
+  <p className={style.details}>Days, weeks and months are in {result.timeZone}, the workspace’s time zone.</p>
+);
 
 /** Says what a result leaves out. */
 export const Omissions = ({ result: { missingShards, dropped } }: { result: RunDashboardResponse }) => (

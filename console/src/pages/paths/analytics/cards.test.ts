@@ -1,7 +1,11 @@
+import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import type { Card } from "../../../api/dashboards";
+import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/dashboards";
 import { finished } from "./cards";
+import { savedColumns } from "./cells";
 import { edited } from "./edits";
+import { changeOf, format } from "./formats";
+import { renamed } from "./measure-fields";
 import { cardOf } from "./places";
 
 const revenue: Card = {
@@ -29,6 +33,42 @@ test("a card keeps only what its type can use", () => {
     period_of: "events",
     variables: { plan: "signal.data.plan" },
   });
+});
+
+test("a formula keeps its terms' variables, and a unit stays only where it fits", () => {
+  const terms = { a: { metric: "sum", variable: "total" }, ab: {} } as const;
+  const card = finished({ ...revenue, formula: "a / ab", terms, unit: { currency: "EUR" }, compare: "year" });
+  expect(card).toMatchObject({ terms, unit: { currency: "EUR" }, variables: { total: "signal.data.total" } });
+  expect(card).not.toHaveProperty("metric");
+  expect(renamed(card, "a", "paid")).toEqual({ formula: "paid / ab", terms: { paid: terms.a, ab: {} } });
+  expect(finished({ ...card, terms: undefined })).not.toHaveProperty("unit");
+  expect(Object.keys(finished({ ...card, type: "cohort" }))).toEqual(["title", "type", "by", "period_of"]);
+});
+
+test("a column has one format, and a download has its plain numbers", () => {
+  const written = [4_200_157.7, 10_800_000, -0.001].map((value) => format(value, CardUnit.NUMBER, { decimals: 2 }));
+  expect(written).toEqual(["4,200,157.70", "10,800,000.00", "0.00"]);
+  const euros = { decimals: 2, currency: "EUR" };
+  const cell = { value: 5, previous: { value: 0, terms: [{ value: 0 }] }, terms: [{ value: 10 }] };
+  expect(changeOf(create(CardCellSchema, cell), euros)).toBe("+€5.00");
+  const result = create(CardResultSchema, {
+    columns: [{ label: "a / 2", format: euros }],
+    rows: [{ cells: [cell] }],
+    terms: [{ name: "a" }],
+    comparison: { period: "2026-01-01" },
+  });
+  expect(savedColumns(result, 0).map(([title, value]) => [title, ...result.rows.map(value)])).toEqual([
+    ["a / 2 (EUR)", 5],
+    ["a / 2, previous (EUR)", 0],
+    ["a / 2, change", undefined],
+    ["a", 10],
+    ["a, previous", 0],
+  ]);
+});
+
+test("the days of a custom range are left to the card's time zone", () => {
+  const { filter } = cardOf("A", { page: "paths", view: "figures", since: "2026-03-01", until: "2026-03-31" });
+  expect(filter).toEqual([{ begun: { from: "2026-03-01", to: "2026-04-01" } }]);
 });
 
 test("saved reports and funnels become cards", () => {

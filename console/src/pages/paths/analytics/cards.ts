@@ -1,5 +1,5 @@
 // The choices that cards offer, and the rules that keep a card valid while it is edited.
-import type { Card, CardType, Metric } from "../../../api/dashboards";
+import type { Card, CardType, Metric, Term, Unit } from "../../../api/dashboards";
 
 type Options<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
@@ -89,19 +89,61 @@ export const isTime = (axis = "") => timeUnits.some(([unit]) => axis === unit ||
 export const variableOf = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
 export const canSplitFunnel = (axis: string) => /^(vars\.|(first|last|version)$)/.test(axis);
 export const hasMetric = ({ type }: Card) => ["number", "bar", "line", "pivot"].includes(type);
-export const isMeasured = ({ metric }: Card) => metric === "sum" || metric === "mean";
+export const isMeasured = ({ metric }: Term) => metric === "sum" || metric === "mean";
+
+/** What a card measures: the terms of its formula, or else its own metric. */
+const termsOf = (card: Partial<Card>): Term[] => (card.terms ? Object.values(card.terms) : [card]);
+
+/** The variables that a card measures or groups by. */
+export const variablesOf = (card: Partial<Card>) => [
+  ...termsOf(card).map(({ variable }) => variable),
+  variableOf(card.by),
+  variableOf(card.split),
+];
+
+const isCount = ({ metric = "paths" }: Term) => ["paths", "customers", "events", "drop_offs"].includes(metric);
+
+/** The units that a card can have. Rates and times have their own. */
+export function unitsOf(card: Card): "any" | "suffix" | "none" {
+  if (card.type === "attribution") return card.variable ? "any" : "none";
+  if (!hasMetric(card)) return "none";
+  if (card.terms || isMeasured(card)) return "any";
+  return isCount(card) ? "suffix" : "none";
+}
+
+function unitOf(card: Card): Unit | undefined {
+  const { unit } = card;
+  const isPlain = typeof unit === "object" && unit.currency === undefined;
+  return unitsOf(card) === "any" || (unitsOf(card) === "suffix" && isPlain) ? unit : undefined;
+}
 
 /** Whether the period should select events. Other metrics and groupings need whole paths. */
 export const canSelectEvents = (card: Card) =>
   hasMetric(card) &&
-  ["paths", "events", "sum", "mean"].includes(card.metric ?? "paths") &&
+  termsOf(card).every(({ metric = "paths" }) => ["paths", "customers", "events", "sum", "mean"].includes(metric)) &&
   ![card.by, card.split].some((axis) => /^(begun_|(next|first|last)$)/.test(axis ?? ""));
+
+const isSet = (value: unknown) =>
+  value !== undefined && value !== false && (typeof value !== "object" || Object.keys(value ?? {}).length > 0);
+
+const withoutUnset = <T extends object>(keys: T) =>
+  Object.fromEntries(Object.entries(keys).filter(([, value]) => isSet(value))) as T;
+
+/** The keys of a term that its metric uses. */
+export const measureOf = (term: Term): Term =>
+  withoutUnset({
+    metric: term.metric,
+    activities: term.activities,
+    variable: isMeasured(term) ? term.variable : undefined,
+  });
 
 /** The keys of a card's type, with defaults where they are required. */
 function ownKeys(card: Card): Partial<Card> {
-  const { metric, activities, variable, window, steps, strict } = card;
+  const { metric, formula, terms, variable, window, steps, strict } = card;
   const [by, split] = [card.by, card.split].map((axis) => (axis === "version" && !card.stages_of ? undefined : axis));
-  const measured = { metric, activities, variable: isMeasured(card) ? variable : undefined };
+  const measured = terms
+    ? { formula, terms: Object.fromEntries(Object.entries(terms).map(([name, term]) => [name, measureOf(term)])) }
+    : measureOf(card);
   switch (card.type) {
     case "number":
       return measured;
@@ -132,29 +174,29 @@ function ownKeys(card: Card): Partial<Card> {
   }
 }
 
-const isSet = (value: unknown) =>
-  value !== undefined && value !== false && (typeof value !== "object" || Object.keys(value ?? {}).length > 0);
-
 /** A draft as it is saved: without the keys and variables that its type doesn't use. */
 export function finished(draft: Card): Card {
   const { title, type, wide, paths, stages_of, signals_of, version, details, hide, filter, goals, period } = draft;
   const card: Card = { title, type, wide, paths, stages_of, signals_of, version, details, ...ownKeys(draft) };
-  const used = [card.variable, variableOf(card.by), variableOf(card.split)];
+  const used = variablesOf(card);
   const isUsed = (name: string) => used.includes(name) || JSON.stringify(filter ?? []).includes(JSON.stringify(name));
-  const all = {
+  return withoutUnset({
     ...card,
+    unit: unitOf({ ...card, unit: draft.unit }),
     goals,
     hide,
     filter,
     variables: Object.fromEntries(Object.entries(draft.variables ?? {}).filter(([name]) => isUsed(name))),
     period,
     period_of: draft.period_of === "events" ? draft.period_of : undefined,
-  };
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => isSet(value))) as unknown as Card;
+    compare: type === "cohort" ? undefined : draft.compare,
+  });
 }
 
 /** The choices that a card still needs before it can be computed. */
 export const missing = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
-  ...(isMeasured(card) && !card.variable ? ["a variable"] : []),
+  ...(termsOf(card).some((term) => isMeasured(term) && !term.variable) ? ["a variable"] : []),
+  ...(card.terms && !card.formula?.trim() ? ["a formula"] : []),
+  ...(typeof card.unit === "object" && card.unit.suffix?.trim() === "" ? ["a suffix"] : []),
 ];

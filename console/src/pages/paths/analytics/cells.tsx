@@ -6,28 +6,20 @@ import {
   type CardCell,
   type CardHeading,
   CardHeadingKind,
-  type CardRecords,
   type CardResult,
   type CardRow,
-  CardUnit,
 } from "../../../api/dashboards";
 import { type Column, Quiet, Table } from "../../../components";
-import { decimal, number, percent } from "../../../words/numbers";
+import { many, number } from "../../../words/numbers";
 import { hourLabel, periodName, withDates } from "../../../words/times";
-import { short } from "../names";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
+import { changeOf, format } from "./formats";
 import { recordsBehind } from "./places";
 
 export interface Computed {
   card: Card;
   result: CardResult;
-}
-
-export function format(value: number, unit: CardUnit): string {
-  if (unit === CardUnit.SECONDS) return short(value);
-  if (unit !== CardUnit.SHARE) return number(Math.round(value * 100) / 100);
-  return value > 0 && value < 0.1 ? `${decimal(value * 100)} %` : percent(value, 1);
 }
 
 /** A heading in the user's date and time formats. */
@@ -39,17 +31,35 @@ export function labelOf(heading: CardHeading | undefined, axis = "", isTick = fa
 
 export const isTotal = (heading: CardHeading | undefined) => heading?.kind === CardHeadingKind.TOTAL;
 
-/** Where the records of a cell are listed. */
-export function linkOf(
-  { card, result }: Computed,
-  row: CardRow,
-  column: number,
-  records?: CardRecords,
-): Route | undefined {
-  const headings = [row.heading, card.type === "number" ? undefined : result.columns[column]];
-  const parts = headings.flatMap((heading) => (heading && !isTotal(heading) ? [labelOf(heading)] : []));
-  const label = [card.title, ...new Set(parts), withDates(result.scope)].join(" · ");
-  return records && recordsBehind(card, result, records, label);
+/** One of the numbers of a cell: its own or that of a term, in the current or the earlier period. */
+export interface NumberProps {
+  of: Computed;
+  row: CardRow;
+  /** The index of the column. */
+  at: number;
+  isEarlier?: boolean;
+  term?: number;
+}
+
+export function cellOf({ row, at, isEarlier, term }: NumberProps): CardCell | undefined {
+  const cell = isEarlier ? row.cells[at]?.previous : row.cells[at];
+  return term === undefined ? cell : cell?.terms[term];
+}
+
+/** Where the records of a number are listed. */
+export function linkOf(number: NumberProps, records = cellOf(number)?.records): Route | undefined {
+  const { of, row, at, isEarlier } = number;
+  const { card, result } = of;
+  const term = result.terms[number.term ?? -1];
+  const headings = [row.heading, card.type === "number" ? undefined : result.columns[at]];
+  const parts = headings.flatMap((heading) => {
+    if (!heading || isTotal(heading)) return [];
+    return [isEarlier && heading.previousLabel ? periodName(heading.previousLabel) : labelOf(heading)];
+  });
+  const scope = withDates((isEarlier && result.comparison?.period) || result.scope);
+  const label = [card.title, ...new Set(parts), ...(term ? [term.name] : []), scope].join(" · ");
+  const config = isEarlier ? (term?.previousConfig ?? result.comparison?.config) : (term ?? result).config;
+  return records && config !== undefined ? recordsBehind(card, config, records, label) : undefined;
 }
 
 const Opens = ({ to, title, children }: { to: Route | undefined; title: string; children: ReactNode }) =>
@@ -61,19 +71,17 @@ const Opens = ({ to, title, children }: { to: Route | undefined; title: string; 
     <span>{children}</span>
   );
 
-/** A cell's value. With `withBase`, a share is followed by the numbers that it comes from. */
-export function Value({ of, row, at, withBase }: { of: Computed; row: CardRow; at: number; withBase?: boolean }) {
-  const cell = row.cells[at];
+/** A number, linked to its records. With `withBase`, a share is followed by the numbers that it comes from. */
+export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
+  const cell = cellOf(props);
   if (cell?.value === undefined) return null;
   const { records, base } = cell;
-  const counted =
-    records?.count === undefined
-      ? "the records"
-      : `${number(records.count)} ${records.count === 1n ? "record" : "records"}`;
+  const { terms, columns } = props.of.result;
+  const counted = records?.count === undefined ? "the records" : many(records.count, "record");
   return (
     <>
-      <Opens to={linkOf(of, row, at, records)} title={`${cell.text}: view ${counted}`}>
-        {format(cell.value, cell.unit)}
+      <Opens to={linkOf(props)} title={`${cell.text}: view ${counted}`}>
+        {format(cell.value, cell.unit, (terms[props.term ?? -1] ?? columns[props.at])?.format)}
       </Opens>
       {cell.incomplete && "*"}
       {withBase && base?.count !== undefined && (
@@ -81,7 +89,7 @@ export function Value({ of, row, at, withBase }: { of: Computed; row: CardRow; a
           {" "}
           <Quiet>
             ({number(records?.count ?? 0)} of{" "}
-            <Opens to={linkOf(of, row, at, base)} title="View all records that the rate is based on">
+            <Opens to={linkOf(props, base)} title="View all records that the rate is based on">
               {number(base.count)}
             </Opens>
             )
@@ -90,6 +98,74 @@ export function Value({ of, row, at, withBase }: { of: Computed; row: CardRow; a
       )}
     </>
   );
+}
+
+/** The change since the earlier period, and the value then. Whether more is better depends on the card, so it has no colour. */
+export function Change(props: NumberProps) {
+  const cell = cellOf(props);
+  if (cell?.previous?.value === undefined) return null;
+  const change = changeOf(cell, props.of.result.columns[props.at]?.format);
+  return (
+    <small className={style.change}>
+      {change === undefined ? "was" : `${change} from`} <Value {...props} isEarlier />
+    </small>
+  );
+}
+
+/** The numbers that a formula's value comes from. The value has no records of its own, but each of these has. */
+export const Terms = (props: NumberProps) => (
+  <ul className={style.terms}>
+    {[...props.of.result.terms.entries()].map(([term, { name, metric }]) => (
+      <li key={name}>
+        <span title={metric}>{name}</span>:{" "}
+        {cellOf({ ...props, term })?.value === undefined ? "–" : <Value {...props} term={term} />}
+        {cellOf({ ...props, term, isEarlier: true })?.value !== undefined && (
+          <>
+            , was <Value {...props} term={term} isEarlier />
+          </>
+        )}
+      </li>
+    ))}
+  </ul>
+);
+
+/** A cell's value and change. A formula's value unfolds to show its terms. */
+export function Figure({ withBase, ...props }: NumberProps & { withBase?: boolean }) {
+  const cell = cellOf(props);
+  const hasTerms = [cell, cell?.previous].some((one) => one?.terms.some(({ records }) => records));
+  const shown = (
+    <>
+      {hasTerms && cell?.value === undefined ? "–" : <Value {...props} withBase={withBase} />}
+      <Change {...props} />
+    </>
+  );
+  if (!hasTerms) return shown;
+  return (
+    <details className={style.unfolds}>
+      <summary title="Show the terms of the formula">{shown}</summary>
+      <Terms {...props} />
+    </details>
+  );
+}
+
+/** What a downloaded file has of a column: plain numbers, with their unit in the heading. */
+export function savedColumns({ columns, terms, comparison }: CardResult, at: number) {
+  const { label = "", format: { currency = "", suffix = "" } = {} } = columns[at] ?? {};
+  const unit = currency || suffix;
+  const withUnit = (title: string) => (unit ? `${title} (${unit})` : title);
+  const saved: [title: string, value: (cell: CardCell) => number | undefined][] = [
+    [withUnit(label), ({ value }) => value],
+  ];
+  if (comparison?.period) {
+    saved.push([withUnit(`${label}, previous`), ({ previous }) => previous?.value]);
+    saved.push([`${label}, change`, ({ change }) => change]);
+  }
+  for (const [term, { name }] of terms.entries()) {
+    const title = columns.length > 1 ? `${label}, ${name}` : name;
+    saved.push([title, (cell) => cell.terms[term]?.value]);
+    if (comparison?.period) saved.push([`${title}, previous`, ({ previous }) => previous?.terms[term]?.value]);
+  }
+  return saved.map(([title, value]) => [title, ({ cells }: CardRow) => cells[at] && value(cells[at])] as const);
 }
 
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
@@ -104,13 +180,17 @@ export function CardTable({ card, result }: Computed) {
     (most, row) => Math.max(most, ...row.cells.map((cell, at) => (isShaded(row, at) ? valueOf(cell) : 0))),
     0,
   );
+  const hasEarlierRows = result.rows.some(({ heading }) => heading?.previousLabel);
   const columns: Column<CardRow>[] = [
     {
       key: "row",
       title: result.rowHeading,
       main: true,
       render: ({ heading }) => <span className={style.heading}>{mark(heading, card.by)}</span>,
-      saved: [[result.rowHeading, ({ heading }) => heading?.label]],
+      saved: [
+        [result.rowHeading, ({ heading }) => heading?.label],
+        ...(hasEarlierRows ? [["Compared with", ({ heading }: CardRow) => heading?.previousLabel] as const] : []),
+      ],
     },
     ...result.columns.map((heading, at): Column<CardRow> => ({
       key: String(at),
@@ -121,15 +201,17 @@ export function CardTable({ card, result }: Computed) {
           className={style.cell}
           style={shareStyle(isShaded(row, at) && highest > 0 ? valueOf(row.cells[at]) / highest : 0)}
         >
-          <Value of={{ card, result }} row={row} at={at} withBase={hasMetric(card)} />
+          <Figure of={{ card, result }} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
-      saved: [[heading.label, ({ cells }) => cells[at]?.value]],
+      saved: savedColumns(result, at),
     })),
   ];
   // An activity at which every path ends has no time until the next one.
+  const hasNumber = ({ value, previous, terms }: CardCell) =>
+    (value ?? previous?.value) !== undefined || terms.length > 0;
   const rows = result.rows.filter(
-    ({ heading, cells }) => heading?.kind !== CardHeadingKind.VALUE || cells.some(({ value }) => value !== undefined),
+    ({ heading, cells }) => heading?.kind !== CardHeadingKind.VALUE || cells.some(hasNumber),
   );
   const places = new Map(result.rows.map((row, at) => [row, String(at)]));
   return (

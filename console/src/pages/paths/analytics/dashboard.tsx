@@ -128,12 +128,19 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           </Empty>
         </Panel>
       ) : (
-        <CardGrid workspace={workspace} cards={cards} {...when} tools={isEditing ? tools : undefined} />
+        <CardGrid
+          workspace={workspace}
+          cards={cards}
+          {...when}
+          compare={defaults.compare}
+          tools={isEditing ? tools : undefined}
+        />
       )}
       {(open?.dialog === "add" || open?.dialog === "edit") && (
         <CardEditor
           workspace={workspace}
           {...when}
+          compare={defaults.compare}
           initial={open.card}
           isNew={open.dialog === "add"}
           save={(card) =>

@@ -1,7 +1,7 @@
 // The dialog that adds or edits a card, with a live preview.
 import { useState } from "react";
 import { Journeys, useRead } from "../../../api";
-import { type Card, useCards } from "../../../api/dashboards";
+import { type Card, type Compare, type Term, useCards } from "../../../api/dashboards";
 import { usePathDefinitions } from "../../../api/paths";
 import { Button, Check, Chip, Choice, Decision, Panel, SelectField, Shown, TextField } from "../../../components";
 import { list } from "../../../words/numbers";
@@ -9,12 +9,15 @@ import { journeyTitle } from "../../../words/states";
 import { Worded } from "../conditions";
 import style from "./analytics.module.css";
 import { CardView } from "./card-view";
-import { canSelectEvents, finished, missing, types, variableOf } from "./cards";
-import { Activities, AddActivity, optionsOf, useKnown } from "./fields";
-import { PeriodFields } from "./period";
-import { type FormProps, TypeFields } from "./type-fields";
+import { canSelectEvents, finished, missing, types, variableOf, variablesOf } from "./cards";
+import { Activities, AddActivity, type FormProps, optionsOf, useKnown } from "./fields";
+import { CompareField, PeriodFields } from "./period";
+import { TypeFields } from "./type-fields";
 
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
+
+/** What remains of a term in another data source. */
+const portable = ({ metric }: Term): Term => ({ metric: metric === "customers" ? undefined : metric });
 
 function Source({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
@@ -29,9 +32,12 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
   const isListed = !key || groups.some(([, options]) => options.some(([option]) => option === value));
   // Activities, variables and filters belong to the previous source, so they are dropped.
   const choose = ([chosen, name]: string[]) => {
-    const { title, type, wide, metric, period, period_of } = card;
+    const { title, type, wide, period, period_of, compare, formula, unit } = card;
+    const terms =
+      card.terms && Object.fromEntries(Object.entries(card.terms).map(([term, one]) => [term, portable(one)]));
     const [by, split] = [card.by, card.split].map((axis) => (variableOf(axis) === undefined ? axis : undefined));
-    set({ title, type, wide, metric, period, period_of, by, split, ...(chosen && { [chosen]: name }) });
+    const kept = { title, type, wide, period, period_of, compare, formula, terms, unit, by, split };
+    set({ ...kept, ...portable(card), ...(chosen && { [chosen]: name }) });
   };
   return (
     <SelectField label="Data source" value={value} onChange={({ target }) => choose(target.value.split(" "))}>
@@ -111,11 +117,12 @@ interface EditorProps {
   isNew: boolean;
   period: string | undefined;
   timeZone: string | undefined;
+  compare: Compare | undefined;
   save: (card: Card) => Promise<void>;
   close: () => void;
 }
 
-export function CardEditor({ workspace, initial, isNew, period, timeZone, save, close }: EditorProps) {
+export function CardEditor({ workspace, initial, isNew, period, timeZone, compare, save, close }: EditorProps) {
   const [draft, setDraft] = useState(initial);
   // Until the user decides, a new card selects whatever suits its metric.
   const [isChosen, setChosen] = useState(initial.title !== "");
@@ -125,13 +132,13 @@ export function CardEditor({ workspace, initial, isNew, period, timeZone, save, 
   const known = useKnown(workspace, card);
   const change = (next: Partial<Card>) => {
     // Choosing a signal field defines a variable for it.
-    const used = [next.variable, variableOf(next.by), variableOf(next.split)];
+    const used = variablesOf(next);
     const fields = known.variables.flatMap(({ name, from }) => (from && used.includes(name) ? [[name, from]] : []));
     setDraft({ ...card, variables: { ...card.variables, ...Object.fromEntries(fields) }, ...next });
   };
   const needs = missing(card);
   const preview = useCards(
-    { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone },
+    { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone, compare },
     { when: needs.length === 0, every: false, keep: 2 },
   );
   const form = { card, known, change };
@@ -166,6 +173,9 @@ export function CardEditor({ workspace, initial, isNew, period, timeZone, save, 
           <option value="events">Events that happened in it</option>
           <option value="starts">Paths that started in it</option>
         </SelectField>
+        {card.type !== "cohort" && (
+          <CompareField ofCard value={card.compare} set={(next) => change({ compare: next })} />
+        )}
       </div>
       <TypeFields {...form} />
       <details className={style.more} open={initial.filter !== undefined || undefined}>

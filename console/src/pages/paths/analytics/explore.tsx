@@ -4,11 +4,10 @@ import { pathFigures, type PathsPlace } from "../../../address";
 import { useCards } from "../../../api/dashboards";
 import { usePathDefinitions } from "../../../api/paths";
 import { Button, Choice, Notice, Panel, Picker, type PickerOption, Shown } from "../../../components";
-import { zoneName } from "../../../words/times";
 import shared from "../paths.module.css";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
-import { CardView } from "./card-view";
+import { CardView, ZoneNote } from "./card-view";
 import { isMeasured, metricsOf, missing } from "./cards";
 import { allowedAxes } from "./fields";
 import { axesOf, cardOf, figureMetrics } from "./places";
@@ -43,7 +42,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
   const { rows, columns, canDraw } = axesOf(place);
   const card = cardOf("Explore", place);
   const isReady = missing(card).length === 0;
-  const read = useCards({ workspace, cards: [card], timeZone: zoneName() }, { keep: 2, when: isReady });
+  const read = useCards({ workspace, cards: [card] }, { keep: 2, when: isReady });
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const defined = definitions.find(({ name }) => name === place.of)?.variables ?? [];
   const variables = defined.map((name) => ({ name, label: name }));
@@ -138,6 +137,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
           <p className={style.nothing}>Choose a variable to measure.</p>
         )}
       </Panel>
+      {isReady && read.data && <ZoneNote result={read.data.result} />}
       <Suspense>{isAdding && <AddToDashboard place={place} close={() => setAdding(false)} />}</Suspense>
     </>
   );

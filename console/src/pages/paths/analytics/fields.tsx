@@ -25,6 +25,12 @@ export interface Known {
   variables: readonly Variable[];
 }
 
+export interface FormProps {
+  card: Card;
+  known: Known;
+  change: (next: Partial<Card>) => void;
+}
+
 /** The variables of the card and its path definition, followed by the fields of the signals received so far. */
 function useVariables(workspace: string, card: Card): Variable[] {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
@@ -114,6 +120,20 @@ export function Activities({ none, value = [], set, ...field }: ActivitiesProps)
     </div>
   );
 }
+
+interface VariableProps extends PickProps {
+  /** What no choice means. */
+  none: string;
+  value: string | undefined;
+  set: (name: string | undefined) => void;
+}
+
+export const VariableField = ({ known, none, value = "", set, ...field }: VariableProps) => (
+  <SelectField {...field} value={value} onChange={({ target }) => set(target.value || undefined)}>
+    <option value="">{none}</option>
+    {optionsOf(known.variables.map((one) => [one.name, one.label]))}
+  </SelectField>
+);
 
 /** The groups of axes that `allows` accepts. */
 export function allowedAxes(variables: readonly Variable[], allows: (axis: string) => boolean) {

@@ -1,9 +1,9 @@
 // Lays out cards, which are computed together.
 import { type ReactNode, useState } from "react";
-import { type Card, useCards } from "../../../api/dashboards";
+import { type Card, type Compare, useCards } from "../../../api/dashboards";
 import { Button, Panel, Shown, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
-import { CardView, isDrawn, Omissions } from "./card-view";
+import { CardView, isDrawn, Omissions, ZoneNote } from "./card-view";
 import type { Computed } from "./cells";
 
 function CardPanel({ title, tools, ...of }: Computed & { title: ReactNode; tools: ReactNode }) {
@@ -28,13 +28,16 @@ interface GridProps {
   cards: readonly Card[];
   period: string | undefined;
   timeZone: string | undefined;
+  compare?: Compare;
   /** A card's heading, if it is more than its title. */
   title?: (at: number) => ReactNode;
+  /** Names the time zone, on a page that has no control for it. */
+  namesZone?: boolean;
   /** The buttons that edit a card. */
   tools?: (at: number) => ReactNode;
 }
 
-export function CardGrid({ title, tools, ...run }: GridProps) {
+export function CardGrid({ title, tools, namesZone, ...run }: GridProps) {
   const read = useCards(run, { keep: 2 });
   return (
     <Shown read={read} lines={8}>
@@ -67,6 +70,7 @@ export function CardGrid({ title, tools, ...run }: GridProps) {
                 );
               })}
             </div>
+            {namesZone && <ZoneNote result={result} />}
           </>
         );
       }}

@@ -1,4 +1,5 @@
-// Chooses a period and a time zone.
+// Chooses a period, what it is compared with, and a time zone.
+import type { Compare } from "../../../api/dashboards";
 import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
 import { dayKey, now } from "../../../words/times";
 import { periods } from "./cards";
@@ -64,6 +65,29 @@ export function PeriodFields({ value = "", set, ...field }: FieldProps) {
     </>
   );
 }
+
+const comparisons = [
+  { value: "previous", label: "The previous period" },
+  { value: "year", label: "A year earlier" },
+  { value: "none", label: "Nothing" },
+] as const;
+
+interface CompareProps {
+  /** A card follows its dashboard unless it has a value of its own. */
+  ofCard?: boolean;
+  value: Compare | undefined;
+  set: (value: Compare | undefined) => void;
+}
+
+export const CompareField = ({ ofCard, value, set }: CompareProps) => (
+  <Chooser
+    label="Compare with"
+    unset={ofCard ? "Same as the dashboard" : "Nothing"}
+    value={value}
+    set={(next) => set(comparisons.find((one) => one.value === next)?.value)}
+    options={comparisons.filter((one) => ofCard || one.value !== "none")}
+  />
+);
 
 export function ZoneField(props: FieldProps) {
   const zones = new Set(["UTC", ...Intl.supportedValuesOf("timeZone"), ...(props.value ? [props.value] : [])]);

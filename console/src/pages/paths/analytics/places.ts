@@ -1,6 +1,7 @@
 // Converts between cards and the addresses of Path Finder and Records.
 import { conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../address";
-import type { Card, CardRecords, CardResult, Metric } from "../../../api/dashboards";
+import type { Card, CardRecords, Metric } from "../../../api/dashboards";
+import { dayKey, micros, parseDay } from "../../../words/times";
 import { secondsOf, usual } from "../funnel";
 import { finished, isTime } from "./cards";
 
@@ -24,9 +25,9 @@ export const sourceOf = ({ paths, stages_of, signals_of, version, details }: Car
   details,
 });
 
-/** The list of the paths behind a number. `label` says which number. */
-export function recordsBehind(card: Card, result: CardResult, { condition }: CardRecords, label: string): Route {
-  const { filter = [], ...config } = JSON.parse(result.config) as { filter?: unknown[] };
+/** The list of the paths behind a number. `selection` is the `config` that belongs to it, and `label` says which number it is. */
+export function recordsBehind(card: Card, selection: string, { condition }: CardRecords, label: string): Route {
+  const { filter = [], ...config } = JSON.parse(selection) as { filter?: unknown[] };
   return {
     page: "records",
     ...sourceOf(card),
@@ -57,6 +58,13 @@ function figureOf(place: PathsPlace): Omit<Card, "title"> {
   };
 }
 
+/** A page's conditions. Its first and last day stay dates, so that they are in the time zone of the card's own days. */
+function filterOf({ only, since = "", until = "" }: PathsPlace): unknown[] {
+  const [first, end] = [parseDay(since), parseDay(until, 1)].map((day) => day && dayKey(micros(day)));
+  const others = conditionsOf({ only, since: first ? undefined : since });
+  return first || end ? [...others, { begun: { from: first, to: end } }] : others;
+}
+
 /** The card that shows the same as a report or funnel in Path Finder. */
 export const cardOf = (title: string, place: PathsPlace): Card =>
   finished({
@@ -67,7 +75,7 @@ export const cardOf = (title: string, place: PathsPlace): Card =>
     version: (place.stages && place.version) || undefined,
     details: place.stages !== undefined && place.details,
     hide: place.hide,
-    filter: conditionsOf(place),
+    filter: filterOf(place),
     ...(place.during && { period: place.during, period_of: "events" }),
     goals: place.goal === undefined ? undefined : [place.goal],
     ...(place.view === "funnel" ? funnelOf(place) : figureOf(place)),

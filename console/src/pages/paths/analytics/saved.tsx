@@ -2,7 +2,6 @@
 import { go, Link, type WorkspaceRoute } from "../../../address";
 import { usePathReports } from "../../../api/paths";
 import { buttonClass, Empty, Page, Panel, Shown } from "../../../components";
-import { zoneName } from "../../../words/times";
 import { rank } from "../choose";
 import { Begun } from "../conditions";
 import { suggested } from "../funnel";
@@ -22,7 +21,8 @@ function Reports({ workspace, saved }: { workspace: string; saved: readonly Save
       workspace={workspace}
       cards={saved.map(({ name, place }) => cardOf(name, place))}
       period={undefined}
-      timeZone={zoneName()}
+      timeZone={undefined}
+      namesZone
       title={(at) => saved[at] && link(saved[at])}
     />
   );

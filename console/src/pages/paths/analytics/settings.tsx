@@ -4,6 +4,7 @@ import { go } from "../../../address";
 import { change } from "../../../api/client";
 import {
   type Card,
+  type Compare,
   type Dashboard,
   Dashboards,
   definitionOf,
@@ -14,11 +15,10 @@ import { Button, Decision, SelectField, TextField } from "../../../components";
 import { bind } from "../../../components/submit";
 import { freeId, slug } from "../../../document/ids";
 import { myName } from "../../../words/me";
-import { zoneName } from "../../../words/times";
 import style from "./analytics.module.css";
 import { edited, save } from "./edits";
 import { optionsOf } from "./fields";
-import { PeriodFields, ZoneField } from "./period";
+import { CompareField, PeriodFields, ZoneField } from "./period";
 
 interface DialogProps {
   workspace: string;
@@ -32,7 +32,7 @@ export async function create(workspace: string, all: readonly Dashboard[], title
   const taken = all.map(({ name }) => name);
   const name = freeId(slug(title, "dashboard"), taken);
   const position = Math.max(0, ...all.map((one) => definitionOf(one).position ?? 0)) + 1;
-  const set = { title, position, period: first ? "all" : "90d", time_zone: zoneName() };
+  const set = { title, position, period: first ? "all" : "90d" };
   const text = edited(`dashboard: ${JSON.stringify(name)}\n`, { set });
   await save(workspace, { text, revision: 0n }, first ? { add: first } : { set: {} });
   go({ page: "analytics", name });
@@ -87,11 +87,14 @@ export function Settings({
   const [title, setTitle] = useState(dashboard.title);
   const [period, setPeriod] = useState<string | undefined>(definition.period ?? "all");
   const [zone, setZone] = useState(definition.time_zone);
+  const [compare, setCompare] = useState<Compare | undefined>(
+    definition.compare === "none" ? undefined : definition.compare,
+  );
   const [place, setPlace] = useState(String(index));
   const act = async () => {
     const isMoved = Number(place) !== index;
     const position = isMoved ? Number(place) + 1 : definition.position || undefined;
-    await save(workspace, dashboard, { set: { title: title.trim(), period, time_zone: zone, position } });
+    await save(workspace, dashboard, { set: { title: title.trim(), period, time_zone: zone, compare, position } });
     if (isMoved) {
       const renumbered = others.map((other, at) => [other, at + (at < Number(place) ? 1 : 2)] as const);
       const changed = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
@@ -112,6 +115,7 @@ export function Settings({
       <div className={style.fields}>
         <PeriodFields label="Default period" value={period} set={setPeriod} />
         <ZoneField label="Default time zone" unset="Same as the workspace" value={zone} set={setZone} />
+        <CompareField value={compare} set={setCompare} />
         {others.length > 0 && (
           <SelectField label="Position" {...bind(place, setPlace)}>
             <option value="0">First</option>

@@ -3,14 +3,10 @@ import type { Card, Metric } from "../../../api/dashboards";
 import { IconButton, SelectField, TextField } from "../../../components";
 import { moved } from "../funnel";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, isMeasured, isTime, metricsOf, models } from "./cards";
-import { Activities, AddActivity, AxisOptions, type Known, optionsOf } from "./fields";
-
-export interface FormProps {
-  card: Card;
-  known: Known;
-  change: (next: Partial<Card>) => void;
-}
+import { calendarUnits, canSplitFunnel, isTime, models } from "./cards";
+import { Activities, AddActivity, AxisOptions, type FormProps, type Known, optionsOf, VariableField } from "./fields";
+import { MeasureFields } from "./measure-fields";
+import { UnitFields } from "./unit-fields";
 
 const windows = [
   ["1h", "1 hour"],
@@ -35,27 +31,6 @@ function Window(props: { label: string; value: string | null | undefined; set: (
   );
 }
 
-function VariableField({
-  card,
-  known,
-  change,
-  label,
-  none,
-  hint,
-}: FormProps & { label: string; none: string; hint?: string }) {
-  return (
-    <SelectField
-      label={label}
-      hint={hint}
-      value={card.variable ?? ""}
-      onChange={({ target }) => change({ variable: target.value || undefined })}
-    >
-      <option value="">{none}</option>
-      {optionsOf(known.variables.map((one) => [one.name, one.label]))}
-    </SelectField>
-  );
-}
-
 function Goals({ card, known, change }: FormProps) {
   const none = card.paths || card.stages_of ? "Default goal" : "Choose a goal…";
   return <Activities label="Goal" none={none} known={known} value={card.goals} set={(goals) => change({ goals })} />;
@@ -67,33 +42,8 @@ function MetricFields(props: FormProps) {
   const isTable = card.type === "pivot";
   return (
     <div className={style.fields}>
-      <SelectField
-        label="Metric"
-        value={card.metric ?? "paths"}
-        onChange={({ target }) => change({ metric: target.value as Metric })}
-      >
-        {optionsOf(metricsOf(card))}
-      </SelectField>
-      {isMeasured(card) && (
-        <VariableField
-          {...props}
-          label="Variable"
-          none="Choose a variable…"
-          hint={
-            card.activities
-              ? "Each counted event adds its own value."
-              : "Each path adds its latest value. For revenue, count only the purchase."
-          }
-        />
-      )}
-      {card.metric === "conversion" && <Goals {...props} />}
-      <Activities
-        label="Count only"
-        none="All activities"
-        known={known}
-        value={card.activities}
-        set={(activities) => change({ activities })}
-      />
+      <MeasureFields {...props} />
+      {[card, ...Object.values(card.terms ?? {})].some(({ metric }) => metric === "conversion") && <Goals {...props} />}
       {card.type !== "number" && (
         <>
           <SelectField
@@ -113,6 +63,7 @@ function MetricFields(props: FormProps) {
           </SelectField>
         </>
       )}
+      <UnitFields {...props} />
     </div>
   );
 }
@@ -252,7 +203,14 @@ function AttributionFields(props: FormProps) {
         {optionsOf(models)}
       </SelectField>
       <Window label="Look back" value={card.window} set={(window) => change({ window })} />
-      <VariableField {...props} label="Value of a conversion" none="None" />
+      <VariableField
+        label="Value of a conversion"
+        none="None"
+        known={known}
+        value={card.variable}
+        set={(variable) => change({ variable })}
+      />
+      <UnitFields {...props} />
     </div>
   );
 }

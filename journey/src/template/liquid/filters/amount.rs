@@ -45,21 +45,32 @@ pub(super) fn money(a: &Arguments<'_>) -> Filtered {
     };
     let locale = Locale::of(a);
     let (sign, digits) = write(&a.input.value, Some(minor_digits(&code)), locale)?;
+    string(with_symbol(sign, &digits, &code, locale))
+}
+
+/// Writes a number as `money` does for an English reader, but with these decimals. `currency` may be empty.
+pub fn english(value: f64, decimals: u8, currency: &str) -> String {
+    let written = write(&Value::Double(value), Some(decimals), Locale::ENGLISH);
+    let (sign, digits) = written.unwrap_or_else(|_| ("", format!("{value:e}")));
+    with_symbol(sign, &digits, currency, Locale::ENGLISH)
+}
+
+fn with_symbol(sign: &str, digits: &str, code: &str, locale: Locale) -> String {
     if code.is_empty() {
-        return string(format!("{sign}{digits}"));
+        return format!("{sign}{digits}");
     }
-    let symbol = symbol(&code, locale);
+    let symbol = symbol(code, locale);
     let is_spaced =
         locale.symbol_spacing() == 1 || symbol.ends_with(|c: char| c.is_ascii_alphabetic());
     let space = if is_spaced { "\u{a0}" } else { "" };
-    string(match locale.symbol_precedes() {
+    match locale.symbol_precedes() {
         0 => format!("{sign}{digits}{space}{symbol}"),
         _ => format!("{sign}{symbol}{space}{digits}"),
-    })
+    }
 }
 
 /// The decimals of a currency in ISO 4217.
-fn minor_digits(code: &str) -> u8 {
+pub fn minor_digits(code: &str) -> u8 {
     match code {
         "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX"
         | "VND" | "VUV" | "XAF" | "XOF" | "XPF" => 0,

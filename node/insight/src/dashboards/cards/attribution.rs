@@ -1,5 +1,6 @@
 //! Attribution cards: the conversions, and optionally their value, that one model credits to each channel.
 
+use super::table::{Key, Table};
 use super::{cell, count, heading, named, records, total};
 use crate::dashboards::definition::MODELS;
 use crate::dashboards::plan::Plan;
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 use sojourn_paths::report::types::Attribution;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
+pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     let model = plan.card.model.as_deref().unwrap_or("linear");
     let credited = |channel: Option<&str>| {
         let mut credited = plan.attribution();
@@ -36,8 +37,9 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
     // Other models divide a conversion, so their credit is not a number of paths.
     let is_whole = matches!(model, "first_touch" | "last_touch");
     let values = report.value.as_ref();
-    let mut rows = Vec::new();
+    let (mut rows, mut keys) = (Vec::new(), Vec::new());
     for (channel, credit) in credits {
+        keys.push(Key::Value(channel.clone()));
         let condition = credited(Some(channel.as_str()));
         let paths = records(is_whole.then_some(credit.round() as u64), &condition);
         rows.push(row(
@@ -49,6 +51,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
     }
     let unattributed = report.unattributed.unwrap_or_default();
     if unattributed > 0 {
+        keys.push(Key::Unattributed);
         let condition = credited(None);
         rows.push(row(
             heading("No channel", CardHeadingKind::Remainder),
@@ -63,11 +66,12 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
     let conversions = count(attributed + unattributed, &converted);
     let value = values.map(|values| values.total + values.unattributed.unwrap_or_default());
     rows.push(row(total(), conversions, &converted, value));
+    keys.push(Key::Total);
 
     let variable = plan.card.variable.iter();
     let value = variable.map(|variable| named(format!("Sum of {variable}")));
     let name = MODELS.iter().find(|(key, _)| *key == model);
-    CardResult {
+    let card = CardResult {
         metric: format!(
             "Conversions by channel, {} model",
             name.map_or(model, |(_, name)| *name)
@@ -76,5 +80,8 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> CardResult {
         columns: std::iter::once(named("Conversions")).chain(value).collect(),
         rows,
         ..Default::default()
-    }
+    };
+    let columns = Key::ordinals(card.columns.len());
+    let empty = vec![cell(Some(0.0), CardUnit::Number, None)];
+    Table::new(card, (keys, columns), empty)
 }

@@ -1,6 +1,7 @@
 //! Cohort cards: for paths that started in the same week or month, the share that is active or converts in each later one.
 
 use super::headings;
+use super::table::{Key, Table};
 use super::{NO_GOAL, count, named, noun, share};
 use crate::dashboards::calendar::Grain;
 use crate::dashboards::definition::Metric;
@@ -40,7 +41,7 @@ impl<'a> Progress<'a> {
     }
 }
 
-pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<CardResult, String> {
+pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<Table, String> {
     let (unit, metric) = (plan.cohort_unit(), plan.card.metric());
     let (verb, selects) = match metric {
         Metric::Conversion => ("converting", "converted_at"),
@@ -81,11 +82,13 @@ pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<CardResult, String
         }
     };
     let later = (0..periods).map(|at| named(format!("{} {at}", headings::title(unit))));
-    Ok(CardResult {
+    let card = CardResult {
         metric: format!("{} {verb} in each {unit} after their start", noun(plan)),
         row_heading: headings::title(&format!("begun_{unit}")),
         columns: std::iter::once(named(noun(plan))).chain(later).collect(),
         rows: cohorts.iter().map(row).collect(),
         ..Default::default()
-    })
+    };
+    let keys = (Key::ordinals(cohorts.len()), Key::ordinals(1 + periods));
+    Ok(Table::new(card, keys, Vec::new()))
 }

@@ -1,6 +1,7 @@
 //! Funnel cards. A plain funnel has a row for each step, and a grouped one has a row for each group.
 
 use super::headings;
+use super::table::{Key, Table};
 use super::{cell, count, named, noun, records, share, total};
 use crate::dashboards::plan::{Plan, set};
 use serde_json::{Value, json};
@@ -74,7 +75,7 @@ impl<'a> Counts<'a> {
     }
 }
 
-pub(super) fn table(plan: &Plan, report: &Funnel) -> CardResult {
+pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     let card = &plan.card;
     let steps = card.steps.iter().map(|step| {
         let titles: Vec<&str> = step.all().iter().map(|name| plan.title(name)).collect();
@@ -115,13 +116,15 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> CardResult {
         let mut columns = vec![named("Reached"), named("Of first step")];
         columns.extend(stopped.iter().cloned());
         columns.push(named("Median time from previous step"));
-        return CardResult {
+        let keys = (Key::ordinals(steps.len()), Key::ordinals(columns.len()));
+        let result = CardResult {
             metric,
             row_heading: "Step".to_owned(),
             columns,
             rows: steps.into_iter().enumerate().map(row).collect(),
             ..Default::default()
         };
+        return Table::new(result, keys, Vec::new());
     };
 
     let row = |heading: CardHeading, counts: &Counts<'_>| {
@@ -138,7 +141,8 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> CardResult {
     let found = found.as_deref().unwrap_or_default();
     let entries: Vec<AxisEntry> = found.iter().map(|group| group.entry.clone()).collect();
     let mut rows = Vec::new();
-    for group in headings::groups(plan, axis, &entries) {
+    let groups = headings::groups(plan, axis, &entries);
+    for group in &groups {
         let found = group.index.map(|at| &found[at]);
         let reached = found.map(|found| found.reached.clone()).unwrap_or_default();
         let in_progress = found
@@ -149,11 +153,14 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> CardResult {
     }
     rows.push(row(total(), &overall));
     let columns = steps.into_iter().chain([named("Conversion rate")]);
-    CardResult {
+    let result = CardResult {
         metric,
         row_heading: headings::title(axis),
         columns: columns.chain(stopped).collect(),
         rows,
         ..Default::default()
-    }
+    };
+    let keys = (headings::keys(&groups), Key::ordinals(result.columns.len()));
+    let nobody = Counts::new(plan, Vec::new(), Vec::new(), None);
+    Table::new(result, keys, row(total(), &nobody).cells)
 }

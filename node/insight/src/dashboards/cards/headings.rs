@@ -1,5 +1,6 @@
 //! The headings of grouped rows and columns.
 
+use super::table::Key;
 use super::{heading, named};
 use crate::dashboards::calendar::{Grain, midnight};
 use crate::dashboards::plan::Plan;
@@ -22,6 +23,7 @@ const WEEKDAYS: [&str; 7] = [
 
 /// One row or column.
 pub(super) struct Group {
+    pub key: Key,
     pub heading: CardHeading,
     /// Its position in the report, or `None` for an empty period that the report omits.
     pub index: Option<usize>,
@@ -55,9 +57,24 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
         let from = key.from.as_ref()?.as_ref()?.parse::<Timestamp>().ok()?;
         Some(plan.setting.zone.to_datetime(from).date())
     };
+    let days: Vec<Date> = keys.iter().filter_map(day_of).collect();
+    let is_ordinal = matches!(
+        axis.trim_start_matches("begun_"),
+        "hour" | "weekday" | "version"
+    );
+    let key_of = |entry: &AxisEntry| match (&entry.key, grain.zip(day_of(entry))) {
+        (_, Some((grain, day))) => Key::Period(grain, day),
+        (Some(name), _) => match name.parse() {
+            Ok(number) if is_ordinal => Key::Ordinal(number),
+            _ => Key::Value(name.clone()),
+        },
+        (None, _) if grain.is_some() => Key::Earlier(days.first().copied()),
+        (None, _) => Key::Others(keys.iter().filter_map(|one| one.key.clone()).collect()),
+    };
     let mut groups = Vec::new();
     for (index, key) in keys.iter().enumerate() {
         let group = Group {
+            key: key_of(key),
             heading: match grain.zip(day_of(key)) {
                 Some((grain, day)) => period(plan, grain, day),
                 None => category(plan, axis, key),
@@ -76,9 +93,9 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
     let Some(grain) = grain else {
         return groups;
     };
-    let days: Vec<Date> = keys.iter().filter_map(day_of).collect();
     let (before, after) = padding(plan, grain, &days);
     let empty = |day: Date| Group {
+        key: Key::Period(grain, day),
         heading: period(plan, grain, day),
         index: None,
         at: Value::Null,
@@ -87,6 +104,12 @@ pub(super) fn groups(plan: &Plan, axis: &str, keys: &[AxisEntry]) -> Vec<Group> 
     let before = before.into_iter().filter(|_| days.len() == keys.len());
     let after = after.into_iter().map(empty);
     before.map(empty).chain(groups).chain(after).collect()
+}
+
+/// The keys of these groups and of their total.
+pub(super) fn keys(groups: &[Group]) -> Vec<Key> {
+    let keys = groups.iter().map(|group| group.key.clone());
+    keys.chain([Key::Total]).collect()
 }
 
 /// The empty periods that extend an axis to both ends of the dashboard's period, but not into the future.
@@ -118,8 +141,9 @@ pub(super) fn period(plan: &Plan, grain: Grain, day: Date) -> CardHeading {
     let (first, last) = (setting.period.first, setting.period.last);
     let is_cut = first.is_some_and(|first| day < first)
         || last.is_some_and(|last| day <= last && Grain::Day.shift(last, 1) < next);
+    let end = setting.until.unwrap_or(setting.now);
     CardHeading {
-        incomplete: is_cut || midnight(next, &setting.zone) > setting.now,
+        incomplete: is_cut || midnight(next, &setting.zone) > end,
         ..heading(grain.label(day), CardHeadingKind::Time)
     }
 }

@@ -1,6 +1,7 @@
 //! Number, bar, line and pivot cards, which show one metric of a pivot table.
 
 use super::headings::{self, Group};
+use super::table::Table;
 use super::{NO_GOAL, cell, count, named, noun, records, share, total};
 use crate::dashboards::definition::Metric;
 use crate::dashboards::plan::{Plan, set};
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 use sojourn_paths::report::types::{AxisEntry, Pivot, PivotCell};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
-pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<CardResult, String> {
+pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
     let card = &plan.card;
     let overall = report.all.all.as_ref();
     if card.metric() == Metric::Conversion && overall.is_some_and(|cell| cell.converted.is_none()) {
@@ -43,20 +44,26 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<CardResult, String> {
         None => named(&metric),
     };
     let headings = columns.iter().map(|column| column.heading.clone());
-    Ok(CardResult {
+    let result = CardResult {
         row_heading: card.by.as_deref().map(headings::title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
         warnings: warnings(plan, overall),
         metric,
         ..Default::default()
-    })
+    };
+    let keys = (headings::keys(&rows), headings::keys(&columns));
+    Ok(Table::new(
+        result,
+        keys,
+        vec![measure(plan, None, [None, None])],
+    ))
 }
 
 fn label(plan: &Plan) -> String {
     let variable = plan.card.variable.as_deref().unwrap_or_default();
     let metric = match plan.card.metric() {
-        Metric::Paths => noun(plan).to_owned(),
+        Metric::Paths | Metric::Customers => noun(plan).to_owned(),
         Metric::Events => "Events".to_owned(),
         Metric::DropOffs => "Drop-offs".to_owned(),
         Metric::Conversion => "Conversion rate".to_owned(),
@@ -93,7 +100,7 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
         )
     };
     match plan.card.metric() {
-        Metric::Paths => count(paths, &condition("cases")),
+        Metric::Paths | Metric::Customers => count(paths, &condition("cases")),
         Metric::Events => {
             let records = records(Some(paths), &condition("times"));
             let events = found.map_or(0, |found| found.times) as f64;

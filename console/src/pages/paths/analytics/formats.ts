@@ -1,0 +1,32 @@
+// Writes a card's numbers in the user's number format. The server chooses the decimals and unit of each column.
+import { type CardCell, type CardFormat, CardUnit } from "../../../api/dashboards";
+import { decimal, fixed } from "../../../words/numbers";
+import { short } from "../names";
+
+type Format = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
+
+export function format(value: number, unit: CardUnit, { decimals = 0, currency, suffix }: Format = {}): string {
+  if (unit === CardUnit.SECONDS) return `${value < 0 ? "-" : ""}${short(Math.abs(value))}`;
+  if (unit === CardUnit.SHARE) return `${fixed(value * 100, decimals)} %`;
+  const number = fixed(value, decimals, currency);
+  return suffix ? `${number} ${suffix}` : number;
+}
+
+/** A value on a chart's axis, which has no room for a unit or for needless decimals. */
+export function tick(value: number, unit: CardUnit): string {
+  const shown = unit === CardUnit.SHARE ? value * 100 : value;
+  if (unit !== CardUnit.SHARE && unit !== CardUnit.SECONDS && Math.abs(value) >= 1_000_000)
+    return `${decimal(value / 1_000_000)}M`;
+  const decimals = [0, 1, 2, 3, 4, 5].find((count) => Math.abs(shown - Number(shown.toFixed(count))) < 1e-9) ?? 6;
+  return format(value, unit, { decimals });
+}
+
+/** The change since the earlier period: in points for a share, and as a difference if the earlier value is zero. */
+export function changeOf({ value, previous, change, unit }: CardCell, column?: Format): string | undefined {
+  if (value === undefined || previous?.value === undefined) return undefined;
+  const difference = value - previous.value;
+  const sign = difference === 0 ? "" : difference < 0 ? "−" : "+";
+  if (unit === CardUnit.SHARE) return `${sign}${fixed(Math.abs(difference) * 100, 1)} pp`;
+  if (change === undefined) return sign + format(Math.abs(difference), unit, column);
+  return sign + format(Math.abs(change), CardUnit.SHARE, { decimals: 1 });
+}

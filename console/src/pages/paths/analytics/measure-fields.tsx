@@ -1,0 +1,141 @@
+// The part of the card editor that says what a card measures: one metric, or a formula with its terms.
+import { useState } from "react";
+import { type Card, type Metric, mostTerms, type Term } from "../../../api/dashboards";
+import { Button, IconButton, SelectField, TextField } from "../../../components";
+import style from "./analytics.module.css";
+import { isMeasured, measureOf, metricsOf } from "./cards";
+import { Activities, type FormProps, optionsOf, VariableField } from "./fields";
+
+interface TermProps extends Pick<FormProps, "card" | "known"> {
+  term: Term;
+  set: (term: Term) => void;
+  /** Offers a formula among the metrics. */
+  toFormula?: () => void;
+}
+
+function TermFields({ card, known, term, set, toFormula }: TermProps) {
+  const { metric = "paths", variable, activities } = term;
+  return (
+    <>
+      <SelectField
+        label="Metric"
+        value={metric === "customers" ? "paths" : metric}
+        onChange={({ target: { value } }) =>
+          value === "formula" ? toFormula?.() : set({ ...term, metric: value as Metric })
+        }
+      >
+        {optionsOf(metricsOf(card))}
+        {toFormula && <option value="formula">Formula…</option>}
+      </SelectField>
+      {isMeasured(term) && (
+        <VariableField
+          label="Variable"
+          none="Choose a variable…"
+          hint={
+            activities
+              ? "Each counted event adds its own value."
+              : "Each path adds its latest value. For revenue, count only the purchase."
+          }
+          known={known}
+          value={variable}
+          set={(next) => set({ ...term, variable: next })}
+        />
+      )}
+      <Activities
+        label="Count only"
+        none="All activities"
+        known={known}
+        value={activities}
+        set={(next) => set({ ...term, activities: next })}
+      />
+    </>
+  );
+}
+
+/** The keys of a card after one of its terms is renamed. */
+export function renamed({ formula = "", terms = {} }: Card, from: string, to: string): Partial<Card> {
+  const rename = (name: string) => (name === from ? to : name);
+  return {
+    formula: formula.replaceAll(/\w+/g, rename),
+    terms: Object.fromEntries(Object.entries(terms).map(([name, term]) => [rename(name), term])),
+  };
+}
+
+/** A term's name. While the text is invalid or taken, the term keeps its last valid name. */
+function NameField({ card, change, name }: FormProps & { name: string }) {
+  const [invalid, setInvalid] = useState<string>();
+  const type = (text: string) => {
+    const isValid = /^[a-z_]\w*$/i.test(text) && (text === name || !Object.hasOwn(card.terms ?? {}, text));
+    setInvalid(isValid ? undefined : text);
+    if (isValid) change(renamed(card, name, text));
+  };
+  return (
+    <TextField
+      label="Name"
+      maxLength={32}
+      value={invalid ?? name}
+      error={invalid ? "Use a new name of letters, digits and _ that starts with a letter." : undefined}
+      onChange={({ target }) => type(target.value)}
+      onBlur={() => setInvalid(undefined)}
+    />
+  );
+}
+
+function FormulaFields(props: FormProps) {
+  const { card, known, change } = props;
+  const { formula = "", terms = {} } = card;
+  const entries = Object.entries(terms);
+  const free = [..."abcdefgh"].find((name) => !Object.hasOwn(terms, name)) ?? "";
+  return (
+    <div className={style.formula}>
+      <TextField
+        label="Formula"
+        hint="Combine the terms with + - * / and parentheses."
+        spellCheck={false}
+        autoCapitalize="none"
+        value={formula}
+        onChange={({ target }) => change({ formula: target.value })}
+      />
+      {[...entries.entries()].map(([at, [name, term]]) => (
+        <fieldset key={at} aria-label={`Term ${at + 1}`}>
+          <div className={style.fields}>
+            <NameField {...props} name={name} />
+            <TermFields
+              card={card}
+              known={known}
+              term={term}
+              set={(next) => change({ terms: { ...terms, [name]: next } })}
+            />
+          </div>
+          <IconButton
+            small
+            icon="close"
+            label={`Remove term ${name}`}
+            disabled={entries.length === 1}
+            onClick={() => change({ terms: Object.fromEntries(entries.toSpliced(at, 1)) })}
+          />
+        </fieldset>
+      ))}
+      <div className={style.inline}>
+        <Button
+          small
+          disabled={entries.length >= mostTerms}
+          onClick={() => change({ terms: { ...terms, [free]: {} } })}
+        >
+          Add term
+        </Button>
+        <Button small onClick={() => change({ formula: undefined, terms: undefined, ...entries[0]?.[1] })}>
+          Remove formula
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+export function MeasureFields(props: FormProps) {
+  const { card, known, change } = props;
+  if (card.terms) return <FormulaFields {...props} />;
+  const term = measureOf(card);
+  const toFormula = () => change({ formula: "a / b", terms: { a: term, b: {} } });
+  return <TermFields card={card} known={known} term={term} set={change} toFormula={toFormula} />;
+}

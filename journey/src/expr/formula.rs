@@ -1,0 +1,128 @@
+//! Arithmetic on named numbers, for reports. It has the syntax of expressions, but division keeps the fraction.
+
+use super::tree::{Node, Op};
+use super::{Expression, Refused, refused};
+use crate::value::Value;
+
+const ONLY_ARITHMETIC: &str = "can only have names, numbers, parentheses and the operators + - * /";
+
+/// A formula such as `(paid - refunded) / buyers`.
+#[derive(Clone, Debug)]
+pub struct Formula {
+    names: Vec<String>,
+    root: Part,
+}
+
+#[derive(Clone, Debug)]
+enum Part {
+    Number(f64),
+    /// A position in the formula's names.
+    Name(usize),
+    Operation(fn(f64, f64) -> f64, Box<[Part; 2]>),
+}
+
+impl Formula {
+    /// Parses a formula.
+    ///
+    /// # Errors
+    /// The text is not an expression, or uses more than arithmetic.
+    pub fn parse(source: &str) -> Result<Formula, Refused> {
+        // The parser would take the rest of the line for a comment.
+        if source.contains("//") {
+            return Err(refused(ONLY_ARITHMETIC));
+        }
+        let mut names = Vec::new();
+        let root = Part::new(&Expression::parse(source)?.node, &mut names);
+        let root = root.ok_or_else(|| refused(ONLY_ARITHMETIC))?;
+        Ok(Formula { names, root })
+    }
+
+    /// The names that the formula uses, in the order of their first use.
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// The result, given a value for each of the [`names`](Formula::names). There is none if a value is missing, or
+    /// after a division by zero or an overflow.
+    pub fn evaluate(&self, values: &[Option<f64>]) -> Option<f64> {
+        self.root.evaluate(values)
+    }
+}
+
+impl Part {
+    fn new(node: &Node, names: &mut Vec<String>) -> Option<Part> {
+        Some(match node {
+            Node::Literal(Value::Int(number)) => Part::Number(*number as f64),
+            Node::Literal(Value::Double(number)) => Part::Number(*number),
+            Node::Path(path) if path.fields.is_empty() => {
+                if !names.contains(&path.name) {
+                    names.push(path.name.clone());
+                }
+                Part::Name(names.iter().position(|name| *name == path.name)?)
+            }
+            Node::Negate(operand) => {
+                let operands = [Part::Number(-1.0), Part::new(operand, names)?];
+                Part::Operation(|a, b| a * b, Box::new(operands))
+            }
+            Node::Binary(op, sides) => {
+                let operation: fn(f64, f64) -> f64 = match op {
+                    Op::Add => add,
+                    Op::Subtract => |a, b| add(a, -b),
+                    Op::Multiply => |a, b| a * b,
+                    Op::Divide => |a, b| a / b,
+                    _ => return None,
+                };
+                let operands = [Part::new(&sides[0], names)?, Part::new(&sides[1], names)?];
+                Part::Operation(operation, Box::new(operands))
+            }
+            _ => return None,
+        })
+    }
+
+    fn evaluate(&self, values: &[Option<f64>]) -> Option<f64> {
+        let value = match self {
+            Part::Number(number) => *number,
+            Part::Name(at) => (*values.get(*at)?)?,
+            Part::Operation(operation, sides) => {
+                operation(sides[0].evaluate(values)?, sides[1].evaluate(values)?)
+            }
+        };
+        // Adding zero turns -0 into 0.
+        value.is_finite().then_some(value + 0.0)
+    }
+}
+
+/// Amounts that cancel out, such as 0.3 - 0.1 - 0.2, give zero rather than a rounding error that could be a divisor.
+fn add(a: f64, b: f64) -> f64 {
+    let sum = a + b;
+    match sum.abs() < a.abs() * 1e-13 {
+        true => 0.0,
+        false => sum,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Formula;
+
+    #[test]
+    fn a_formula_is_arithmetic_with_fractions() {
+        let values = [Some(0.3), Some(0.1), Some(0.2), None];
+        for (source, expected) in [
+            ("1 / 2 + 3 * -(2 - 4)", Some(6.5)),
+            ("now / now - -1", Some(2.0)),
+            ("a - count - sum", Some(0.0)),
+            ("1 / (a - b - c)", None),
+            ("1 / (1 / (a - a))", None),
+            ("a + b + c + 0 * d", None),
+        ] {
+            let formula = Formula::parse(source).expect(source);
+            assert_eq!(formula.evaluate(&values), expected, "{source}");
+        }
+        for source in [
+            "", "a +", "a % 2", "a // 2", "a > 1", "a.b", "int(a)", "'1'",
+        ] {
+            assert!(Formula::parse(source).is_err(), "{source}");
+        }
+    }
+}

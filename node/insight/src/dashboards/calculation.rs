@@ -1,0 +1,115 @@
+//! Computes a card from its reports: one for each term of its formula, in each of its periods.
+
+use super::cards::{self, Table};
+use super::comparison::{Compare, Comparison};
+use super::definition::{Card, Kind};
+use super::plan::{Plan, Setting};
+use super::unit::Unit;
+use sojourn_journey::expr::Formula;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_proto::v1::{CardComparison, CardResult, PathReportRequest};
+
+/// Everything that one card needs.
+pub(super) struct Calculation {
+    kind: Kind,
+    unit: Unit,
+    /// The formula, and its text.
+    formula: Option<(Formula, String)>,
+    /// A plan for each term of the formula, or else the card's own.
+    current: Vec<Plan>,
+    /// The same plans for the earlier period. Empty without a comparison.
+    earlier: Vec<Plan>,
+    /// Absent unless a comparison was asked for. The error says why there is none.
+    comparison: Option<Result<Comparison, &'static str>>,
+}
+
+impl Calculation {
+    /// `compare` is the dashboard's, which the card may override.
+    pub fn new(
+        api: &ApiContext,
+        card: Card,
+        setting: &Setting,
+        compare: Option<Compare>,
+    ) -> Result<Calculation, String> {
+        let plan = Plan::new(api, card, setting)?;
+        let card = &plan.card;
+        let formula = super::formula::read(card)?;
+        let current: Vec<Plan> = match &formula {
+            None => vec![plan.clone()],
+            Some(formula) => {
+                let terms = formula.names().iter().filter_map(|n| card.terms.get(n));
+                terms.map(|term| plan.with_card(term.card(card))).collect()
+            }
+        };
+        // A scheduled report that is late includes the events since it was due, so the cut follows the real clock.
+        let now = setting.zone.to_datetime(super::now());
+        let comparison = card.compared(compare).map(|compare| match card.kind {
+            Kind::Cohort => Err("the rows of a cohort card are already successive periods"),
+            _ => Comparison::new(plan.setting.period, compare, now),
+        });
+        let earlier = match &comparison {
+            Some(Ok(comparison)) => current.iter().map(|p| p.earlier(comparison)).collect(),
+            _ => Vec::new(),
+        };
+        Ok(Calculation {
+            kind: card.kind,
+            unit: Unit::read(card.unit.as_ref())?,
+            formula: formula.zip(card.formula.clone()),
+            current,
+            earlier,
+            comparison,
+        })
+    }
+
+    /// The number of requests.
+    pub fn reports(&self) -> usize {
+        self.current.len() + self.earlier.len()
+    }
+
+    pub fn requests(&self) -> Vec<PathReportRequest> {
+        let plans = self.current.iter().chain(&self.earlier);
+        plans.map(Plan::request).collect()
+    }
+
+    /// Builds the card from the JSON that each of its [`requests`](Calculation::requests) returned.
+    pub fn result(&self, reports: &[String]) -> Result<CardResult, String> {
+        let split = reports.split_at_checked(self.current.len());
+        let (current, earlier) = split.ok_or("a report is missing")?;
+        let mut table = self.table(&self.current, current)?;
+        match (&self.comparison, self.earlier.first()) {
+            (Some(Ok(comparison)), Some(plan)) => {
+                let before = self.table(&self.earlier, earlier)?;
+                table = cards::compared(table, &before, comparison, plan)?;
+                let caveat = match self.current.iter().any(Plan::awaits_later_events) {
+                    true => ", whose paths have had more time",
+                    false => "",
+                };
+                table.card.comparison = Some(CardComparison {
+                    period: comparison.to_string(),
+                    text: format!("Compared with {comparison}{caveat}"),
+                    config: before.card.config,
+                });
+            }
+            (Some(Err(why)), _) => {
+                table.card.comparison = Some(CardComparison {
+                    text: format!("Not compared, because {why}"),
+                    ..Default::default()
+                });
+            }
+            _ => {}
+        }
+        let mut card = table.into_card();
+        cards::format(&mut card, self.kind, &self.unit);
+        Ok(card)
+    }
+
+    /// The card's table in one period.
+    fn table(&self, plans: &[Plan], reports: &[String]) -> Result<Table, String> {
+        let tables = plans.iter().zip(reports);
+        let mut tables = tables.map(|(plan, json)| cards::table(plan, json));
+        match (&self.formula, plans.first()) {
+            (Some((formula, text)), Some(plan)) => cards::combined(formula, text, plan, tables),
+            _ => tables.next().ok_or("a report is missing")?,
+        }
+    }
+}

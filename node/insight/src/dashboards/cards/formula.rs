@@ -1,0 +1,114 @@
+//! Combines the tables of a formula's terms, cell by cell. A total is the formula of the terms' totals.
+
+use super::table::{Axis, Key, Place, Table, check_size};
+use super::{cell, headings, named};
+use crate::dashboards::plan::Plan;
+use crate::limits;
+use sojourn_journey::expr::Formula;
+use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardTerm, CardUnit};
+
+const UNKNOWN: &str = "some cells are blank, because a term has too many groups to list them all; add a filter or shorten the period";
+
+/// `terms` has a table for each name in the formula, and `plan` is that of any term.
+pub(in crate::dashboards) fn combined(
+    formula: &Formula,
+    text: &str,
+    plan: &Plan,
+    terms: impl Iterator<Item = Result<Table, String>>,
+) -> Result<Table, String> {
+    let (mut rows, mut columns) = (Axis::default(), Axis::default());
+    let mut tables = Vec::new();
+    for table in terms {
+        let table = table?;
+        for (axis, of_term) in [(&mut rows, &table.rows), (&mut columns, &table.columns)] {
+            axis.merge(of_term.0.iter().cloned());
+            let missing = gaps(axis, plan);
+            axis.merge(missing);
+        }
+        check_size(&rows, &columns, 1 + formula.names().len())?;
+        tables.push(table);
+    }
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
+    if plan.card.split.is_none() {
+        columns = Axis(vec![(Key::Total, named(&text))]);
+    }
+    let places = tables.iter();
+    let places = places.map(|table| (table.rows.places(&rows), table.columns.places(&columns)));
+    let places: Vec<(Vec<Place>, Vec<Place>)> = places.collect();
+    let at = |row: usize, column: usize| {
+        let terms = tables.iter().zip(&places);
+        let terms = terms.map(|(table, (rows, columns))| table.cell(rows[row], columns[column]));
+        evaluate(formula, terms)
+    };
+    let row = |row: usize| (0..columns.0.len()).map(|column| at(row, column)).collect();
+    let cells = (0..rows.0.len()).map(row).collect();
+
+    let mut warnings = warnings(formula, &tables);
+    let mut all = places.iter().flat_map(|(a, b)| a.iter().chain(b));
+    if all.any(|place| *place == Place::Unknown) {
+        warnings.push(UNKNOWN.to_owned());
+    }
+    let terms = formula.names().iter().zip(&tables);
+    let terms = terms.map(|(name, table)| CardTerm {
+        name: name.clone(),
+        metric: table.card.metric.clone(),
+        config: table.card.config.clone(),
+        ..Default::default()
+    });
+    let shared = tables.first().map(|table| table.card.clone());
+    Ok(Table {
+        card: CardResult {
+            metric: text,
+            warnings,
+            terms: terms.collect(),
+            ..shared.unwrap_or_default()
+        },
+        rows,
+        columns,
+        cells,
+        empty: vec![evaluate(formula, tables.iter().map(|t| t.empty.last()))],
+    })
+}
+
+fn evaluate<'a>(formula: &Formula, terms: impl Iterator<Item = Option<&'a CardCell>>) -> CardCell {
+    let terms: Vec<CardCell> = terms.map(|t| t.cloned().unwrap_or_default()).collect();
+    let values: Vec<Option<f64>> = terms.iter().map(|term| term.value).collect();
+    CardCell {
+        terms,
+        ..cell(formula.evaluate(&values), CardUnit::Number, None)
+    }
+}
+
+/// The periods that are missing where one term's events end before another's begin.
+fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
+    let mut missing = Vec::new();
+    for (before, after) in axis.keys().zip(axis.keys().skip(1)) {
+        if let (Key::Period(grain, first), Key::Period(_, end)) = (before, after) {
+            let days = (1..).map(|count| grain.shift(*first, count));
+            let days = days.take_while(|day| day < end);
+            let entry = |day| {
+                (
+                    Key::Period(*grain, day),
+                    headings::period(plan, *grain, day),
+                )
+            };
+            missing.extend(days.take(limits::CARD_EMPTY_PERIODS).map(entry));
+        }
+    }
+    missing
+}
+
+/// The terms' warnings. Each names its term, unless all terms have it.
+fn warnings(formula: &Formula, tables: &[Table]) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, table) in formula.names().iter().zip(tables) {
+        for warning in &table.card.warnings {
+            if !tables.iter().all(|t| t.card.warnings.contains(warning)) {
+                found.push(format!("in the term {name}, {warning}"));
+            } else if !found.contains(warning) {
+                found.push(warning.clone());
+            }
+        }
+    }
+    found
+}

@@ -1,0 +1,124 @@
+//! Gives each cell of a table its value in the earlier period, and the change since then.
+
+use super::headings;
+use super::table::{Axis, Key, Place, Table, check_size};
+use crate::dashboards::comparison::Comparison;
+use crate::dashboards::plan::Plan;
+use sojourn_proto::v1::CardCell;
+use std::collections::BTreeSet;
+
+/// One row or column in both periods.
+struct Match {
+    current: Place,
+    earlier: Place,
+    /// The earlier period covers only a part of this day, week or month, although the current one covers all of its own.
+    is_partial: bool,
+}
+
+/// `plan` is one of those that produced `earlier`.
+pub(in crate::dashboards) fn compared(
+    mut table: Table,
+    earlier: &Table,
+    comparison: &Comparison,
+    plan: &Plan,
+) -> Result<Table, String> {
+    let (rows, down) = matched(&table.rows, &earlier.rows, comparison, plan);
+    let (columns, across) = matched(&table.columns, &earlier.columns, comparison, plan);
+    check_size(&rows, &columns, 2 * (1 + table.card.terms.len()))?;
+    let cell = |row: &Match, column: &Match| {
+        let cell = table.cell(row.current, column.current);
+        let cell = cell.cloned().unwrap_or_default();
+        let Some(previous) = earlier.cell(row.earlier, column.earlier) else {
+            return cell;
+        };
+        CardCell {
+            change: cell.value.zip(previous.value).and_then(change),
+            previous: Some(Box::new(CardCell {
+                incomplete: row.is_partial || column.is_partial,
+                ..previous.clone()
+            })),
+            ..cell
+        }
+    };
+    let row = |row: &Match| across.iter().map(|column| cell(row, column)).collect();
+    let cells = down.iter().map(row).collect();
+
+    let card = &mut table.card;
+    let own = earlier.card.warnings.iter();
+    let own = own.filter(|warning| !card.warnings.contains(warning));
+    let own = Vec::from_iter(own.map(|warning| format!("in the earlier period, {warning}")));
+    card.warnings.extend(own);
+    card.warnings.extend(unmatched(&earlier.rows, &down, "row"));
+    card.warnings
+        .extend(unmatched(&earlier.columns, &across, "column"));
+    for (term, before) in card.terms.iter_mut().zip(&earlier.card.terms) {
+        term.previous_config.clone_from(&before.config);
+    }
+    Ok(Table {
+        rows,
+        columns,
+        cells,
+        ..table
+    })
+}
+
+/// The relative change. Dividing by the size of the earlier value keeps a smaller loss an increase.
+fn change((value, previous): (f64, f64)) -> Option<f64> {
+    match value - previous {
+        0.0 => Some(0.0),
+        difference => Some(difference / previous.abs()).filter(|change| change.is_finite()),
+    }
+}
+
+/// The axis of the compared table, and where each period has its entries. Periods are matched by position, and all other
+/// groups by key.
+fn matched(
+    current: &Axis,
+    earlier: &Axis,
+    comparison: &Comparison,
+    plan: &Plan,
+) -> (Axis, Vec<Match>) {
+    let mut axis = current.clone();
+    // A group that has disappeared gets an entry, unless it may be part of the remainder.
+    if !current.has_remainder() {
+        let is_group = |key: &Key| !key.is_remainder() && !matches!(key, Key::Period(..));
+        axis.merge(earlier.0.iter().filter(|(key, _)| is_group(key)).cloned());
+    }
+    let (in_current, in_earlier) = (current.finder(), earlier.finder());
+    let mut matches = Vec::new();
+    for (key, heading) in &mut axis.0 {
+        let mut is_partial = false;
+        let earlier = match *key {
+            Key::Period(grain, day) => match comparison.counterpart(grain, day) {
+                Some(day) => {
+                    let before = headings::period(plan, grain, day);
+                    is_partial = before.incomplete && !heading.incomplete;
+                    heading.previous_label = before.label;
+                    in_earlier(&Key::Period(grain, day))
+                }
+                None => Place::Unknown,
+            },
+            Key::Earlier(_) => Place::Unknown,
+            _ => in_earlier(key),
+        };
+        matches.push(Match {
+            current: in_current(key),
+            earlier,
+            is_partial,
+        });
+    }
+    (axis, matches)
+}
+
+/// Warns about the entries of the earlier period that are not shown, such as the last days of a longer month.
+fn unmatched(earlier: &Axis, matches: &[Match], noun: &str) -> Option<String> {
+    let shown = matches.iter().filter_map(|one| match one.earlier {
+        Place::At(at) => Some(at),
+        _ => None,
+    });
+    let count = earlier.0.len() - BTreeSet::from_iter(shown).len();
+    let plural = if count == 1 { "" } else { "s" };
+    (count > 0).then(|| {
+        format!("the earlier period has {count} more {noun}{plural}, which only its totals include")
+    })
+}

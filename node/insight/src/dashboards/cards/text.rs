@@ -1,0 +1,161 @@
+//! Writes a card's numbers in English. All numbers in a column get the same format, which the result also describes.
+
+use crate::dashboards::definition::Kind;
+use crate::dashboards::unit::Unit;
+use crate::limits;
+use sojourn_journey::template::amount;
+use sojourn_proto::v1::{CardCell, CardFormat, CardResult, CardUnit};
+use std::collections::BTreeMap;
+
+/// Sets the formats of a card's columns and terms, and the texts of its cells.
+pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Unit) {
+    // An attribution card's unit is that of its value, which is in the second column.
+    let is_attribution = kind == Kind::Attribution;
+    let has_unit = |column: usize| !is_attribution || column == 1;
+    let mut columns = vec![Values::default(); card.columns.len()];
+    let mut terms = vec![Values::default(); card.terms.len()];
+    for row in &mut card.rows {
+        for (column, (cell, values)) in row.cells.iter_mut().zip(&mut columns).enumerate() {
+            both_periods(cell, |cell| {
+                if let Some(kind) = unit.kind.filter(|_| has_unit(column)) {
+                    cell.set_unit(kind);
+                }
+                values.add(cell);
+                let each = terms.iter_mut().zip(&cell.terms);
+                each.for_each(|(values, term)| values.add(term));
+            });
+        }
+    }
+    // Columns with the same unit show the same metric, so they share a format too.
+    let group = |column: usize| (columns[column].unit, is_attribution.then_some(column));
+    let mut decimals = BTreeMap::new();
+    for (column, values) in columns.iter().enumerate() {
+        let shared: &mut Values = decimals.entry(group(column)).or_default();
+        shared.merge(*values);
+    }
+    let formats = (0..columns.len()).map(|column| {
+        let plain = decimals[&group(column)].format();
+        match has_unit(column) {
+            true => CardFormat {
+                decimals: unit.decimals.map_or(plain.decimals, u32::from),
+                currency: unit.currency.clone(),
+                suffix: unit.suffix.clone(),
+            },
+            false => plain,
+        }
+    });
+    let formats: Vec<CardFormat> = formats.collect();
+    let of_terms: Vec<CardFormat> = terms.iter().map(Values::format).collect();
+    for row in &mut card.rows {
+        for (cell, format) in row.cells.iter_mut().zip(&formats) {
+            both_periods(cell, |cell| {
+                set_text(cell, format);
+                let each = cell.terms.iter_mut().zip(&of_terms);
+                each.for_each(|(term, format)| set_text(term, format));
+            });
+            cell.change_text = change(cell, format).unwrap_or_default();
+        }
+    }
+    for (heading, format) in card.columns.iter_mut().zip(formats) {
+        heading.format = Some(format);
+    }
+    for (term, format) in card.terms.iter_mut().zip(of_terms) {
+        term.format = Some(format);
+    }
+}
+
+fn both_periods(cell: &mut CardCell, mut visit: impl FnMut(&mut CardCell)) {
+    visit(cell);
+    if let Some(previous) = &mut cell.previous {
+        visit(previous);
+    }
+}
+
+/// What decides the decimals of some numbers. Shares count as percentages.
+#[derive(Clone, Copy, Default)]
+struct Values {
+    unit: CardUnit,
+    largest: f64,
+    has_fractions: bool,
+}
+
+impl Values {
+    fn add(&mut self, cell: &CardCell) {
+        let Some(value) = cell.value else {
+            return;
+        };
+        let unit = cell.unit();
+        let size = value.abs() * if unit == CardUnit::Share { 100.0 } else { 1.0 };
+        self.merge(Values {
+            unit,
+            largest: size,
+            has_fractions: (size - size.round()).abs() > 1e-9,
+        });
+    }
+
+    fn merge(&mut self, other: Values) {
+        self.unit = other.unit;
+        self.largest = self.largest.max(other.largest);
+        self.has_fractions |= other.has_fractions;
+    }
+
+    /// Whole numbers get no decimals. Small ones get enough for the largest to show two digits.
+    fn format(&self) -> CardFormat {
+        let usual = if self.unit == CardUnit::Share { 1 } else { 2 };
+        let shows_two = |decimals: &u8| self.largest * 10_f64.powi((*decimals).into()) >= 10.0;
+        let decimals = (usual..limits::UNIT_DECIMALS).find(shows_two);
+        CardFormat {
+            decimals: match self.has_fractions {
+                true => decimals.unwrap_or(limits::UNIT_DECIMALS).into(),
+                false => 0,
+            },
+            ..Default::default()
+        }
+    }
+}
+
+fn set_text(cell: &mut CardCell, format: &CardFormat) {
+    let text = cell.value.map(|value| text(value, cell.unit(), format));
+    cell.text = text.unwrap_or_default();
+}
+
+fn text(value: f64, unit: CardUnit, format: &CardFormat) -> String {
+    let decimals = u8::try_from(format.decimals).unwrap_or_default();
+    match unit {
+        CardUnit::Share => format!("{}%", amount::english(value * 100.0, decimals, "")),
+        CardUnit::Seconds => {
+            let units = [("d", 86_400.0), ("h", 3_600.0), ("min", 60.0)];
+            let fitting = units.into_iter().find(|(_, size)| value.abs() >= *size);
+            let (name, size) = fitting.unwrap_or(("s", 1.0));
+            format!("{} {name}", short(value / size))
+        }
+        CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => {
+            let number = amount::english(value, decimals, &format.currency);
+            match format.suffix.as_str() {
+                "" => number,
+                suffix => format!("{number} {suffix}"),
+            }
+        }
+    }
+}
+
+/// A number with at most one decimal.
+fn short(value: f64) -> String {
+    let text = amount::english(value, 1, "");
+    text.strip_suffix(".0").unwrap_or(&text).to_owned()
+}
+
+fn change(cell: &CardCell, format: &CardFormat) -> Option<String> {
+    let difference = cell.value? - cell.previous.as_ref()?.value?;
+    let size = match (cell.unit(), cell.change) {
+        (CardUnit::Share, _) => format!("{} pp", amount::english(difference.abs() * 100.0, 1, "")),
+        (_, Some(change)) => format!("{}%", amount::english(change.abs() * 100.0, 1, "")),
+        (unit, None) => text(difference.abs(), unit, format),
+    };
+    let sign = match difference {
+        0.0 => "",
+        ..0.0 => "-",
+        _ => "+",
+    };
+    Some(format!("{sign}{size}"))
+}

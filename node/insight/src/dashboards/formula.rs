@@ -1,0 +1,73 @@
+//! The keys `formula` and `terms`. Each term is computed as a card of its own.
+
+use super::definition::{Card, Metric, names};
+use crate::limits;
+use serde::{Deserialize, Serialize};
+use sojourn_journey::expr::Formula;
+use std::collections::BTreeMap;
+
+/// What one name in a formula measures.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Term {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    metric: Option<Metric>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variable: Option<String>,
+    #[serde(
+        default,
+        deserialize_with = "names",
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    activities: Vec<String>,
+}
+
+impl Term {
+    /// A card that shows this term alone, with the source, filters and groupings of `card`.
+    pub fn card(&self, card: &Card) -> Card {
+        Card {
+            metric: self.metric,
+            variable: self.variable.clone(),
+            activities: self.activities.clone(),
+            formula: None,
+            terms: BTreeMap::new(),
+            unit: None,
+            ..card.clone()
+        }
+    }
+}
+
+/// Parses a card's formula, and checks that it uses exactly the card's terms.
+pub(super) fn read(card: &Card) -> Result<Option<Formula>, String> {
+    if card.formula.is_some() == card.terms.is_empty() {
+        return Err(
+            "`terms` defines the names in a `formula`; set both keys or neither".to_owned(),
+        );
+    }
+    let Some(source) = &card.formula else {
+        return Ok(None);
+    };
+    let (terms, limit) = (card.terms.len(), limits::FORMULA_TERMS);
+    if terms > limit {
+        return Err(format!(
+            "the formula has {terms} terms; the limit is {limit}"
+        ));
+    }
+    if card.metric.is_some() || card.variable.is_some() || !card.activities.is_empty() {
+        let why = "with a formula, `metric`, `variable` and `activities` belong to its terms; move them there";
+        return Err(why.to_owned());
+    }
+    let formula = Formula::parse(source).map_err(|why| format!("the formula {}", why.message))?;
+    let used = formula.names();
+    if let Some(name) = used.iter().find(|name| !card.terms.contains_key(*name)) {
+        return Err(format!(
+            "the formula uses `{name}`, which is not one of its terms; add it to `terms`"
+        ));
+    }
+    match card.terms.keys().find(|name| !used.contains(name)) {
+        Some(name) => Err(format!(
+            "the formula does not use the term `{name}`; use it or remove it"
+        )),
+        None => Ok(Some(formula)),
+    }
+}
