@@ -34,7 +34,8 @@ export const space = { top: 12, bottom: 28, left: 64 };
 
 export const colourOf = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
 
-export const isPartial = ({ partial, series }: ChartProps, of: number, at: number) =>
+/** Whether a place is incomplete in the whole chart, or in the series `of`. */
+export const isPartial = ({ partial, series }: ChartProps, at: number, of = -1) =>
   series[of]?.partial?.[at] === true || (typeof partial === "number" ? at >= partial : partial?.[at] === true);
 
 /** Round values that cover zero and all of `values`. Whole numbers get whole ticks. */
@@ -111,7 +112,7 @@ export function Plot({ chart, width, end, x, scale, children }: PlotProps) {
 export function Mark({ chart, of, at, children }: { chart: ChartProps; of: number; at: number; children: ReactNode }) {
   const can = usePermissions();
   const { name = "", values = [], places = chart.places } = chart.series[of] ?? {};
-  const partial = isPartial(chart, of, at);
+  const partial = isPartial(chart, at, of);
   const text = `${name}, ${places[at]}: ${chart.words(values[at] ?? 0)}${partial ? " (incomplete)" : ""}`;
   const mark = (
     <g className={partial ? style.partial : undefined}>

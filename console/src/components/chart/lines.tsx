@@ -41,7 +41,7 @@ export function Lines(chart: ChartProps) {
       <Plot chart={chart} width={width} end={end} x={x} scale={scale}>
         {[...series.entries()].map(([index, { name, values }]) => {
           const points = values.map((value, at) => (value === null ? null : `${x(at)},${scale.y(value)}`));
-          const [complete, incomplete] = segments(points, (at) => isPartial(chart, index, at));
+          const [complete, incomplete] = segments(points, (at) => isPartial(chart, at, index));
           return (
             <g key={index} className={style.series} style={colourOf(index)}>
               <path d={complete} />
