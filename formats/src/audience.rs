@@ -10,6 +10,7 @@ pub(crate) use propose::snake_case;
 pub(crate) use table::first_rows;
 
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind};
+use crate::whole_numbers::whole_number;
 use sojourn_proto::v1::{AudienceColumn, AudienceRow, ColumnFormat, ColumnRole, ConsentColumn};
 use std::collections::BTreeMap;
 use table::Table;
@@ -150,15 +151,15 @@ impl AudienceFile {
                 notes.extend(propose::text_warning(&self.table, index));
             }
             if matches!(column.role(), ColumnRole::Key | ColumnRole::Identifier)
-                && let Some(whole) = propose::decimal_id(&self.table, index)
+                && column.format() != ColumnFormat::Number
+                && let Some((text, whole)) = self
+                    .table
+                    .values(index)
+                    .find_map(|text| Some((text, whole_number(text)?)))
             {
-                let (fact, other) = match column.format() {
-                    ColumnFormat::Number => ("are read as whole numbers", "text"),
-                    _ => ("keep their .0, and do not match whole numbers", "number"),
-                };
                 notes.push(format!(
-                    "in column {:?}, IDs such as {whole}.0 {fact} ({whole}); to change that, give the column the format \
-                     {other} with `sojourn customer enrol --column`",
+                    "in column {:?}, IDs such as {text} are kept as written, and do not match {whole}; to read them as \
+                     whole numbers, give the column the format number with `sojourn customer enrol --column`",
                     self.table.heading(index)
                 ));
             }

@@ -99,7 +99,7 @@ pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
 
 /// Refuses an ID that has been turned into a number such as 8,93144E+19.
 pub(super) fn check_digits(text: &str) -> Result<(), String> {
-    let parts = text.split_once("E+").or_else(|| text.split_once("e+"));
+    let parts = text.split_once("E+");
     let shortened = parts.is_some_and(|(number, power)| {
         let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
         let parts = number.split_once(['.', ',']).unwrap_or((number, "0"));

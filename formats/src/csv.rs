@@ -1,6 +1,5 @@
 //! Reads rows of delimited text. The header names the columns, and the mapping assigns them to signal fields.
 
-mod sample;
 mod survey;
 
 use super::consent::{FileConsent, Mark};
@@ -12,7 +11,7 @@ use super::open::Opened;
 use super::order_items::OrderItems;
 use super::quotes::Quotes;
 use super::values::{self, shortened};
-use super::whole_numbers::{IdColumn, WholeNumbers, check_precision};
+use super::whole_numbers::whole_number;
 use super::{OpenError, ReadSettings, Row, RowError, cells, numbers};
 use jiff::Timestamp;
 use sojourn_proto::v1;
@@ -50,7 +49,6 @@ pub(super) struct CsvRows {
     notes: Notes,
     consent: Option<FileConsent>,
     is_workbook: bool,
-    whole_numbers: WholeNumbers,
     /// The column of order numbers, if the mapping has no ID.
     orders: Option<(usize, OrderItems)>,
 }
@@ -62,7 +60,6 @@ impl CsvRows {
             mut reader,
             notes,
             contents,
-            size,
             ..
         } = opened;
         let mut mapping = mapping.clone();
@@ -103,20 +100,6 @@ impl CsvRows {
                 Some(RowIds::new(&[name.as_bytes(), &header.text[length..]]))
             }
         };
-        let first_rows =
-            sample::first_rows(&mut header, &mut reader, size.is_none(), mapping.escape);
-        let Columns {
-            ids: id_columns,
-            names,
-            ..
-        } = &header.columns;
-        let whole_numbers = WholeNumbers::new(
-            id_columns,
-            names,
-            &first_rows,
-            &mapping.missing,
-            notes.clone(),
-        );
         if header.columns.respelled {
             let keys = header
                 .columns
@@ -152,7 +135,6 @@ impl CsvRows {
             consent: FileConsent::of(&mapping, name),
             mapping,
             is_workbook: contents.is_workbook,
-            whole_numbers,
             orders: survey::orders(&header.columns),
             columns: header.columns,
             ids,
@@ -179,6 +161,12 @@ impl CsvRows {
             .map_err(|e| format!("after row {}: cannot continue reading: {e}", self.number))?;
         if more {
             self.number += 1;
+            // Only the first identifier is normalised, because a row must keep its ID while it keeps its customer.
+            let key = self.columns.customer[0];
+            let whole = match self.columns.ids[0].form {
+                Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
+                _ => None,
+            };
             if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
                 // a column without a name holds the numbers of the rows, which differ from export to export
                 let names = self
@@ -187,16 +175,13 @@ impl CsvRows {
                     .iter()
                     .map(Some)
                     .chain(std::iter::repeat(None));
-                // Only the first identifier is normalised, because a row must keep its ID while it keeps its customer.
-                let key = self.columns.customer[0];
-                let whole = self.whole_numbers.get(&self.record, key);
                 let is_error =
                     |cell| self.is_workbook && str::from_utf8(cell).is_ok_and(cells::is_error);
                 let cells = self
                     .record
                     .iter()
                     .enumerate()
-                    .map(|(column, cell)| match whole {
+                    .map(|(column, cell)| match &whole {
                         Some(whole) if column == key => whole.as_bytes(),
                         _ if is_error(cell) => &[],
                         _ => cell,
@@ -206,7 +191,6 @@ impl CsvRows {
                     .filter(|(_, name)| name.is_none_or(|name| !name.is_empty()));
                 self.id = ids.next(named.map(|(cell, _)| cell));
             }
-            self.whole_numbers.apply(&mut self.record);
         }
         Ok(more)
     }
@@ -280,11 +264,12 @@ impl CsvRows {
             .zip(&cells)
             .map(|(name, text)| (name.as_str(), &**text));
         consent.read(&self.mapping, self.line(), named, || v1::Signal {
-            id: self
-                .columns
-                .id
-                .map_or(self.id.as_str(), |column| &cells[column])
-                .to_owned(),
+            id: match self.columns.id {
+                Some(column) => self
+                    .name(column)
+                    .unwrap_or_else(|_| cells[column].to_string()),
+                None => self.id.clone(),
+            },
             source: self.mapping.source.as_deref().unwrap_or(SOURCE).to_owned(),
             identifiers: self.identifiers().unwrap_or_default(),
             time: self.time().ok().flatten().map(|time| time.as_microsecond()),
@@ -429,14 +414,13 @@ impl CsvRows {
     /// The text of a cell that holds an ID or an identifier.
     fn name(&self, column: usize) -> Result<String, RowError> {
         let text = self.filled(column)?;
-        let is_text = |id: &IdColumn| id.index == column && id.form == Some(Form::Text);
-        cells::check_digits(&text)
-            .and_then(|()| match self.columns.ids.iter().any(is_text) {
-                true => Ok(()),
-                false => check_precision(&text),
-            })
-            .map_err(|why| RowError::new(&self.columns.names[column], why))?;
-        Ok(text.into_owned())
+        let heading = &self.columns.names[column];
+        match self.columns.ids.iter().find(|id| id.index == column) {
+            Some(id) => id
+                .read(&text, heading, &self.notes)
+                .map_err(|why| RowError::new(heading, why)),
+            None => Ok(text.into_owned()),
+        }
     }
 
     fn filled(&self, column: usize) -> Result<Cow<'_, str>, RowError> {

@@ -390,9 +390,9 @@ impl Columns {
         }
         let differs = |field: &Field| spelled(&names[field.column]) != names[field.column];
         let respelled = mapping.data.is_none() && data.iter().any(differs);
-        let ids = customer.iter().copied().chain(id).zip(id_forms);
+        let ids = Vec::from_iter(customer.iter().copied().chain(id).zip(id_forms));
         Ok(Columns {
-            ids: ids.map(|(index, form)| IdColumn { index, form }).collect(),
+            ids: IdColumn::list(&ids, &names)?,
             id,
             time,
             time_of_day,

@@ -261,7 +261,7 @@ impl Reader {
                 .wire
                 .identifiers
                 .iter()
-                .any(|i| whole_numbers::without_decimal(&i.value).is_some())
+                .any(|i| i.value.ends_with(".0") && whole_numbers::whole_number(&i.value).is_some())
         {
             self.notes.add(
                 "some identifiers are strings that end in .0, and a customer such as 1001.0 is different from 1001; if \
@@ -306,16 +306,6 @@ impl Reader {
         };
         notes.extend(orders.and_then(order_items::OrderItems::note));
         notes
-    }
-
-    /// The identifiers of the last row that the file writes like `1001.0`, if the mapping leaves open whether they are
-    /// whole numbers. Releases up to 0.2.0 kept that spelling.
-    #[doc(hidden)]
-    pub fn converted_identifiers(&self) -> Vec<sojourn_sdk::Identifier> {
-        match &self.rows {
-            Rows::Csv(rows) => rows.converted_identifiers(),
-            _ => Vec::new(),
-        }
     }
 
     /// The signal types read so far whose names had to be changed, with their original names: (`Create_Fine`, `Create

@@ -1,9 +1,10 @@
-//! Finds the columns of a table that hold amounts. Every value must be an unambiguous number, and codes stay text.
+//! Finds the columns of a table that hold amounts. The heading must name an amount, and the column's own values must
+//! leave no doubt about their format.
 
 use crate::audience::snake_case;
 use crate::header::Field;
+use crate::numbers;
 use crate::values::{is_unknown_number, shortened};
-use crate::{cells, numbers};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -17,33 +18,55 @@ const CODE_WORDS: [&str; 27] = [
 const CODE_ENDINGS: [&str; 7] = [
     "code", "phone", "telefon", "telefono", "number", "nummer", "version",
 ];
-/// Whole numbers can be codes under any heading, so their heading must end in one of these words.
+/// Numbers can be codes, versions or lists under any heading, so the heading must end in one of these words.
 #[rustfmt::skip]
-const MEASURES: [&str; 46] = [
+const MEASURES: [&str; 54] = [
     "amount", "total", "subtotal", "sum", "price", "cost", "revenue", "sales", "value", "spend", "spent", "paid", "fee",
     "discount", "refund", "balance", "profit", "margin", "budget", "mrr", "arr", "ltv", "cents", "quantity", "qty", "count",
     "units", "seats", "points", "score", "rating", "weight", "duration", "days", "hours", "minutes", "seconds", "betrag",
-    "preis", "umsatz", "menge", "anzahl", "montant", "prix", "importe", "precio",
+    "preis", "umsatz", "menge", "anzahl", "montant", "prix", "importe", "precio", "wert", "summe", "valor", "tax", "taxes",
+    "shipping", "bid", "rate",
 ];
 
 /// Whether a heading in snake case names a code, such as an ID, a postcode or a phone number.
 pub(crate) fn is_code(name: &str) -> bool {
-    name.split('_').any(|word| {
-        CODE_WORDS.contains(&word) || CODE_ENDINGS.iter().any(|ending| word.ends_with(ending))
-    })
+    let is_code_word = |word: &str| {
+        let has_ending = CODE_ENDINGS.iter().any(|ending| word.ends_with(ending));
+        CODE_WORDS.contains(&word) || (has_ending && word != "conversion")
+    };
+    // `reference_price` is an amount, but `revenue_code` and `phone_value` are not.
+    match name.rsplit('_').next() {
+        Some(last) if !["value", "wert", "valor"].contains(&last) && is_measure(name) => {
+            is_code_word(last)
+        }
+        _ => name.split('_').any(is_code_word),
+    }
 }
 
-/// `unit_price` and `amount_eur` are measures, but `sales_order` is not.
+/// `unit_price`, `amount_eur` and `cost_per_click` are measures, but `sales_order` is not.
 fn is_measure(name: &str) -> bool {
+    let name = name
+        .split_once("_per_")
+        .map_or(name, |(measure, _)| measure);
     let (first, last) = (name.split('_').next(), name.rsplit('_').next());
     last.is_some_and(|word| MEASURES.contains(&word))
         || matches!(first, Some("amount" | "total" | "revenue" | "quantity"))
 }
 
+/// Whether spaces, apostrophes or underscores separate anything but thousands, as in `5'30`.
+fn has_odd_groups(cell: &str) -> bool {
+    let groups = cell
+        .trim_start_matches(['-', '\u{2212}'])
+        .split(numbers::BLANKS);
+    let mut lengths = groups.map(|group| group.bytes().take_while(u8::is_ascii_digit).count());
+    cell.contains(numbers::BLANKS)
+        && (lengths.next() > Some(3) || lengths.any(|length| length != 3))
+}
+
 /// Spreadsheets show a number of twelve or more digits, such as an ID, as 1.23457E+11.
 fn is_rounded(cell: &str) -> bool {
     let is_large = |number: f64| number >= 1e11;
-    cells::check_digits(cell).is_err() && cell.replace(',', ".").parse().is_ok_and(is_large)
+    cell.contains('+') && cell.replace(',', ".").parse().is_ok_and(is_large)
 }
 
 /// The number columns of one file.
@@ -86,7 +109,6 @@ pub(crate) struct Candidate {
     misfits: [Option<Example>; 2],
     /// The first value that needs to know the decimal mark, such as `1,250`.
     ambiguous: Option<Example>,
-    has_decimals: bool,
     has_separators: bool,
 }
 
@@ -94,27 +116,29 @@ pub(crate) struct Candidate {
 type Example = (u64, String);
 
 impl Candidate {
-    /// `None` for a column whose heading names a code.
+    /// `None` for a column whose heading names a code and no amount.
     pub fn new(field: &Field, heading: &str) -> Option<Candidate> {
         let name = snake_case(heading);
-        let is_id = name.ends_with("id") && !name.ends_with("paid") && name != "bid";
-        if name.is_empty() || is_id || is_code(&name) || heading.contains('#') {
+        let is_id = name.ends_with("id")
+            && !name.ends_with("paid")
+            && name.rsplit('_').next() != Some("bid");
+        let names_code = is_id || is_code(&name) || heading.contains('#');
+        if name.is_empty() || (names_code && !is_measure(&name)) {
             return None;
         }
         Some(Candidate {
             index: field.column,
             name: heading.to_owned(),
-            is_measure: is_measure(&name),
+            is_measure: is_measure(&name) && !names_code,
             values: 0,
             numeric: 0,
             misfits: [None, None],
             ambiguous: None,
-            has_decimals: false,
             has_separators: false,
         })
     }
 
-    pub fn see(&mut self, cell: &str, line: u64, is_workbook: bool) {
+    pub fn see(&mut self, cell: &str, line: u64) {
         if cell.is_empty() || is_unknown_number(cell) {
             return;
         }
@@ -123,17 +147,14 @@ impl Candidate {
         let is_code = matches!(bare.as_bytes(), [b'0', b'0'..=b'9', ..] | [b'+', ..])
             || !bare.ends_with(|c: char| c.is_ascii_digit())
             || (bare.contains(['e', 'E']) && !bare.contains(['.', ',', '-']))
+            || has_odd_groups(bare)
             || is_rounded(bare);
         let mut fits =
             [false, true].map(|comma| !is_code && numbers::json(bare, Some(comma), false).is_ok());
         if fits == [true, true] {
-            // No group of thousands is 0, and a workbook's own numbers have a point and no trailing zeros.
+            // No group of thousands is 0.
             let digits = bare.trim_start_matches('-');
-            let is_native = is_workbook && bare.contains('.') && !bare.ends_with('0');
-            fits = [
-                !digits.starts_with("0,"),
-                !(digits.starts_with("0.") || is_native),
-            ];
+            fits = [!digits.starts_with("0,"), !digits.starts_with("0.")];
         }
         self.numeric += u64::from(fits.contains(&true));
         let example = || (line, shortened(cell));
@@ -145,46 +166,39 @@ impl Candidate {
         if fits == [true, true] && bare.contains(['.', ',']) {
             self.ambiguous.get_or_insert_with(example);
         }
-        if let Some((_, end)) = bare
-            .rsplit_once(['.', ','])
-            .filter(|_| fits.contains(&true))
-        {
-            // Three digits may be a group of a phone number, and pandas ends whole numbers with .0.
-            self.has_decimals |= end.len() != 3 && end != "0";
-            self.has_separators |= end != "0";
-        }
+        // pandas ends whole numbers with .0.
+        self.has_separators |= bare.contains(['.', ',']) && !bare.ends_with(".0");
     }
 
     fn is_amount(&self) -> bool {
-        self.numeric * 2 > self.values && (self.is_measure || self.has_decimals)
+        self.is_measure && self.numeric * 2 > self.values
     }
 
-    /// Whether decimals follow a comma, if the values allow only one answer.
-    fn own_mark(&self) -> Option<bool> {
-        let [point, comma] = &self.misfits;
-        (point.is_some() != comma.is_some()).then_some(point.is_some())
-    }
-
-    /// The decimal mark with which all values are numbers, or a value that prevents it.
-    fn mark(&self, given: Option<bool>, of_file: Option<bool>) -> Result<bool, &Example> {
-        match (given.or(self.own_mark()).or(of_file), &self.misfits) {
-            (None, [Some(point), Some(comma)]) => Err(point.max(comma)),
-            (None, _) => self.ambiguous.as_ref().map_or(Ok(false), Err),
-            (Some(comma), misfits) => misfits[usize::from(comma)].as_ref().map_or(Ok(comma), Err),
+    /// Whether all values are numbers with a decimal comma or with a point, or else a value that prevents it.
+    fn mark(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
+        match (given, &self.misfits, &self.ambiguous) {
+            (Some(comma), misfits, _) => {
+                misfits[usize::from(comma)].as_ref().map_or(Ok(comma), Err)
+            }
+            (None, [Some(point), Some(comma)], _) => Err(point.max(comma)),
+            (None, [None, None], Some(value)) => Err(value),
+            // Number cells always arrive with a point, which says nothing about text cells such as 125.000.
+            (None, [None, _], Some(value)) if is_workbook => Err(value),
+            (None, [point, _], _) => Ok(point.is_some()),
         }
     }
 }
 
 /// Chooses among columns whose values have all been seen. `decimal_comma` is the user's choice.
-pub(crate) fn choose(candidates: &[Candidate], decimal_comma: Option<bool>) -> NumberColumns {
-    let amounts = candidates.iter().filter(|column| column.is_amount());
-    let marks = Vec::from_iter(amounts.filter_map(Candidate::own_mark));
-    let of_file = marks.first().copied();
-    let of_file = of_file.filter(|first| marks.iter().all(|mark| mark == first));
+pub(crate) fn choose(
+    candidates: &[Candidate],
+    decimal_comma: Option<bool>,
+    is_workbook: bool,
+) -> NumberColumns {
     let (mut found, mut names) = (NumberColumns::default(), Vec::new());
     for column in candidates {
         let name = &column.name;
-        let why = match column.mark(decimal_comma, of_file) {
+        let why = match column.mark(decimal_comma, is_workbook) {
             Ok(comma) if column.is_amount() => {
                 found.columns.push((column.index, comma));
                 names.push(name.clone());
@@ -194,7 +208,7 @@ pub(crate) fn choose(candidates: &[Candidate], decimal_comma: Option<bool>) -> N
                 format!("{value} on line {line} is not an unambiguous number")
             }
             _ if column.has_separators && column.numeric == column.values => {
-                "its values could be codes".to_owned()
+                "its heading does not name an amount, so its values could be codes".to_owned()
             }
             _ => continue,
         };

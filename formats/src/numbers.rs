@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 /// What is between groups of three digits and is no part of a number.
-const BLANKS: [char; 7] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}', '_'];
+pub(super) const BLANKS: [char; 7] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}', '_'];
 
 const AMBIGUOUS: &str = "could have a thousands separator or three decimals; use --decimal-comma if the decimal \
                          separator is a comma, or --decimal-comma=false if it is a point";

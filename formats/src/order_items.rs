@@ -94,7 +94,10 @@ impl OrderItems {
         };
         // As the ID, the order's number would also drop its other events, such as its delivery.
         let advice = match self.orders.len() == self.events.len() {
-            true => format!("to count only each order's first row, use --id '{column}'"),
+            true => format!(
+                "rows that have already been imported would count again under another ID, but to count only the first \
+                 row of each new order, use --id '{column}'"
+            ),
             false => "to count each event once, remove the further rows".to_owned(),
         };
         Some(format!(

@@ -223,7 +223,7 @@ async fn rows_keep_the_types_and_ids_that_release_57cc7a0_gave_them() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn exports_with_the_newest_row_first_or_decimal_ids_are_imported_correctly() -> Result<()> {
+async fn exports_with_the_newest_row_first_are_imported_correctly() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (cli, dir) = (server.commands(), TempDir::new()?);
     let rows = "user,ordered,paid\n1,2026-03-03,2026-03-03\n1,2026-03-02,2026-03-02\n1,2026-03-01,2026-03-01\n";
@@ -240,8 +240,7 @@ async fn exports_with_the_newest_row_first_or_decimal_ids_are_imported_correctly
             "{args:?}: {starts}"
         );
     }
-    an_order_keeps_its_first_row(&cli, &dir).await?;
-    stored_ids_that_end_in_a_decimal_are_not_split(&cli, &dir).await
+    an_order_keeps_its_first_row(&cli, &dir).await
 }
 
 async fn an_order_keeps_its_first_row(cli: &Cli, dir: &TempDir) -> Result<()> {
@@ -269,29 +268,6 @@ async fn an_order_keeps_its_first_row(cli: &Cli, dir: &TempDir) -> Result<()> {
         ensure!(ends == expected, "{workspace}: {ends}");
     }
     Ok(())
-}
-
-async fn stored_ids_that_end_in_a_decimal_are_not_split(cli: &Cli, dir: &TempDir) -> Result<()> {
-    let file = write(
-        dir,
-        "pandas.csv",
-        "user,step,time\n1001.0,paid,2026-03-01\n",
-    )?;
-    let flags = |customer| [&["--customer", customer], &COLUMNS[2..]].concat();
-    import(cli, "new", &file, &COLUMNS).await?;
-    let summary = import(cli, "new", &file, &flags("user=user:number")).await?;
-    ensure!(summary["fates"]["duplicate"] == 1, "{summary}");
-
-    import(cli, "old", &file, &flags("user=user:text")).await?;
-    let again = [
-        &["--workspace", "old", "signal", "import", file.as_str()],
-        &COLUMNS[..],
-    ]
-    .concat();
-    says(
-        &cli.ends(2, &again).await?,
-        "the customer user=1001.0 exists",
-    )
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -58,7 +58,8 @@ pub struct MappingArgs {
     /// Time zone for times without an offset, such as Europe/Amsterdam
     #[arg(long, value_name = "ZONE", help_heading = HEADING)]
     time_zone: Option<String>,
-    /// Customer identifier and its column or JSON path; the first is the customer key
+    /// Customer identifier and its column or JSON path; the first is the customer key; in a table, COLUMN:number reads
+    /// 1001.0 as 1001
     /// [default for event logs: case=case:concept:name]
     #[arg(long, value_name = "NAME=COLUMN", help_heading = HEADING)]
     customer: Vec<String>,

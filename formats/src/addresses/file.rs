@@ -2,6 +2,7 @@
 
 use super::layout::{Layout, PREAMBLE, is_rounded};
 use super::rows::{self, Row, Rows};
+use crate::cells::is_unavailable;
 use crate::consent::{Channel, ConsentAnswers, ConsentReader, FileKind, Verdict};
 use crate::open::{self, Opened};
 use crate::records::table::{JsonTable, is_json};
@@ -324,6 +325,7 @@ impl SuppressionFile {
     fn add_row(&mut self, (line, cells): &Row, batch: &mut SuppressionBatch) {
         let cell = |n: usize| cells.get(n).map_or("", String::as_str);
         let verdict = self.consent.verdict(cell);
+        let cell = |n: usize| if is_unavailable(cell(n)) { "" } else { cell(n) };
         let addresses = self.addresses_in(&cell);
         let has_email = addresses
             .iter()

@@ -5,7 +5,7 @@ use super::{AudienceFile, email_address, sample};
 use crate::consent::{Channel, address_channel};
 use crate::mapping::{DateOrder, Mapping};
 use crate::values::{quoted, shortened};
-use crate::whole_numbers::{check_precision, without_decimal};
+use crate::whole_numbers::{check_precision, whole_number};
 use crate::{cells, numbers};
 use jiff::tz::TimeZone;
 use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_DATA_BYTES, SIGNAL_IDENTIFIERS};
@@ -238,14 +238,12 @@ impl<'a> Converter<'a> {
 impl Field<'_> {
     fn identifier(&self, cell: &str) -> Result<v1::Identifier, String> {
         cells::check_digits(cell)?;
+        check_precision(cell)?;
+        let whole = whole_number(cell).filter(|_| self.column.format() == ColumnFormat::Number);
         let value = match self.column.name.as_str() {
             "email" => email_address(cell)
                 .ok_or_else(|| format!("{} is not a valid email address", shortened(cell)))?,
-            _ if self.column.format() == ColumnFormat::Number => {
-                check_precision(cell)?;
-                without_decimal(cell).unwrap_or(cell)
-            }
-            _ => cell,
+            _ => whole.as_deref().unwrap_or(cell),
         };
         let Identifier { name, value } = Identifier::new(&self.column.name, value)?;
         Ok(v1::Identifier { name, value })

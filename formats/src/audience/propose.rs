@@ -8,7 +8,6 @@ use crate::mapping::{DateOrder, Mapping};
 use crate::number_columns::is_code;
 use crate::numbers;
 use crate::values::{fold, shortened, squash};
-use crate::whole_numbers::{has_real_decimals, without_decimal};
 use jiff::tz::TimeZone;
 use sojourn_journey::limits::ATTRIBUTES;
 use sojourn_proto::v1::{AudienceColumn, ColumnFormat, ColumnRole};
@@ -86,9 +85,6 @@ pub(super) fn columns(table: &Table, hints: &ColumnHints) -> Vec<AudienceColumn>
         }
         let format = match role {
             ColumnRole::Attribute | ColumnRole::Data => format(table, index, &own, &kind),
-            ColumnRole::Key | ColumnRole::Identifier if decimal_id(table, index).is_some() => {
-                ColumnFormat::Number
-            }
             _ => ColumnFormat::Unspecified,
         };
         columns.push(AudienceColumn {
@@ -151,12 +147,6 @@ fn format(table: &Table, column: usize, name: &str, known_kind: &str) -> ColumnF
     } else {
         ColumnFormat::Unspecified
     }
-}
-
-/// Whether a column of identifiers has whole numbers that are written like `1001.0`. Returns the first of them.
-pub(super) fn decimal_id(table: &Table, column: usize) -> Option<&str> {
-    let whole = table.values(column).find_map(without_decimal)?;
-    (!has_real_decimals(&table.headings[column], table.values(column))).then_some(whole)
 }
 
 /// Warns of a column that is imported as text although it looks like numbers or dates, which conditions cannot compare.

@@ -1,5 +1,6 @@
 //! Classifies the values of a column, whatever its heading.
 
+use crate::cells::is_unavailable;
 use crate::mapping::{DateOrder, Mapping};
 use crate::values::{fold, squash};
 use jiff::Timestamp;
@@ -39,6 +40,8 @@ pub(super) enum Word {
     Commercial,
     /// The same in an event log, but some mailing lists use it for people who have left.
     Cancelled,
+    /// A spreadsheet's error or uncalculated formula. It is not understood, but says nothing about the column's subject.
+    Unavailable,
     Unknown,
 }
 
@@ -98,6 +101,7 @@ impl Word {
                 return Word::Yes;
             }
             "0" | "0.0" | "0,0" | "0.00" | "0,00" | "☐" => return Word::No,
+            _ if is_unavailable(text) => return Word::Unavailable,
             _ => {}
         }
         // Spreadsheet errors, formulas, paths and doubts must not be reduced to the word in them.

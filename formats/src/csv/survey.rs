@@ -1,10 +1,10 @@
-//! What a table's rows reveal about its columns: amounts, order numbers and converted IDs.
+//! What a table's rows reveal about its columns: amounts and order numbers.
 
 use super::CsvRows;
 use crate::header::{Columns, Field, Form};
 use crate::number_columns::{Candidate, NumberColumns, choose};
 use crate::order_items::{OrderItems, order_column};
-use sojourn_sdk::{Identifier, Signal};
+use sojourn_sdk::Signal;
 
 /// The column of order numbers, unless the mapping has an ID or uses that column for something else.
 pub(super) fn orders(columns: &Columns) -> Option<(usize, OrderItems)> {
@@ -27,17 +27,6 @@ impl CsvRows {
         self.orders.as_ref().map(|(_, orders)| orders)
     }
 
-    /// The identifiers of the last row as the file has them, where a `.0` was dropped unasked.
-    pub fn converted_identifiers(&self) -> Vec<Identifier> {
-        let columns = self.mapping.customer.iter().zip(&self.columns.customer);
-        let converted = columns.filter(|(_, column)| self.whole_numbers.was_assumed(**column));
-        let original = |(identifier, column): (&Identifier, &usize)| {
-            let whole = self.text(*column).ok()?;
-            Some(Identifier::new(&identifier.name, format!("{whole}.0")))
-        };
-        converted.filter_map(original).collect()
-    }
-
     /// Reads the table, up to any damage, to find the data columns that hold numbers.
     pub fn find_numbers(&mut self) -> NumberColumns {
         let is_text = |field: &&Field| !field.is_typed && field.form == Form::Text;
@@ -51,11 +40,11 @@ impl CsvRows {
             }
             for candidate in &mut candidates {
                 if let Ok(text) = self.text(candidate.index) {
-                    candidate.see(&text, self.line(), self.is_workbook);
+                    candidate.see(&text, self.line());
                 }
             }
         }
-        choose(&candidates, self.mapping.decimal_comma)
+        choose(&candidates, self.mapping.decimal_comma, self.is_workbook)
     }
 
     pub fn use_numbers(&mut self, found: &NumberColumns) {

@@ -60,6 +60,7 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
         ("Lineitem quantity", ["2", "10"], ["2", "10"]),
         ("price", ["1.2505E+03", "2"], ["1.2505E+03", "2"]),
         ("weight", ["0.125", "1.250"], ["0.125", "1.250"]),
+        ("sum", ["1'250.50", "12 000"], ["1250.50", "12000"]),
     ] {
         let (found, notes) = upload(heading, &values);
         assert_eq!(found, numbers.map(|n| format!("a {{\"{heading}\":{n}}}")));
@@ -68,8 +69,33 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
             format!("these columns are read as numbers: {heading:?}")
         );
     }
-    let (found, _) = upload("total,tax", &["\"1,250\",\"2,50\"", "n/a,"]);
-    assert_eq!(found, [r#"a {"total":1.250,"tax":2.50}"#, "a"]);
+    for heading in [
+        "Conversion value",
+        "Cost per conversion",
+        "iphone_revenue",
+        "Total (no tax)",
+        "reference_price",
+        "winning_bid",
+    ] {
+        let (found, _) = upload(heading, &["20.50", "n/a"]);
+        assert_eq!(
+            found,
+            [format!("a {{\"{heading}\":20.50}}"), "a".to_owned()]
+        );
+    }
+}
+
+#[test]
+fn one_column_does_not_decide_the_decimal_separator_of_another() {
+    let (found, notes) = upload(
+        "categories,total,weight",
+        &["\"3,7\",\"1,250\",\"2,5\"", "12,980,1"],
+    );
+    assert_eq!(
+        found[0],
+        r#"a {"categories":"3,7","total":"1,250","weight":2.5}"#
+    );
+    assert!(notes.contains("\"1,250\" on line 2"), "{notes}");
 }
 
 #[test]
@@ -83,6 +109,11 @@ fn codes_and_ambiguous_amounts_stay_text() {
         ("Billing Phone", ["555.0100", "555.0101"], ""),
         ("card", ["1.23457E+17", "4.5E+15"], ""),
         ("app_version", ["1.10", "1.2"], ""),
+        ("os", ["17.10", "17.1"], "could be codes"),
+        ("revenue_code", ["4000.10", "4000.20"], "could be codes"),
+        ("Phone 1 - Value", ["5550100", "5550101"], ""),
+        ("duration", ["5'30", "4'15"], ""),
+        ("value", ["2026_01", "2026_001"], ""),
         ("value", ["007", "+4930123"], ""),
         ("contacto", ["612.345.678", "613.345.678"], "could be codes"),
         ("amount", ["20", "1,250"], "\"1,250\" on line 3"),
@@ -141,7 +172,9 @@ fn a_row_per_item_is_reported_unless_the_rows_have_ids() {
     let shopify = "Name,user,Lineitem name\n#2,a,Hat\n#1,a,Hat\n#2,a,Cap\n";
     let found = notes("a.csv", shopify, COLUMNS);
     assert!(
-        found.contains("line 4 repeats") && found.ends_with("use --id 'Name'"),
+        found.contains("line 4 repeats")
+            && found.contains("count again")
+            && found.ends_with("use --id 'Name'"),
         "{found}"
     );
     assert_eq!(
@@ -161,46 +194,59 @@ fn a_row_per_item_is_reported_unless_the_rows_have_ids() {
 }
 
 #[test]
-fn whole_numbers_written_as_floating_point_are_the_same_ids() {
-    let toml = format!("{COLUMNS}time = 'time'");
-    let first = |text: &str, toml: &str| {
-        let text = format!("user,time,n\n{text},2026-03-01T00:00:00Z,7.0\n");
-        open("a.csv", text, toml)
-            .next_row()
-            .unwrap()
-            .unwrap()
-            .signal
-            .unwrap()
-            .wire
+fn ids_written_as_floating_point_change_only_on_request() {
+    let first = |user: &str, columns: &str| {
+        let text = format!("user,time,n\n{user},2026-03-01T00:00:00Z,7.0\n");
+        let toml = format!("type_const = 'paid'\ntime = 'time'\n{columns}");
+        let row = open("a.csv", text, &toml).next_row().unwrap().unwrap();
+        row.signal.unwrap().wire
     };
-    assert_eq!(first("1001.0", &toml), first("1001", &toml));
-    assert_eq!(first("a", &format!("{toml}\nid = 'n'")).id, "7");
-    assert_eq!(first("a", &format!("{toml}\nid = 'n:text'")).id, "7.0");
+    let (plain, number) = (
+        "customer = ['user=user']",
+        "customer = ['user=user:number']",
+    );
+    assert_eq!(first("1001.0", number), first("1001", plain));
+    // The ID that release 0.2.0 derives.
+    assert_eq!(first("1001.0", plain).id, "row-b4b7116e61b231c9314da144");
+    assert_eq!(first("a", &format!("{plain}\nid = 'n'")).id, "7.0");
+    assert_eq!(first("a", &format!("{plain}\nid = 'n:number'")).id, "7");
+    for (form, expected) in [("text", "7.0"), ("number", "7")] {
+        let signal = first("a", &format!("customer = ['deal=n:{form}']\nid = 'n'"));
+        assert_eq!([&signal.id, &signal.identifiers[0].value], [expected; 2]);
+    }
+    let both = settings("type_const = 'paid'\ncustomer = ['deal=n:text']\nid = 'n:number'");
+    let error = both
+        .open_bytes("a.csv", "n\n1\n".into())
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(error.contains("both :text and :number"), "{error}");
 
-    for (column, values, expected, is_noted) in [
-        ("user", "1001.0 1002 A7", "1001 1002 A7", true),
-        ("user", "1.0 1.1 2.0", "1.0 1.1 2.0", false),
-        ("user", "007.0 v1.0", "007.0 v1.0", false),
-        ("user:text", "1001.0", "1001.0", false),
-        ("user:number", "1.0 1.1", "1 1.1", false),
-        ("app version", "1.0 2.0", "1.0 2.0", false),
-    ] {
-        let heading = column.split(':').next().unwrap();
-        let text = format!("{heading}\n{}\n", values.replace(' ', "\n"));
+    let read = |column: &str, values: &str| {
+        let text = format!("user\n{}\n", values.replace(' ', "\n"));
         let toml = format!("customer = ['user={column}']\ntype_const = 'paid'");
         let (found, notes) = rows(open("a.csv", text, &toml));
-        assert_eq!(found.join(" "), expected);
-        assert_eq!(notes.contains("'user:text'"), is_noted, "{notes}");
+        (found.join(" "), notes)
+    };
+    for (column, values, note) in [
+        ("user", "A7 1001.0 1002", "'user:number'"),
+        ("user", "99999 1e+05", "do not match 100000"),
+        ("user", "1.0 9007199254740992.0", "lost digits"),
+        ("user", "1.2e+17", "lost digits"),
+        ("user", "007.0 v1.0 1.1", ""),
+        ("user:text", "1001.0 1.2e+17 8.9E+19", ""),
+    ] {
+        let (found, notes) = read(column, values);
+        assert_eq!(found, values);
+        assert!(
+            notes.contains(note) && notes.is_empty() == note.is_empty(),
+            "{values}: {notes}"
+        );
     }
-    let (found, _) = rows(open(
-        "a.csv",
-        "user\n9007199254740992.0\n1.2e+17\n",
-        COLUMNS,
-    ));
-    assert!(
-        found[0].contains("lost digits") && found[1].contains("rounded"),
-        "{found:?}"
-    );
+    assert_eq!(read("user:number", "1.0 1.1 1e+05").0, "1 1.1 100000");
+    for value in ["9007199254740992.0", "1.2e+17"] {
+        assert!(read("user:number", value).0.contains("lost digits"));
+    }
     let (found, notes) = rows(open("a.jsonl", r#"{"user":"1001.0"}"#, COLUMNS));
     assert!(
         found == ["1001.0"] && notes.contains("end in .0"),
@@ -209,22 +255,20 @@ fn whole_numbers_written_as_floating_point_are_the_same_ids() {
 }
 
 #[test]
-fn a_list_proposes_to_read_such_ids_as_whole_numbers() {
+fn a_list_keeps_such_ids_unless_the_column_is_a_number() {
     let file = AudienceFile::from_bytes(b"id,name\n1001.0,Ann\n".to_vec(), "").unwrap();
     let hints = ColumnHints::default();
     let mut columns = file.propose(&hints);
-    for (expected, note) in [
-        ("1001", "read as whole numbers"),
-        ("1001.0", "keep their .0"),
-    ] {
+    for (expected, is_noted) in [("1001.0", true), ("1001", false)] {
         let mut keys = Vec::new();
         let take = |row: sojourn_proto::v1::AudienceRow| {
             keys.push(row.member.unwrap().identifiers[0].value.clone())
         };
         file.each_row(&columns, "", take).unwrap();
         assert_eq!(keys, [expected]);
-        assert!(file.notes(&columns, &hints)[0].contains(note));
-        columns[0].set_format(ColumnFormat::Unspecified);
+        let notes = file.notes(&columns, &hints).concat();
+        assert_eq!(notes.contains("kept as written"), is_noted, "{notes}");
+        columns[0].set_format(ColumnFormat::Number);
     }
 }
 

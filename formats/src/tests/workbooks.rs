@@ -170,6 +170,43 @@ fn merged_cells_errors_and_formulas_do_not_hide_opt_outs() {
 }
 
 #[test]
+fn an_error_does_not_hide_a_column_that_only_its_values_show_to_be_consent() {
+    for (heading, yes, no) in [
+        ("SMS", "yes", "no"),
+        ("List", "subscribed", "never subscribed"),
+    ] {
+        let table = format!(
+            "Email,Phone,{heading} / a@example.org,+4915112345671,{yes} / b@example.org,+4915112345672,{no} / \
+             c@example.org,+4915112345673,=#N/A"
+        );
+        let question =
+            AddressList::from_bytes(workbook(&table, &[]), "", Default::default()).unwrap_err();
+        assert!(question.contains("\"#N/A\" (line 4)"), "{question}");
+    }
+}
+
+#[test]
+fn errors_are_not_addresses_on_a_suppression_list() {
+    let table = "Email,Phone / a@example.org,+4915112345671 / b@example.org,=#DIV/0!";
+    let list = AddressList::from_bytes(workbook(table, &[]), "", Default::default()).unwrap();
+    assert_eq!(
+        Vec::from_iter(list.rows.iter().map(|(line, _)| *line)),
+        [2, 2, 3]
+    );
+}
+
+#[test]
+fn amounts_that_may_have_thousands_separators_stay_text() {
+    let toml = format!("{COLUMNS}detect_numbers = true");
+    for other in ["89.999", "2.5"] {
+        let table = format!("user,total,tax / a,125.000,=2.5 / b,{other},=1");
+        let (found, notes) = rows(open("a.xlsx", workbook(&table, &[]), &toml));
+        assert_eq!(found[0], r#"a {"total":"125.000","tax":2.5}"#);
+        assert!(notes.contains("\"125.000\" on line 2"), "{notes}");
+    }
+}
+
+#[test]
 fn a_truncated_workbook_is_refused() {
     let bytes = workbook("Email / a@example.org", &[]);
     for length in (4..bytes.len()).step_by(97) {

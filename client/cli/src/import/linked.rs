@@ -1,7 +1,5 @@
 //! Finds the rows that belong to one person under different identifiers, so that they keep their order.
 
-mod decimal_ids;
-
 use crate::exit::CliError;
 use sojourn_formats::{People, ReadSettings};
 use sojourn_journey::signal::Identifier;
@@ -22,14 +20,12 @@ pub(super) struct Linked {
 }
 
 impl Linked {
-    /// Checks the identifiers in the files that can be read twice, and groups them. Returns `None` if the workspace does
-    /// not link identifiers.
+    /// Scans the files that can be read twice. Returns `None` if the workspace does not link identifiers.
     pub async fn scan(
         client: Client,
         files: &[PathBuf],
         mapping: &ReadSettings,
     ) -> Result<Option<Linked>, CliError> {
-        decimal_ids::check(&client, files, mapping).await?;
         let found = client.identity().await.map_err(CliError::reading)?;
         let Some(settings) = found.settings else {
             return Ok(None);

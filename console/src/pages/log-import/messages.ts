@@ -7,7 +7,7 @@ const advice: [RegExp, string][] = [
   [/check --date-order.*/, "check the date order"],
   [/use --missing '(.*)'$/, "enter “$1” under Missing values"],
   [/use --id '(.*)'$/, "choose “$1” as the ID"],
-  [/write the column's name as ('.*:text')$/, "run the command below with $1 as the column's name"],
+  [/write the column's name as ('.*:number')$/, "run the command below with $1 as the column's name"],
   [/ with --(sheet|entry)$/, " under Sheet or file"],
   [/ with --object-type$/, " under Object type"],
   [/ with --encoding/, " under Encoding"],
