@@ -126,18 +126,18 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
     assert_eq!(rows(&cards[1]), days);
     assert_eq!(
         rows(&cards[2]),
-        ["Not set: 40.00", "pro: 600.25", "All: 413.50"]
+        ["Not set: 40", "pro: 600.25", "All: 413.50"]
     );
     let funnel = [
-        "pro: 2, 2, 100.0%, 0, 0",
-        "Not set: 1, 0, 0.0%, 0, 1",
+        "pro: 2, 2, 100%, 0, 0",
+        "Not set: 1, 0, 0%, 0, 1",
         "All: 3, 2, 66.7%, 0, 1",
     ];
     assert_eq!(rows(&cards[3]), funnel);
     let credit = [
         "ad: 1, 1,000.50",
-        "cart: 1, 200.00",
-        "No channel: 1, 40.00",
+        "cart: 1, 200",
+        "No channel: 1, 40",
         "All: 3, 1,240.50",
     ];
     assert_eq!(rows(&cards[4]), credit);
@@ -257,6 +257,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
         ("cards: [{ title: , type: number }]", "`title` is empty"),
         ("title:\u{a0}A\ncards: []", "no-break space"),
         ("cards: [{ title: A,\u{a0}type: bar }]", "no-break space"),
+        ("typ: bar\ntitle: \"A:\u{a0}b\"", "unknown key `typ`"),
         ("position: first", "`position` must be a whole number"),
         ("cards: none", "`cards` must be a list"),
         ("title: [a]", "`title` must be text"),

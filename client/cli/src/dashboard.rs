@@ -221,7 +221,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-/// The server's objection to the text of a file, with the file's name.
+/// A validation error, prefixed with the file's name.
 fn in_file(file: &Path, error: &Error) -> Option<CliError> {
     let violation = error.violations().first()?;
     let why = match violation.field.as_str() {

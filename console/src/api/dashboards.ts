@@ -12,7 +12,7 @@ export type Metric =
 export type Compare = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
 
-/** What a card, or a name in its formula, measures. */
+/** The measure of a card, or of one term in its formula. */
 export interface Term {
   metric?: Metric;
   variable?: string;

@@ -40,6 +40,8 @@ cards:
   - { title: Refunds, type: funnel, steps: [till.paid, till.refunded], split: vars.plan, variables: { plan: signal.data.plan }, period_of: events }
   - { title: Alone, type: number, activities: till.paid, period_of: events, compare: none, unit: { suffix: buyers } }
   - { title: Cohorts, type: cohort }
+  - { <<: *net, type: line, by: week }
+  - { title: Soon, type: funnel, steps: [till.paid, till.refunded], window: 1d }
 ";
 
 struct Sale {
@@ -202,6 +204,12 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let all = &cards[5].rows.last().context("no rows")?.cells[0];
     check(all, sales, (&ever, None), |_| true);
 
+    // The first week has three days in March and four in February, and the last has seven and four.
+    let weeks = cards[9].rows.iter();
+    let is_compared: Vec<bool> = weeks.map(|row| row.cells[0].previous.is_some()).collect();
+    assert_eq!(is_compared, [false, true, true, true, false, true]);
+    says(&cards[9].warnings.concat(), "a different length")?;
+
     // A plan with sales in only one period has a row too.
     let table = &cards[2];
     let plans = table.rows.iter().filter_map(|row| row.heading.as_ref());
@@ -235,7 +243,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         assert_eq!(found, customers(days, "pro", true));
     }
 
-    // So does a funnel's earlier value. After a value of zero, there is a difference but no relative change.
+    // So does a funnel's earlier value. If that is zero, there is a difference but no relative change.
     let funnel = &cards[6];
     let first_step = |plan: &str| {
         let mut rows = funnel.rows.iter();
@@ -255,7 +263,11 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let [now, _, _, buyers] = in_month(march).map(Option::unwrap_or_default);
     assert_eq!(rows(&cards[7]), [format!("All: {buyers} buyers")]);
     assert_eq!(cards[7].comparison, None);
-    for (card, why) in [(5, "has no start"), (8, "already successive periods")] {
+    for (card, why) in [
+        (5, "has no start"),
+        (8, "already successive periods"),
+        (10, "more time"),
+    ] {
         says(
             &cards[card].comparison.clone().unwrap_or_default().text,
             why,
@@ -289,6 +301,10 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
     client.put_dashboard(super::EMPTY, None, "test").await?;
     for keys in [
         "compare: year",
+        "compare: null",
+        "cards: [{ title: T, type: number, terms: {} }]",
+        "cards: [{ title: T, type: number, unit: null }]",
+        "cards: [{ title: T, type: number, formula: null }]",
         "cards: [{ title: T, type: number, compare: none }]",
         "cards: [{ title: T, type: number, metric: customers }]",
         "cards: [{ title: T, type: number, unit: { suffix: x } }]",

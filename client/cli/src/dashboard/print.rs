@@ -161,7 +161,8 @@ fn card_text(card: &CardResult) -> String {
         }
     };
     if card.r#type == "number" {
-        return card.rows.iter().flat_map(|r| &r.cells).map(value).collect();
+        let text: String = card.rows.iter().flat_map(|r| &r.cells).map(value).collect();
+        return non_empty(&text).unwrap_or("none").to_owned();
     }
     let labels: Vec<String> = card.columns.iter().map(label).collect();
     let mut columns = vec![(card.row_heading.as_str(), Align::Left)];

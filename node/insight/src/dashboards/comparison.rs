@@ -22,6 +22,7 @@ pub(super) struct Comparison {
     /// The first and last day of each period.
     current: (Date, Date),
     earlier: (Date, Date),
+    today: Date,
     /// The time on the last day at which the earlier period is cut.
     cut: Option<DateTime>,
     /// The distance between the periods, if it is whole years. Days are then matched by date, and weeks with the nearest one.
@@ -62,6 +63,7 @@ impl Comparison {
         let mut comparison = Comparison {
             current: (first, last),
             earlier: (first.saturating_sub(distance), end),
+            today,
             cut: None,
             years: months.filter(|months| months % 12 == 0).map(|_| distance),
         };
@@ -116,6 +118,20 @@ impl Comparison {
         (grain.start(self.earlier.0)..=self.earlier.1)
             .contains(&found)
             .then_some(found)
+    }
+
+    /// Whether the current period covers as much of the unit that starts on `day` as the earlier period covers of the one
+    /// that starts on `before`.
+    pub fn covers_equally(&self, grain: Grain, day: Date, before: Date) -> bool {
+        // The number of days, and whether the last of them is cut short.
+        let covered = |start: Date, (first, last): (Date, Date), is_cut: bool| {
+            let end = Grain::Day.shift(grain.shift(start, 1), -1);
+            let days = Grain::Day.between(start.max(first), end.min(last)) + 1;
+            (days, is_cut && end >= last)
+        };
+        let (first, last) = self.current;
+        let current = covered(day, (first, last.min(self.today)), self.today <= last);
+        current == covered(before, self.earlier, self.cut.is_some())
     }
 }
 
@@ -184,6 +200,21 @@ mod tests {
         ] {
             let comparison = compared("today", Compare::Previous, today).expect(today);
             assert_eq!(comparison.until(&zone), until.parse().ok());
+        }
+    }
+
+    #[test]
+    fn the_first_and_last_week_of_two_periods_can_differ_in_length() {
+        let comparison = compared("30d", Compare::Previous, "2026-04-30").expect("a comparison");
+        for (grain, day, is_equal) in [
+            (Grain::Week, date(2026, 3, 30), false),
+            (Grain::Week, date(2026, 4, 6), true),
+            (Grain::Week, date(2026, 4, 27), false),
+            (Grain::Day, date(2026, 4, 30), true),
+        ] {
+            let before = comparison.counterpart(grain, day).expect("a counterpart");
+            let found = comparison.covers_equally(grain, day, before);
+            assert_eq!(found, is_equal, "{day}");
         }
     }
 

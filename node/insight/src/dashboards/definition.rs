@@ -187,14 +187,17 @@ impl Dashboard {
     }
 
     /// Whether the dashboard needs [`Feature::CardCalculations`](sojourn_journey::feature::Feature::CardCalculations).
-    pub fn has_calculations(&self) -> bool {
-        self.compare.is_some()
-            || self.cards.iter().any(|card| {
-                card.compare.is_some()
-                    || card.formula.is_some()
-                    || card.unit.is_some()
-                    || card.metric == Some(Metric::Customers)
-            })
+    /// Older nodes reject its keys even if they are empty, which only the dashboard's `text` shows.
+    pub fn has_calculations(&self, text: &str) -> bool {
+        let Ok(file) = serde_saphyr::from_str::<Value>(text) else {
+            return true;
+        };
+        let keys = ["compare", "formula", "terms", "unit"];
+        let has_key = |map: &Value| keys.iter().any(|key| map.get(*key).is_some());
+        let counts_customers = |card: &Card| card.metric == Some(Metric::Customers);
+        has_key(&file)
+            || file["cards"].as_array().into_iter().flatten().any(has_key)
+            || self.cards.iter().any(counts_customers)
     }
 
     /// The display name.

@@ -119,7 +119,15 @@ impl Body {
         }
         self.html += "</table>\n";
         self.text_table(&lines);
-        if lines.iter().flatten().any(|text| text.contains(" *")) {
+        let is_marked = |cell: &CardCell| cell.incomplete && cell.value.is_some();
+        let mut cells = rows.iter().flat_map(|at| {
+            let cells = &card.rows[*at].cells;
+            columns.iter().filter_map(move |column| cells.get(*column))
+        });
+        if rows.iter().any(|at| headings[*at].incomplete)
+            || columns.iter().any(|at| card.columns[*at].incomplete)
+            || cells.any(|cell| is_marked(cell) || cell.previous.as_deref().is_some_and(is_marked))
+        {
             self.note("* Incomplete period.");
         }
         if rows.len() < card.rows.len() || columns.len() < card.columns.len() {

@@ -108,7 +108,7 @@ impl Plan {
 
     /// Whether the numbers may still change as the selected paths continue, which favours an earlier period.
     pub fn awaits_later_events(&self) -> bool {
-        let (card, setting) = (&self.card, &self.setting);
+        let card = &self.card;
         if card.period_of == Some(PeriodOf::Events) {
             return false;
         }
@@ -119,13 +119,7 @@ impl Plan {
             && card.activities.is_empty()
             && card.filter.is_empty()
             && card.axes().all(is_fixed);
-        let end = setting.period.bounds(&setting.zone).1;
-        let window = window(&card.window).as_f64();
-        let is_settled = card.kind == Kind::Funnel
-            && end.zip(window).is_some_and(|(end, window)| {
-                setting.now.duration_since(end).as_secs_f64() >= window
-            });
-        !counts_starts && !is_settled
+        !counts_starts
     }
 
     /// Takes the stage titles and goals from all versions. As on a journey's page, exit rules can convert too.

@@ -65,7 +65,10 @@ impl DashboardsService {
         let space = workspace(&request.workspace)?;
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
-        if dashboard.has_calculations() {
+        let text = request.text.clone();
+        let examined = reading(move || Ok((dashboard.has_calculations(&text), dashboard)));
+        let (has_calculations, dashboard) = examined.await?;
+        if has_calculations {
             self.api.require(Feature::CardCalculations)?;
         }
         let name = dashboard.dashboard.clone();

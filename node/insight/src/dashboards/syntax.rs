@@ -5,11 +5,17 @@ use sojourn_journey::document;
 
 /// The message for an error in `text`, starting with its line and column.
 pub(super) fn explain(text: &str, error: &Error) -> String {
-    if let Some(found) = document::no_break_space(text) {
+    let error = error.without_snippet();
+    // A misspelt name is an error of its own, and the no-break space may be in a text or a comment.
+    let is_misspelt = match error {
+        Error::SerdeUnknownField { field: name, .. }
+        | Error::SerdeUnknownVariant { variant: name, .. } => !name.contains('\u{a0}'),
+        _ => false,
+    };
+    if let Some(found) = document::no_break_space(text).filter(|_| !is_misspelt) {
         let (line, column) = (found.line, found.column);
         return format!("line {line}, column {column}: {}", found.message);
     }
-    let error = error.without_snippet();
     let place = error.location().map(|at| (at.line(), at.column()));
     let key = place.and_then(|place| key_before(text, place));
     let subject = key.map_or("this value".to_owned(), |key| format!("`{key}`"));

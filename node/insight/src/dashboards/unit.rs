@@ -8,7 +8,7 @@ use sojourn_proto::v1::CardUnit;
 const FORMS: &str = "`unit` must be percent, duration, or a map such as { currency: EUR }, { suffix: kg } or { decimals: 1 }";
 
 /// A card's unit. The default leaves every choice to the card.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Unit {
     /// Set if the numbers are shares or seconds, whatever they were computed from.
     pub kind: Option<CardUnit>,

@@ -146,7 +146,13 @@ function Funnel(of: Computed) {
 function SplitFunnel(of: Computed) {
   const { card, result } = of;
   const groups = result.rows.filter(({ heading }) => !isTotal(heading));
-  const shown = groups.slice(0, mostSeries);
+  const named = groups.filter(({ heading }) => heading?.kind !== CardHeadingKind.REMAINDER);
+  // Versions are listed oldest first, and the newest matter most.
+  const ranked =
+    card.split === "version"
+      ? named.toReversed()
+      : named.toSorted((a, b) => (b.cells[0]?.value ?? 0) - (a.cells[0]?.value ?? 0));
+  const shown = named.filter((row) => ranked.indexOf(row) < mostSeries);
   const steps = result.columns.slice(0, card.steps?.length);
   const rate = result.columns[steps.length]?.format;
   return (

@@ -148,7 +148,7 @@ export function Figure({ withBase, ...props }: NumberProps & { withBase?: boolea
   );
 }
 
-/** What a downloaded file has of a column: plain numbers, with their unit in the heading. */
+/** A column's fields in a downloaded file: plain numbers, with their unit in the heading. */
 export function savedColumns({ columns, terms, comparison }: CardResult, at: number) {
   const { label = "", format: { currency = "", suffix = "" } = {} } = columns[at] ?? {};
   const unit = currency || suffix;

@@ -64,10 +64,14 @@ export function renamed({ formula = "", terms = {} }: Card, from: string, to: st
 /** A term's name. While the text is invalid or taken, the term keeps its last valid name. */
 function NameField({ card, change, name }: FormProps & { name: string }) {
   const [invalid, setInvalid] = useState<string>();
+  // Every keystroke renames from the state before the first, because a half-typed name may be another one in the formula.
+  const [start, setStart] = useState<{ card: Card; name: string }>();
   const type = (text: string) => {
+    const from = start ?? { card, name };
+    setStart(from);
     const isValid = /^[a-z_]\w*$/i.test(text) && (text === name || !Object.hasOwn(card.terms ?? {}, text));
     setInvalid(isValid ? undefined : text);
-    if (isValid) change(renamed(card, name, text));
+    if (isValid) change(renamed(from.card, from.name, text));
   };
   return (
     <TextField
@@ -76,7 +80,10 @@ function NameField({ card, change, name }: FormProps & { name: string }) {
       value={invalid ?? name}
       error={invalid ? "Use a new name of letters, digits and _ that starts with a letter." : undefined}
       onChange={({ target }) => type(target.value)}
-      onBlur={() => setInvalid(undefined)}
+      onBlur={() => {
+        setInvalid(undefined);
+        setStart(undefined);
+      }}
     />
   );
 }

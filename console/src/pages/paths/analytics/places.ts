@@ -75,7 +75,8 @@ export const cardOf = (title: string, place: PathsPlace): Card =>
     version: (place.stages && place.version) || undefined,
     details: place.stages !== undefined && place.details,
     hide: place.hide,
-    filter: filterOf(place),
+    // A funnel's own page reads its days in the user's time zone, and the two must agree.
+    filter: place.view === "funnel" ? conditionsOf(place) : filterOf(place),
     ...(place.during && { period: place.during, period_of: "events" }),
     goals: place.goal === undefined ? undefined : [place.goal],
     ...(place.view === "funnel" ? funnelOf(place) : figureOf(place)),

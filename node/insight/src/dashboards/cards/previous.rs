@@ -7,12 +7,17 @@ use crate::dashboards::plan::Plan;
 use sojourn_proto::v1::CardCell;
 use std::collections::BTreeSet;
 
+const UNEQUAL: &str =
+    "incomplete periods are not compared if their counterparts have a different length";
+
 /// One row or column in both periods.
 struct Match {
     current: Place,
     earlier: Place,
-    /// The earlier period covers only a part of this day, week or month, although the current one covers all of its own.
+    /// The earlier period covers only a part of this day, week or month.
     is_partial: bool,
+    /// One of the two is incomplete and their lengths differ, so a change would be misleading.
+    is_unequal: bool,
 }
 
 /// `plan` is one of those that produced `earlier`.
@@ -28,7 +33,8 @@ pub(in crate::dashboards) fn compared(
     let cell = |row: &Match, column: &Match| {
         let cell = table.cell(row.current, column.current);
         let cell = cell.cloned().unwrap_or_default();
-        let Some(previous) = earlier.cell(row.earlier, column.earlier) else {
+        let previous = earlier.cell(row.earlier, column.earlier);
+        let Some(previous) = previous.filter(|_| !row.is_unequal && !column.is_unequal) else {
             return cell;
         };
         CardCell {
@@ -48,6 +54,9 @@ pub(in crate::dashboards) fn compared(
     let own = own.filter(|warning| !card.warnings.contains(warning));
     let own = Vec::from_iter(own.map(|warning| format!("in the earlier period, {warning}")));
     card.warnings.extend(own);
+    if down.iter().chain(&across).any(|one| one.is_unequal) {
+        card.warnings.push(UNEQUAL.to_owned());
+    }
     card.warnings.extend(unmatched(&earlier.rows, &down, "row"));
     card.warnings
         .extend(unmatched(&earlier.columns, &across, "column"));
@@ -87,14 +96,18 @@ fn matched(
     let (in_current, in_earlier) = (current.finder(), earlier.finder());
     let mut matches = Vec::new();
     for (key, heading) in &mut axis.0 {
-        let mut is_partial = false;
+        let (mut is_partial, mut is_unequal) = (false, false);
         let earlier = match *key {
             Key::Period(grain, day) => match comparison.counterpart(grain, day) {
-                Some(day) => {
-                    let before = headings::period(plan, grain, day);
-                    is_partial = before.incomplete && !heading.incomplete;
-                    heading.previous_label = before.label;
-                    in_earlier(&Key::Period(grain, day))
+                Some(start) => {
+                    let before = headings::period(plan, grain, start);
+                    is_partial = before.incomplete;
+                    is_unequal = (is_partial || heading.incomplete)
+                        && !comparison.covers_equally(grain, day, start);
+                    if !is_unequal {
+                        heading.previous_label = before.label;
+                    }
+                    in_earlier(&Key::Period(grain, start))
                 }
                 None => Place::Unknown,
             },
@@ -105,6 +118,7 @@ fn matched(
             current: in_current(key),
             earlier,
             is_partial,
+            is_unequal,
         });
     }
     (axis, matches)
@@ -116,7 +130,14 @@ fn unmatched(earlier: &Axis, matches: &[Match], noun: &str) -> Option<String> {
         Place::At(at) => Some(at),
         _ => None,
     });
-    let count = earlier.0.len() - BTreeSet::from_iter(shown).len();
+    let shown: BTreeSet<usize> = shown.collect();
+    let remainder = earlier.keys().position(Key::is_remainder);
+    if remainder.is_some_and(|at| !shown.contains(&at)) {
+        return Some(format!(
+            "the earlier period has too many {noun}s to list them all, so some are not compared"
+        ));
+    }
+    let count = earlier.0.len() - shown.len();
     let plural = if count == 1 { "" } else { "s" };
     (count > 0).then(|| {
         format!("the earlier period has {count} more {noun}{plural}, which only its totals include")

@@ -39,7 +39,7 @@ impl Key {
 }
 
 /// Where a table has the numbers for a key.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Place {
     At(usize),
     /// Nothing was counted for it.
@@ -108,7 +108,7 @@ pub(in crate::dashboards) struct Table {
     pub(super) rows: Axis,
     pub(super) columns: Axis,
     pub(super) cells: Vec<Vec<CardCell>>,
-    /// What each column shows if nothing was counted. The last cell also stands for any further columns.
+    /// Each column's cell if nothing was counted. The last cell also stands for any further columns.
     pub(super) empty: Vec<CardCell>,
 }
 
@@ -160,5 +160,32 @@ pub(super) fn check_size(rows: &Axis, columns: &Axis, each: usize) -> Result<(),
     match rows.0.len() * columns.0.len() * each <= limits::MATCHED_CARD_NUMBERS {
         true => Ok(()),
         false => Err(TOO_MANY_CELLS.to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use jiff::civil::date;
+
+    #[test]
+    fn a_key_that_may_be_in_the_remainder_is_unknown_rather_than_zero() {
+        let value = |name: &str| Key::Value(name.to_owned());
+        let others = |name: &str| Key::Others(BTreeSet::from([name.to_owned()]));
+        let day = |day: i8| Key::Period(Grain::Day, date(2026, 3, day));
+        let earlier = || Key::Earlier(Some(date(2026, 3, 5)));
+        for (keys, key, place) in [
+            ([value("a"), Key::Total], value("a"), Place::At(0)),
+            ([value("a"), Key::Total], value("b"), Place::Empty),
+            ([value("a"), Key::Total], others("a"), Place::Empty),
+            ([value("a"), Key::Total], others("b"), Place::Unknown),
+            ([value("a"), others("a")], value("b"), Place::Unknown),
+            ([earlier(), day(5)], day(4), Place::Unknown),
+            ([earlier(), day(5)], day(6), Place::Empty),
+        ] {
+            let axis = Axis(Vec::from(keys.map(|key| (key, CardHeading::default()))));
+            let found = axis.finder()(&key);
+            assert_eq!(found, place, "{key:?}");
+        }
     }
 }

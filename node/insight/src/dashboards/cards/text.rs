@@ -1,4 +1,5 @@
-//! Writes a card's numbers in English. All numbers in a column get the same format, which the result also describes.
+//! Writes a card's numbers in English. The result also describes one format for each column. Texts follow it if the card
+//! has a unit or a formula.
 
 use crate::dashboards::definition::Kind;
 use crate::dashboards::unit::Unit;
@@ -12,6 +13,8 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     // An attribution card's unit is that of its value, which is in the second column.
     let is_attribution = kind == Kind::Attribution;
     let has_unit = |column: usize| !is_attribution || column == 1;
+    // Programs read these texts, so cards that use neither keep writing each number on its own.
+    let is_plain = *unit == Unit::default() && card.terms.is_empty();
     let mut columns = vec![Values::default(); card.columns.len()];
     let mut terms = vec![Values::default(); card.terms.len()];
     for row in &mut card.rows {
@@ -49,9 +52,9 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
     for row in &mut card.rows {
         for (cell, format) in row.cells.iter_mut().zip(&formats) {
             both_periods(cell, |cell| {
-                set_text(cell, format);
+                set_text(cell, (!is_plain).then_some(format));
                 let each = cell.terms.iter_mut().zip(&of_terms);
-                each.for_each(|(term, format)| set_text(term, format));
+                each.for_each(|(term, format)| set_text(term, Some(format)));
             });
             cell.change_text = change(cell, format).unwrap_or_default();
         }
@@ -71,7 +74,7 @@ fn both_periods(cell: &mut CardCell, mut visit: impl FnMut(&mut CardCell)) {
     }
 }
 
-/// What decides the decimals of some numbers. Shares count as percentages.
+/// A summary of some numbers, from which their decimals are chosen. Shares count as percentages.
 #[derive(Clone, Copy, Default)]
 struct Values {
     unit: CardUnit,
@@ -114,21 +117,33 @@ impl Values {
     }
 }
 
-fn set_text(cell: &mut CardCell, format: &CardFormat) {
-    let text = cell.value.map(|value| text(value, cell.unit(), format));
-    cell.text = text.unwrap_or_default();
+fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
+    let unit = cell.unit();
+    let written = cell.value.map(|value| match format {
+        Some(format) => text(value, unit, format),
+        None => plain_text(value, unit),
+    });
+    cell.text = written.unwrap_or_default();
+}
+
+fn plain_text(value: f64, unit: CardUnit) -> String {
+    match unit {
+        CardUnit::Share => format!("{}%", decimal(value * 100.0, 1)),
+        CardUnit::Seconds => {
+            let units = [("d", 86_400.0), ("h", 3_600.0), ("min", 60.0)];
+            let fitting = units.into_iter().find(|(_, size)| value.abs() >= *size);
+            let (name, size) = fitting.unwrap_or(("s", 1.0));
+            format!("{} {name}", decimal(value / size, 1))
+        }
+        CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => decimal(value, 2),
+    }
 }
 
 fn text(value: f64, unit: CardUnit, format: &CardFormat) -> String {
     let decimals = u8::try_from(format.decimals).unwrap_or_default();
     match unit {
         CardUnit::Share => format!("{}%", amount::english(value * 100.0, decimals, "")),
-        CardUnit::Seconds => {
-            let units = [("d", 86_400.0), ("h", 3_600.0), ("min", 60.0)];
-            let fitting = units.into_iter().find(|(_, size)| value.abs() >= *size);
-            let (name, size) = fitting.unwrap_or(("s", 1.0));
-            format!("{} {name}", short(value / size))
-        }
+        CardUnit::Seconds => plain_text(value, unit),
         CardUnit::Count | CardUnit::Number | CardUnit::Unspecified => {
             let number = amount::english(value, decimals, &format.currency);
             match format.suffix.as_str() {
@@ -139,10 +154,22 @@ fn text(value: f64, unit: CardUnit, format: &CardFormat) -> String {
     }
 }
 
-/// A number with at most one decimal.
-fn short(value: f64) -> String {
-    let text = amount::english(value, 1, "");
-    text.strip_suffix(".0").unwrap_or(&text).to_owned()
+/// Formats a number with thousands separators. A whole number has no decimals.
+fn decimal(value: f64, decimals: usize) -> String {
+    let plain = format!("{:.decimals$}", value.abs());
+    let (integer, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
+    let mut text = String::from(if value < 0.0 { "-" } else { "" });
+    for (at, digit) in integer.chars().enumerate() {
+        if at > 0 && (integer.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    if fraction.bytes().any(|digit| digit != b'0') {
+        text.push('.');
+        text.push_str(fraction);
+    }
+    text
 }
 
 fn change(cell: &CardCell, format: &CardFormat) -> Option<String> {
