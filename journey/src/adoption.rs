@@ -38,7 +38,7 @@ pub struct Merge<'a> {
     pub history: Option<Time>,
     /// An identifier of the customer whose addresses win, if an operator has chosen one.
     pub target: Option<&'a Identifier>,
-    /// The positions of both customers' active runs.
+    /// The positions of both customers' unsettled runs: the active ones, and those whose actions are waiting or have failed.
     pub positions: &'a [Position],
 }
 

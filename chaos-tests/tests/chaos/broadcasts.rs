@@ -186,6 +186,10 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     }
     ensure!(client.broadcasts().await?.is_empty() && shop.relay.asked().is_empty());
 
+    // Only this audience asks about `email.sent`.
+    let readers =
+        "audience: readers\nwhen: happened(email.sent, 1d) && happened(email.clicked, 1d)\n";
+    client.put_audience(readers, None, "ann").await?;
     let send = format!("{send} --at-most 6 --wait");
     let shown = cli.json(&words(&send)).await?;
     let counts = ["state", "listed", "sent", "skipped", "waiting"].map(|name| shown[name].clone());
@@ -220,6 +224,11 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     }
     until_news(client, "the readers are counted", |_, counts| {
         (counts.opened, counts.clicked, counts.unsubscribed) == (1, 1, 1)
+    })
+    .await?;
+    until("the reader is in the audience", WITHIN, async || {
+        let members = run(&cli, 0, "audience members readers").await?;
+        Ok((members.trim() == format!("email={}", mails[0].to)).then_some(()))
     })
     .await?;
     run(&cli, 0, "template delete news").await?;
@@ -300,6 +309,27 @@ async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
         "{:?}",
         recipients(&shop.relay)
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_waiting_email_is_withdrawn_by_a_merge_with_someone_who_has_had_it() -> Result<()> {
+    let (shop, cli) = shop(setup(), 4).await?;
+    let client = &shop.client;
+    link_identifiers(client).await?;
+    for waiting in ["c1", "c2"] {
+        shop.relay.refuse(waiting, "451 4.7.1 try again later");
+    }
+    run(&cli, 0, &format!("{SEND} --at-most 4")).await?;
+    until_news(client, "two wait", |_, c| (c.sent, c.entered) == (2, 4)).await?;
+    // The waiting record keeps its key in one merge, and gives it up in the other.
+    for (from, into) in [(1, 0), (2, 3)].map(|(from, into)| (address(from), address(into))) {
+        let merge = format!("customer merge email={from} --into email={into} --reason test");
+        run(&cli, 0, &merge).await?;
+    }
+    let counts = sent(client).await?;
+    ensure!((counts.sent, counts.skipped) == (2, 2), "{counts:?}");
+    ensure!(recipients(&shop.relay) == addresses([0, 3]));
     Ok(())
 }
 

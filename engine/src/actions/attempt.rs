@@ -261,7 +261,8 @@ impl ActionRunner for ActionContext {
         owed: &Owed,
         resumed: Time,
     ) -> Standing {
-        gate::screen(self, view, workspace, who, owed, Some(resumed)).standing
+        // The attempt waits for the sweep instead, because deferring it also updates the record.
+        gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {

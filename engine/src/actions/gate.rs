@@ -71,6 +71,7 @@ pub trait Authority: Send + Sync {
 }
 
 /// The audience of a pending action, whether it may go out and to which address, as far as this node's memory can tell.
+/// `is_swept` returns whether the shard has finished the sweep for a fingerprint of the definitions.
 pub fn screen(
     context: &ActionContext,
     view: &View,
@@ -78,6 +79,7 @@ pub fn screen(
     (customer, execution): (&Customer, &Execution),
     owed: &Owed,
     resumed: Option<Time>,
+    is_swept: &dyn Fn(u64) -> bool,
 ) -> Screened {
     let space = view.workspace(workspace);
     let allowance = space.and_then(|space| space.allowance.as_ref());
@@ -102,6 +104,7 @@ pub fn screen(
             context.contacts.is_channel(context, workspace, &action.to)
                 || recipients::declared(view, workspace, action).is_some()
         },
+        is_swept: &|| is_swept(catalog.audiences.fingerprint()),
         now: clock::wall(),
         resumed,
     };
@@ -283,14 +286,19 @@ fn screen_known(
     attempt: &Attempt,
     known: &CustomerSnapshot,
 ) -> Option<Screened> {
-    let view = attempt.shard.as_ref()?.view();
+    let shard = attempt.shard.as_ref()?;
+    let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
+    let is_swept = |definitions| {
+        let sweeps = &shard.state.lock().audiences;
+        sweeps.is_swept(workspace, definitions)
+    };
     let who = (&*known.customer, &*known.execution);
     let mut all = known.execution.owed.iter();
     let Some(owed) = all.find(|owed| owed.number == attempt.number) else {
         let settled = Standing::Withdrawn("withdrawn: the action is no longer pending".to_owned());
         return Some(Screened::new(Audience::Customer, settled));
     };
-    let mut screened = screen(context, &view, &attempt.customer.workspace, who, owed, None);
+    let mut screened = screen(context, &view, workspace, who, owed, None, &is_swept);
     let to = screened.readdressed.as_ref().unwrap_or(&owed.action.to);
     screened.readdressed = (*to != attempt.action.to).then(|| to.clone());
     Some(screened)

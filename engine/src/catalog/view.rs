@@ -23,7 +23,7 @@ use sojourn_journey::time::Span;
 use sojourn_paths::Definition;
 use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 // Published texts are compiled here again at every start, by the checks of this build. See the remark on published versions in
 // `journey/src/compile.rs` before you make a check stricter.
@@ -301,9 +301,15 @@ impl View {
         view
     }
 
-    /// A workspace; an empty one when nothing was ever published there.
+    /// A workspace; `None` if nothing was ever published there.
     pub fn workspace(&self, name: &str) -> Option<&WorkspaceView> {
         self.workspaces.get(name)
+    }
+
+    /// A workspace, which is empty if nothing was ever published there.
+    pub fn workspace_or_empty(&self, name: &str) -> &WorkspaceView {
+        static EMPTY: LazyLock<WorkspaceView> = LazyLock::new(WorkspaceView::default);
+        self.workspace(name).unwrap_or(&EMPTY)
     }
 
     /// The version that an execution is on.

@@ -1,9 +1,10 @@
 //! Chooses which of two customers' runs of one journey and instance continues after a merge.
 
 use super::Merge;
+use crate::broadcast;
 use crate::compiled::{Compiled, Reentry};
 use crate::customer::{Customer, Run};
-use crate::execution::Execution;
+use crate::execution::{Execution, Status};
 use crate::identifier::ExecutionId;
 use crate::lint::flow::next;
 use crate::plan::Catalog;
@@ -88,10 +89,29 @@ impl<'a> Contest<'a> {
         self.runs.iter().filter_map(|e| self.ending(e.run)).max()
     }
 
-    /// The run that ended last.
+    /// The ended run that counts as the latest.
+    ///
+    /// Only a broadcast's latest run may send its email, so there it is the run whose email is settled, if there is one.
+    /// Otherwise it is that of the customer who keeps the key, whose attempt may be in progress.
     pub(super) fn last_ended(&self) -> Option<ExecutionId> {
         let ended = self.runs.iter().filter(|e| !e.run.is_active());
-        ended.max_by_key(|e| e.run.ended).map(|e| e.id)
+        if !self.is_broadcast() {
+            return ended.max_by_key(|e| e.run.ended).map(|e| e.id);
+        }
+        let is_pending = |e: &Entrant<'_>| self.merge.positions.iter().any(|p| p.id == e.id);
+        let rank = |e: &&Entrant<'_>| (!self.has_email(e), is_pending(e), e.side);
+        ended.min_by_key(rank).map(|e| e.id)
+    }
+
+    fn is_broadcast(&self) -> bool {
+        let mut journeys = self.runs.iter().map(|e| &e.run.journey);
+        journeys.any(|journey| broadcast::of_journey(journey).is_some())
+    }
+
+    /// Whether a broadcast's run has reached its email, and an earlier merge has not withdrawn that.
+    fn has_email(&self, entrant: &Entrant<'_>) -> bool {
+        let mut own = self.runs.iter().filter(|e| e.side == entrant.side);
+        entrant.run.status == Status::Completed && own.all(|e| e.run.run <= entrant.run.run)
     }
 
     /// `None` if every run continues, because they may be concurrent.
@@ -130,6 +150,9 @@ impl<'a> Contest<'a> {
     fn is_over(&self, entrant: &Entrant<'_>, once: bool) -> bool {
         let started = entrant.run.started;
         let mut others = self.runs.iter().filter(|e| e.side != entrant.side);
+        if self.is_broadcast() {
+            return others.any(|other| self.has_email(other));
+        }
         others.any(|other| {
             // Even a run that lapsed has used up the only entry.
             let was_first = !other.run.is_active() && other.run.started <= started;

@@ -44,7 +44,7 @@ impl Screen<'_> {
         standing
     }
 
-    /// `None` if a revision that has yet to reach the customer's record seems to change the answer. Only the record's owner
+    /// `None` if a revision that has yet to reach the customer's record could change the answer. Only the record's owner
     /// can be sure, because it can read their earlier signals.
     fn is_member(&self, audience: &str) -> Option<bool> {
         let is_in = |customer: &Customer| customer.audiences.is_member(Key::of(audience), self.now);
@@ -57,8 +57,12 @@ impl Screen<'_> {
         {
             return Some(recorded);
         }
+        let fill = audiences.fill(self.customer);
+        if fill.wants_any() && !(self.is_swept)() {
+            return None;
+        }
         let mut updated = self.customer.clone();
-        audiences.catch_up(&mut updated, audiences.fill(self.customer), self.now);
+        audiences.catch_up(&mut updated, fill, self.now);
         (is_in(&updated) == recorded).then_some(recorded)
     }
 

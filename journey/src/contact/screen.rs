@@ -56,6 +56,8 @@ pub struct Screen<'a> {
     pub execution: &'a Execution,
     /// Whether an action for an endpoint or a worker contacts the customer.
     pub is_channel: &'a dyn Fn(&event::Action) -> bool,
+    /// Whether the sweep for the newest audience revisions has finished with the customer's shard.
+    pub is_swept: &'a dyn Fn() -> bool,
     /// The present.
     pub now: Time,
     /// When sending last became possible, if it has been interrupted. An action is not slow for having waited until then.

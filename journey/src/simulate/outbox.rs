@@ -213,6 +213,7 @@ impl Simulation<'_> {
                 customer: &record.customer,
                 execution,
                 is_channel: &|action| outbox.policy.concerns(&action.to),
+                is_swept: &|| true,
                 now,
                 resumed: None,
             };

@@ -306,11 +306,18 @@ impl Catalog for Edited {
 }
 
 #[test]
-fn a_message_waits_for_the_sweep_if_a_new_revision_excludes_its_customer() {
+fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
     let world = pending(NUDGE);
     let execution = world.execution();
     let computing = Standing::Paused("paused: the audience is being computed");
-    for (condition, expected) in [("!= 'free'", Standing::Wanted), ("== 'gold'", computing)] {
+    // Only the customer's history can tell whether they have had a refund.
+    let no_refund = "== 'pro' && count(a.refund, 1m) == 0";
+    for (condition, is_swept, expected) in [
+        ("!= 'free'", false, Standing::Wanted),
+        ("== 'gold'", false, computing.clone()),
+        (no_refund, false, computing),
+        (no_refund, true, Standing::Wanted),
+    ] {
         let edited = parse(&PRO.replace("== 'pro'", condition));
         let screen = Screen {
             catalog: &Edited(Audiences::default().with(edited, at("6m"))),
@@ -320,10 +327,15 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_excludes_its_customer() {
                 .expect("a customer"),
             execution,
             is_channel: &|_| false,
+            is_swept: &|| is_swept,
             now: at("7m"),
             resumed: None,
         };
-        assert_eq!(screen.of(&execution.owed[0]).standing, expected);
+        assert_eq!(
+            screen.of(&execution.owed[0]).standing,
+            expected,
+            "{condition}"
+        );
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::{EVERYONE, PRO, days_ago, event, has_members, put, set_plan, why};
 use crate::batches::{count, words};
+use crate::merges::{self, link_identifiers};
 use crate::support::{publish, says, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -186,4 +187,31 @@ async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Res
     })
     .await
     .map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    link_identifiers(&client).await?;
+    let undecided = format!("{PRO} && customer.cart == \"full\"");
+    put(&server, "undecided", &undecided).await?;
+    publish(&client, &greeting("undecided", 100)).await?;
+    for n in 100..=120 {
+        let (known, visitor) = (format!("crm={n}"), format!("visitor={n}"));
+        // Together, the two records are a member. Only the last customer stays one after the signal that links them.
+        let cart = if n == 120 { "full" } else { "empty" };
+        for (who, attributes) in [
+            (&known, json!({ "plan": "pro" })),
+            (&visitor, json!({ "cart": "full" })),
+            (&format!("{known} {visitor}"), json!({ "cart": cart })),
+        ] {
+            let synced = merges::signal("crm.synced", who, who).attributes(&attributes)?;
+            send(&client, synced).await?;
+        }
+    }
+    has_members(&cli, "undecided", &["crm=120"]).await?;
+    has_greeted(&cli, 1).await?;
+    ensure!(count(&cli, "--journey greeting --customer crm=120").await? == 1);
+    Ok(())
 }

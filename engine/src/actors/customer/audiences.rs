@@ -6,6 +6,7 @@ use super::draft::Draft;
 use super::{AwakeCustomer, Fault};
 use crate::audience::{self, Filling};
 use crate::convert::signal::signal_to;
+use crate::history::id_hash;
 use crate::linking::Step;
 use crate::linking::record::State;
 use crate::request::{Input, Reply, Request};
@@ -15,11 +16,15 @@ use crate::shard::read::ReadError;
 use crate::shard::state::Look;
 use sojourn_journey::audience::{Audiences, Cause, Fill, Memberships};
 use sojourn_journey::decide::Moment;
+use sojourn_journey::linking::LinkCause;
 use sojourn_journey::signal::Signal;
-use sojourn_journey::time::Time;
+use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::{self, link_step};
 use sojourn_proto::v1;
 use std::sync::Arc;
+
+/// How long notices wait for the signal that caused a merge. The signal never arrives if its node fails and its sender gives up.
+const SIGNAL_AFTER_MERGE: Span = Span::from_seconds(10);
 
 fn is_refusal(part: &DecisionPart) -> bool {
     let fate = part.fate.as_ref().and_then(|fate| fate.fate.as_ref());
@@ -159,7 +164,8 @@ impl AwakeCustomer {
 
     /// Handles [`Input::Audiences`]: stores what has changed, and processes at most one notice or date.
     pub(super) async fn refresh_audiences(&mut self, request: Request) -> Result<(), Fault> {
-        if self.known.as_ref().is_some_and(|k| k.linking.is_frozen()) {
+        let is_merging = |k: &CustomerState| k.linking.is_frozen() || self.awaits_signal(k);
+        if self.known.as_ref().is_some_and(is_merging) {
             request.reply(Reply::Refused("the customer is being merged".into()));
             return Ok(());
         }
@@ -175,6 +181,22 @@ impl AwakeCustomer {
         };
         self.answer(request, reply);
         Ok(())
+    }
+
+    /// Whether a signal has just caused a merge and has yet to be decided itself. It may undo what the merge did to the
+    /// memberships, so even a notice without `settle` waits for it.
+    fn awaits_signal(&self, record: &CustomerState) -> bool {
+        let now = self.now();
+        record.customer.links.linked.iter().any(|link| {
+            let LinkCause::Signal { source, id, .. } = &link.cause else {
+                return false;
+            };
+            let hash = id_hash(self.me.hash, source, id);
+            let may_be_forgotten = record.recent_overflowed && record.last_at > link.at;
+            now < link.at.plus(SIGNAL_AFTER_MERGE)
+                && !may_be_forgotten
+                && record.recent.iter().all(|recent| recent.hash != hash)
+        })
     }
 
     async fn draft_refresh(&mut self, audiences: &Arc<Audiences>) -> Result<Option<Draft>, Reply> {

@@ -3,7 +3,7 @@
 
 use super::AwakeCustomer;
 use super::part::PartContext;
-use crate::catalog::{JourneyView, WorkspaceView};
+use crate::catalog::JourneyView;
 use crate::convert::state::execution_to;
 use crate::quota::Daily;
 use crate::request::{ExecutionKey, Input, Reply};
@@ -77,8 +77,7 @@ impl AwakeCustomer {
         let moment = Moment::of(signal, at);
         let time_ahead = signal.time.is_some_and(|t| t > at);
         let view = self.context.view();
-        let empty = WorkspaceView::default();
-        let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        let workspace = view.workspace_or_empty(&self.me.workspace);
         if self.is_redundant_open(workspace, signal) {
             return Err(Reply::Receipt(v1::Receipt {
                 signal_id: sent.id.clone(),
@@ -332,8 +331,7 @@ impl AwakeCustomer {
             )));
         }
         let view = self.context.view();
-        let empty = WorkspaceView::default();
-        let workspace = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        let workspace = view.workspace_or_empty(&self.me.workspace);
         let mut change = CustomerChange::default();
         if super::migration::asked_by(input).is_some() {
             let recalled = self.recall_for_migration(workspace, view.position, &mut customer);

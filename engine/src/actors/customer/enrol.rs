@@ -76,8 +76,7 @@ impl AwakeCustomer {
             self.answer(request, reply);
             return Ok(());
         }
-        let empty = WorkspaceView::default();
-        let space = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        let space = view.workspace_or_empty(&self.me.workspace);
         let input = self.entry_signal(space, batch.number, enrol, &record.customer)?;
         // A record keeps a limited number of marks, so its receipts are checked too.
         let original = std::mem::replace(&mut request.input, input.clone());

@@ -5,7 +5,6 @@
 use super::draft::Draft;
 use super::{AwakeCustomer, Fault};
 use crate::batch;
-use crate::catalog::WorkspaceView;
 use crate::convert::linking::{
     cause_from, conflicts_from, link_to, merge_from, merge_to, packed_from, packed_to, result_from,
 };
@@ -22,9 +21,10 @@ use crate::shard::state::Look;
 use prost::Message;
 use sojourn_journey::adoption::{self, Merge, Position};
 use sojourn_journey::audience::is_recent;
+use sojourn_journey::broadcast;
 use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
-use sojourn_journey::execution::Status;
+use sojourn_journey::execution::{Execution, Status};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::{Link, LinkCause, exceeds_limits};
 use sojourn_journey::plan::Catalog;
@@ -242,8 +242,8 @@ impl AwakeCustomer {
         freeze: &stored::Freeze,
         offer: &stored::Offer,
     ) -> Result<Option<Response>, Unreadable> {
-        let (view, empty) = (self.context.view(), WorkspaceView::default());
-        let catalog = view.workspace(&self.me.workspace).unwrap_or(&empty);
+        let view = self.context.view();
+        let catalog = view.workspace_or_empty(&self.me.workspace);
         let at = self.now();
         let link = Link {
             identifier,
@@ -255,7 +255,14 @@ impl AwakeCustomer {
         let stored_link = link_to(&link);
         let mut customer = (*record.customer).clone();
         let both = record.executions.iter().chain(&theirs.executions);
-        let positions = both.clone().map(|e| Position::of(&self.me.workspace, e));
+        // A broadcast's email that the relay may be receiving counts as sent.
+        let is_being_sent = |execution: &Execution| {
+            let id = execution.id(&self.me.workspace).to_string();
+            broadcast::of_journey(&execution.journey).is_some()
+                && offer.in_flight.iter().any(|a| a.execution == id)
+        };
+        let unsettled = both.clone().filter(|e| !is_being_sent(e));
+        let positions = unsettled.map(|e| Position::of(&self.me.workspace, e));
         let positions: Vec<Position> = positions.collect();
         let target = freeze.target.clone().map(identifier_from);
         let merge = Merge {

@@ -2,7 +2,6 @@
 
 use crate::customers::customer_to;
 use crate::executions::ExecutionsService;
-use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::value_to;
 use sojourn_journey::address::ADDRESSES;
@@ -59,9 +58,9 @@ pub(super) async fn merge(
         target: Some(&ours.key),
         positions: &positions(api, call, workspace, sides).await?,
     };
-    let (mut merged, empty) = (into.clone(), WorkspaceView::default());
+    let mut merged = into.clone();
     let view = api.catalog.newest();
-    let catalog = view.workspace(workspace).unwrap_or(&empty);
+    let catalog = view.workspace_or_empty(workspace);
     let adoption = adopt(catalog, &mut merged, from, &[], &merge);
     let superseded: Vec<_> = adoption.superseded.into_iter().map(superseded).collect();
     // The new link does not exist yet.

@@ -72,9 +72,8 @@ impl SignalSender for OwnSignals {
 
     fn is_wanted(&self, workspace: &str, kind: &str) -> bool {
         let view = self.catalog.newest();
-        let wanted = |space: &_| {
-            sojourn_engine::catalog::WorkspaceView::names(space, kind) || space.is_touchpoint(kind)
-        };
-        view.workspace(workspace).is_some_and(wanted)
+        view.workspace(workspace).is_some_and(|space| {
+            space.names(kind) || space.is_touchpoint(kind) || space.audiences.asks_about(kind)
+        })
     }
 }
