@@ -26,6 +26,7 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::customer_of;
 use crate::shard::outlet::ActionId;
 use crate::shard::state::AppliedDecision;
+use futures::future::{Fuse, FusedFuture, FutureExt};
 use linking::Errand;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::execution::Execution;
@@ -186,6 +187,8 @@ pub async fn run(
     }
     let mut batch = Vec::new();
     let (mut outlet, board) = (scheduler.context.outlet.changes(), scheduler.board.clone());
+    // This outlives each pass of the loop, so that it keeps its place in the queue for turns.
+    let mut turn = std::pin::pin!(Fuse::terminated());
     loop {
         let has_more = scheduler.work();
         scheduler.lag.publish(&scheduler.due, &scheduler.context);
@@ -195,9 +198,13 @@ pub async fn run(
         } else {
             scheduler.until_next()
         };
-        let turn = turns::next(scheduler.wanted_turn());
+        if turn.is_terminated()
+            && let Some(all) = scheduler.wanted_turn()
+        {
+            turn.set(all.acquire_owned().fuse());
+        }
         tokio::select! {
-            permit = turn => scheduler.turns.begin(permit),
+            Ok(permit) = &mut turn => scheduler.turns.begin(permit),
             n = applied.recv_many(&mut batch, 16) => {
                 if n == 0 {
                     return;

@@ -3,6 +3,7 @@
 mod sweep;
 
 use super::Shard;
+use crate::actions::scheduler::turns;
 use crate::limits;
 use crate::request::{CustomerKey, Input, Reply, Responder};
 use crate::shard::context::ShardContext;
@@ -20,8 +21,6 @@ const HORIZON: Span = Span::from_seconds(3_600);
 const RESCAN_MARGIN: Span = Span::from_seconds(600);
 /// How many buckets are scanned under one lock.
 const SCAN: usize = 4_096;
-/// How many records of a shard are updated at a time. Signals share the same log entries, so more would delay them.
-const AT_ONCE: usize = 128;
 /// How long a record that could not be updated is left alone.
 const RETRY: Span = Span::from_seconds(1);
 /// The longest sleep, because the confirmed time can jump.
@@ -65,7 +64,10 @@ async fn wake_due(shard: &Shard) {
         }
         let (hashes, first) = {
             let due = &mut context.state.lock().audiences_due;
-            (due.take(now, AT_ONCE, now.plus(RETRY)), due.first())
+            (
+                due.take(now, turns::DECISIONS, now.plus(RETRY)),
+                due.first(),
+            )
         };
         if hashes.is_empty() {
             let until_first = first.map(|first| first.since(now).0.unsigned_abs());
@@ -142,6 +144,7 @@ async fn refresh(shard: &Shard, records: Vec<CustomerKey>) -> bool {
             .submit_inner(customer, input.clone(), Responder::once(sender));
         reply
     });
-    let replies = futures::future::join_all(replies.collect::<Vec<_>>()).await;
+    let decided = async { futures::future::join_all(replies.collect::<Vec<_>>()).await };
+    let replies = turns::take(shard.runner.turns(), decided).await;
     replies.iter().all(|r| matches!(r, Ok(Reply::Receipt(_))))
 }

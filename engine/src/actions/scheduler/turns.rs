@@ -1,5 +1,6 @@
 //! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
 //! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry.
+//! Audiences that change for many customers use the same turns.
 
 use super::Scheduler;
 use std::sync::Arc;
@@ -7,8 +8,8 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// Timers of one turn.
-const TIMERS: usize = 80;
+/// How many decisions one turn may ask for.
+pub(crate) const DECISIONS: usize = 80;
 /// A turn that takes longer is over: a shard that nobody answers does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 
@@ -16,6 +17,20 @@ const LONGEST: Duration = Duration::from_millis(100);
 pub fn of_machine() -> Arc<Semaphore> {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     Arc::new(Semaphore::new((processors / 2).max(1)))
+}
+
+/// Waits for a turn, and runs `work` in it. Work that outlasts the turn continues without one.
+pub(crate) async fn take<T>(all: Option<Arc<Semaphore>>, work: impl Future<Output = T>) -> T {
+    let Some(all) = all else {
+        return work.await;
+    };
+    let (permit, mut work) = (all.acquire().await, std::pin::pin!(work));
+    let in_time = tokio::time::timeout(LONGEST, &mut work).await;
+    drop(permit);
+    match in_time {
+        Ok(result) => result,
+        Err(_) => work.await,
+    }
 }
 
 /// The turn of a shard.
@@ -78,7 +93,9 @@ impl Turns {
                 Err(_) => self.wanted = true,
             }
         }
-        self.now.as_ref().is_some_and(|turn| turn.started < TIMERS)
+        self.now
+            .as_ref()
+            .is_some_and(|turn| turn.started < DECISIONS)
     }
 
     /// One was fired; gives the number of its turn.
@@ -112,20 +129,8 @@ impl Turns {
     }
 }
 
-/// Waits for the next turn, where one is wanted.
-pub(super) async fn next(all: Option<Arc<Semaphore>>) -> OwnedSemaphorePermit {
-    match all {
-        // it is never closed
-        Some(all) => match all.acquire_owned().await {
-            Ok(permit) => permit,
-            Err(_) => std::future::pending().await,
-        },
-        None => std::future::pending().await,
-    }
-}
-
 impl Scheduler {
-    /// What a turn is waited for with; `None`: none is wanted.
+    /// The node's turns, if this shard is waiting for one.
     pub(super) fn wanted_turn(&self) -> Option<Arc<Semaphore>> {
         self.turns.all.clone().filter(|_| self.turns.wanted)
     }

@@ -3,7 +3,8 @@
 //! The sweep reads every record, and asks for a decision only where something changes. It commits its cursor, so that a new
 //! owner continues where it stopped.
 
-use super::{AT_ONCE, Shard, key_of, refresh};
+use super::{Shard, key_of, refresh};
+use crate::actions::scheduler::turns;
 use crate::audience;
 use crate::limits;
 use crate::request::CustomerKey;
@@ -84,9 +85,10 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
         }
         let (reader, definitions) = (context.clone(), wanted.clone());
         let read = move || records_behind(&reader, &definitions, from).map_err(|e| e.to_string());
-        let (behind, after) = context.env.executor.blocking(read).await.flatten()?;
+        let read = async { context.env.executor.blocking(read).await };
+        let (behind, after) = turns::take(shard.runner.turns(), read).await.flatten()?;
         let mut is_done = true;
-        for records in behind.chunks(AT_ONCE) {
+        for records in behind.chunks(turns::DECISIONS) {
             is_done &= refresh(shard, records.to_vec()).await;
         }
         if !is_done {
