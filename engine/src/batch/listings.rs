@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A scan that no attempt has used for this long is out of date, and starts again.
-const STALE_AFTER: Duration = Duration::from_secs(3_600);
+const STALE_AFTER: Duration = Duration::from_secs(300);
 
 /// The scans of the batches that are being listed, by batch number.
 #[derive(Default)]

@@ -312,7 +312,10 @@ pub fn restore(
                 copy_progress(broadcast, batch);
             }
             broadcast.set_state(BroadcastState::Paused);
-            broadcast.note = "it was paused because the cluster was restored".to_owned();
+            // An alert quotes the note.
+            if !broadcast.needs_attention {
+                broadcast.note = "it was paused because the cluster was restored".to_owned();
+            }
             continue;
         }
         broadcast.closed = true;

@@ -87,7 +87,7 @@ impl JourneysService {
         Ok(self.info(call, space, &journey).await)
     }
 
-    /// Checks that a deleted journey's audiences still exist. They could be deleted while it was.
+    /// Checks that a deleted journey's audiences still exist. They may have been deleted in the meantime.
     pub(super) fn check_return(
         &self,
         state: &CatalogState,
