@@ -332,6 +332,9 @@ pub enum Slot {
     Evicted(u64, Option<NonZeroI64>),
 }
 
+// Every customer has a slot for ever, so an evicted one must fit in the space that a packed one needs.
+const _: () = assert!(size_of::<Slot>() <= 24);
+
 /// `format u8 | flags u8 | i64 LE` precede the messages, so that an owner looks at ten bytes each. What the
 /// number is, the flags say.
 const HEAD: usize = 10;

@@ -1,6 +1,7 @@
 //! Measures the table in docs/performance.md. Rounds alternate between this build and another, so that a change in the
 //! machine's speed affects both alike.
 
+mod audiences;
 mod bench;
 mod growth;
 mod rates;
@@ -67,6 +68,8 @@ enum Part {
     Memory,
     /// The longest gap in service when an owner is killed
     Failover,
+    /// The cost of 100 audiences with many customers
+    Audiences,
 }
 
 impl Args {
@@ -163,6 +166,7 @@ pub async fn run(args: &Args) -> Result<bool> {
             Part::Growth => growth::run(args, page).await?,
             Part::Memory => resources::memory(args, page).await?,
             Part::Failover => resources::failover(args, page).await?,
+            Part::Audiences => audiences::run(args, page).await?,
         }
     }
     if let Some(file) = &args.report {

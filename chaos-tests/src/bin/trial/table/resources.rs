@@ -9,7 +9,7 @@ use std::time::Duration;
 const RESTARTS: usize = 9;
 
 /// A server's resident memory, in bytes.
-fn resident(server: &Server) -> Result<f64> {
+pub(super) fn resident(server: &Server) -> Result<f64> {
     let process = server.process().context("the server is not running")?;
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
     let line = status.lines().find_map(|l| l.strip_prefix("VmRSS:"));
