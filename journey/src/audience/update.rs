@@ -157,7 +157,7 @@ impl Audiences {
 
     fn take_definitions(&self, customer: &mut Customer, fill: Fill, now: Time) {
         let record = customer.audiences.edit();
-        let position = record.position;
+        let (position, changed_at) = (record.position, record.at);
         let known_since = record.known_since.or(fill.known_since);
         record.known_since = Some(known_since.unwrap_or(now));
         record.entries.retain(|e| self.by_key(e.key).is_some());
@@ -171,7 +171,8 @@ impl Audiences {
             let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
                 continue;
             };
-            let at = at.min(now);
+            // An owner whose catalog was behind may have announced later changes, which must not happen again.
+            let at = at.max(changed_at).min(now);
             // A change that the previous revision had due before then is not caused by this one.
             let entry = customer.audiences.get(saved.audience.key()).copied();
             if let Some(entry) = entry

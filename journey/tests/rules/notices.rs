@@ -1,7 +1,7 @@
 //! `joins`, `leaves`, `in_audience` and `per_day` in journeys. The clock starts on 5 January 2026 at 08:00 UTC.
 
 use crate::helper::{World, at, check, compile, problems};
-use sojourn_journey::audience::{Audience, Audiences};
+use sojourn_journey::audience::{Audience, Audiences, DateEntries, Saved};
 use sojourn_journey::changes::changes;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
@@ -9,10 +9,12 @@ use sojourn_journey::conformance::order;
 use sojourn_journey::contact::ContactPolicy;
 use sojourn_journey::contact::message::Standing;
 use sojourn_journey::contact::screen::Screen;
+use sojourn_journey::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::graph::mermaid;
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::seen::{Fields, Seen};
+use sojourn_journey::signal::Identifier;
 use std::sync::Arc;
 
 const PRO: &str = "{ audience: pro, when: customer.plan == 'pro' }";
@@ -337,6 +339,32 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
             "{condition}"
         );
     }
+}
+
+#[test]
+fn a_revision_that_reaches_an_owner_late_does_not_repeat_a_notice() {
+    let index = |revision, saved_at| {
+        let saved = Saved {
+            audience: parse("{ audience: dormant, when: '!happened(a.login, 1h)' }"),
+            revision,
+            at: at(saved_at),
+            is_heard: true,
+        };
+        Audiences::new(vec![saved], DateEntries::default(), None)
+    };
+    let mut customer = Customer::new(Identifier::new("id", "ann").expect("an identifier"));
+    let mut notice = |audiences: &Audiences, now| {
+        let fill = audiences.fill(&customer);
+        audiences.catch_up(&mut customer, fill, at(now));
+        let taken = audiences.take_notice(&mut customer, at(now));
+        taken.map(|signal| signal.kind)
+    };
+    let (first, second) = (index(1, "0s"), index(2, "30m"));
+    assert_eq!(notice(&first, "0s"), None);
+    let joined = notice(&first, "2h");
+    assert_eq!(joined.as_deref(), Some("customer.dormant.joined"));
+    assert_eq!(notice(&second, "3h"), None);
+    assert_eq!(customer.audiences.counted_in().count(), 1);
 }
 
 #[test]

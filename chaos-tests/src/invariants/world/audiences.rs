@@ -89,10 +89,18 @@ pub enum Entry {
     Sent(Sent),
     /// A notice or a date.
     Raised(Raised),
-    /// A step of a merge, or a repair of the record's time. Both can change memberships without a signal.
+    /// The step of a merge that brings in another record, with its pending notices.
+    Adopted,
+    /// Any other step of a merge, or a repair of the record's time. Both can change memberships without a signal.
     Disturbed,
     /// Something other than a notice or a date started an execution.
     StrayStart,
+}
+
+impl Entry {
+    fn disturbs(&self) -> bool {
+        matches!(self, Entry::Adopted | Entry::Disturbed)
+    }
 }
 
 /// One customer at the end.
@@ -180,7 +188,7 @@ impl Person {
         let [timeline] = self.timelines.as_slice() else {
             return None;
         };
-        let is_disturbed = timeline.iter().any(|e| matches!(e, Entry::Disturbed));
+        let is_disturbed = timeline.iter().any(Entry::disturbs);
         (!is_disturbed).then_some(timeline.as_slice())
     }
 }
@@ -253,16 +261,14 @@ fn notices<'a>(
 }
 
 fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
-    timeline
-        .split(|entry| matches!(entry, Entry::Disturbed))
-        .find_map(|stretch| {
-            let all: Vec<_> = notices(stretch, definition.name).collect();
-            let repeats = |pair: &&[(usize, &Raised, bool)]| {
-                pair[0].2 == pair[1].2 && pair[0].1.revision == pair[1].1.revision
-            };
-            let pair = all.windows(2).find(repeats)?;
-            Some(format!("{} follows {}", pair[1].1.id, pair[0].1.id))
-        })
+    timeline.split(Entry::disturbs).find_map(|stretch| {
+        let all: Vec<_> = notices(stretch, definition.name).collect();
+        let repeats = |pair: &&[(usize, &Raised, bool)]| {
+            pair[0].2 == pair[1].2 && pair[0].1.revision == pair[1].1.revision
+        };
+        let pair = all.windows(2).find(repeats)?;
+        Some(format!("{} follows {}", pair[1].1.id, pair[0].1.id))
+    })
 }
 
 /// A notice says what is the case, about a change that a signal or time made and that has lasted for `settle`.
@@ -313,10 +319,17 @@ fn once(timeline: &[Entry]) -> Option<String> {
     if timeline.iter().any(|e| matches!(e, Entry::StrayStart)) {
         return Some("an execution started without a notice or a date".to_owned());
     }
-    let (mut ids, mut entered) = (BTreeSet::new(), BTreeSet::new());
-    raised(timeline).find_map(|raised| {
+    let (mut seen, mut entered) = (BTreeSet::<(&str, &str)>::new(), BTreeSet::new());
+    timeline.iter().find_map(|entry| {
+        if matches!(entry, Entry::Adopted) {
+            // The other record's pending notice has the same ID if both records changed at the same instant.
+            seen.retain(|(kind, _)| notice_of(kind).is_none());
+        }
+        let Entry::Raised(raised) = entry else {
+            return None;
+        };
         let audience = notice_of(&raised.kind).filter(|_| raised.started);
-        if !ids.insert(&raised.id) {
+        if !seen.insert((&raised.kind, &raised.id)) {
             Some(format!("{} was processed twice", raised.id))
         } else if audience.is_some_and(|(name, _)| !entered.insert(name)) {
             Some(format!("{} caused a second entry in one day", raised.id))

@@ -17,6 +17,7 @@ use sojourn_journey::notice::is_internal;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::cause::Cause;
+use sojourn_proto::stored::link_step::Step;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -77,6 +78,7 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
                 renews: renews.and_then(|time| Time::parse(time).ok()),
             }))
         }
+        Cause::Link(link) if matches!(link.step, Some(Step::Adopt(_))) => Some(Entry::Adopted),
         Cause::Link(_) => Some(Entry::Disturbed),
         _ => decision.change.rewind_to.map(|_| Entry::Disturbed),
     }
