@@ -320,7 +320,7 @@ fn a_message_waits_for_the_sweep_if_a_new_revision_may_exclude_its_customer() {
         (no_refund, false, computing),
         (no_refund, true, Standing::Wanted),
     ] {
-        let edited = parse(&PRO.replace("== 'pro'", condition));
+        let edited = parse(&format!("audience: pro\nwhen: customer.plan {condition}"));
         let screen = Screen {
             catalog: &Edited(Audiences::default().with(edited, at("6m"))),
             customer: world
