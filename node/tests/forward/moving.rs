@@ -10,9 +10,8 @@ use std::collections::BTreeMap;
 
 const CUSTOMERS: usize = 12;
 const EACH: usize = 24;
-/// How many signals are in flight. A signal's 5 s deadline includes the round trips of its customer's earlier signals, so a
-/// deeper queue would measure the machine's speed. With three, a returned signal can have one before it and one behind it.
-const AT_ONCE: usize = 3 * CUSTOMERS;
+/// Signals without an answer at once: a stream gives each its own time, and it begins when the signal is sent.
+const AT_ONCE: usize = 8 * CUSTOMERS;
 
 /// Sends to all customers in order through one node, and gives what had no receipt.
 async fn stream(
