@@ -35,7 +35,7 @@ thread_local! {
     static LAST_PASSED: Cell<Option<(u64, Survey)>> = const { Cell::new(None) };
 }
 
-/// Features of a workbook that take a further pass over a sheet to handle.
+/// Workbook features that require a second pass over a sheet.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Survey {
     pub has_merged_cells: bool,
