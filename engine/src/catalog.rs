@@ -26,7 +26,7 @@ pub mod view;
 mod wire;
 pub mod workspaces;
 
-pub use change::{Catalog, ChangeError};
+pub use change::{Catalog, ChangeError, rehearsal};
 pub use cluster::ClusterState;
 pub use hooks::Hooks;
 pub use machine::{CatalogMachine, CatalogState};

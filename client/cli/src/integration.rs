@@ -21,7 +21,8 @@ pub enum IntegrationCommand {
     /// Connect an application, or update an integration
     ///
     /// Creates a hook for the application's webhooks and an endpoint for its API, both named NAME. An update keeps whatever
-    /// you leave out, and applies the current version of a built-in preset.
+    /// you leave out, including changes made with `hook put` and `endpoint put`, and applies the current version of a built-in
+    /// preset to the rest.
     Add(AddArgs),
     /// Remove an integration, with its hook and endpoint
     Remove(RemoveArgs),
@@ -69,6 +70,9 @@ pub struct AddArgs {
     /// Signals per second that the hook accepts on each node, not counting opt-outs; 0 restores the default
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
+    /// Discard the changes that were made with `hook put` and `endpoint put`
+    #[arg(long)]
+    reset: bool,
     #[command(flatten)]
     by: ActorArgs,
 }
@@ -295,6 +299,7 @@ async fn add(client: &Client, args: AddArgs, output: &mut Output) -> Result<(), 
         settings: args.set.into_iter().collect(),
         url: args.url,
         rate: args.rate,
+        overrides: args.reset.then(v1::IntegrationOverrides::default),
         credentials: args.credentials.into_proto(),
         parts: parts.into(),
         actor: args.by.name().to_owned(),

@@ -2,6 +2,7 @@
 
 mod bulk;
 mod list;
+pub mod rehearsal;
 mod turns;
 
 pub use list::ListRequest;
@@ -20,6 +21,7 @@ use crate::clock;
 use crate::history::Store;
 use crate::level::ClusterLevel;
 use prost::Message;
+use rehearsal::Rehearsal;
 use sojourn_cluster::{EntryKind, Group, ProposeError};
 use sojourn_journey::feature::Feature;
 use sojourn_proto::{stored, v1};
@@ -141,7 +143,10 @@ impl Catalog {
 
     /// The newest view.
     pub fn newest(&self) -> Arc<View> {
-        self.newest.borrow().clone()
+        match rehearsal::current() {
+            Some(rehearsal) => rehearsal.view(),
+            None => self.newest.borrow().clone(),
+        }
     }
 
     /// Receives every new view.
@@ -151,7 +156,25 @@ impl Catalog {
 
     /// The whole state, as this node has it.
     pub fn state(&self) -> Arc<CatalogState> {
-        self.machine.state()
+        match rehearsal::current() {
+            Some(rehearsal) => rehearsal.state(),
+            None => self.machine.state(),
+        }
+    }
+
+    /// Runs a future against a private copy of everything that is committed; see [`rehearsal`].
+    ///
+    /// # Errors
+    /// This node does not own the catalog.
+    pub async fn rehearse<F: Future>(
+        &self,
+        until: Instant,
+        future: F,
+    ) -> Result<F::Output, ChangeError> {
+        self.group.read_index(until).await.map_err(not_owner)?;
+        // The view is read first, so that it is never ahead of the state.
+        let view = self.newest();
+        Rehearsal::run(self.state(), view, future).await
     }
 
     /// This replica's latest changes to the suppression list. Apply waits while the guard is held.
@@ -202,8 +225,11 @@ impl Catalog {
     ) -> Result<u64, ChangeError> {
         let until = Instant::now() + deadline;
         let Some(position) = self.agree(actor, until, prepare).await? else {
-            return Ok(self.machine.state().position);
+            return Ok(self.state().position);
         };
+        if rehearsal::is_active() {
+            return Ok(position);
+        }
         let mut views = self.newest.subscribe();
         let built =
             tokio::time::timeout_at(until, views.wait_for(|view| view.position >= position));
@@ -250,7 +276,7 @@ impl Catalog {
 
     /// All texts of a kind, as this node has them.
     pub fn texts(&self, kind: TextKind) -> Texts {
-        self.machine.state().texts(kind).clone()
+        self.state().texts(kind).clone()
     }
 
     /// Prepares a change that views don't contain, proposes it and waits until it is applied here. `prepare` returns `None`
@@ -296,22 +322,22 @@ impl Catalog {
 
     /// All hooks, as this node has them.
     pub fn hooks(&self) -> Hooks {
-        self.machine.state().hooks.clone()
+        self.state().hooks.clone()
     }
 
     /// The titles of signal types, as this node has them.
     pub fn titles(&self) -> Titles {
-        self.machine.state().titles.clone()
+        self.state().titles.clone()
     }
 
     /// All saved views, as this node has them.
     pub fn views(&self) -> Views {
-        self.machine.state().views.clone()
+        self.state().views.clone()
     }
 
     /// All path definitions, as this node has them.
     pub fn paths(&self) -> PathDefinitions {
-        self.machine.state().paths.clone()
+        self.state().paths.clone()
     }
 
     /// Returns the change's index in the catalog's log, or `None` if there was nothing to change.
@@ -321,6 +347,13 @@ impl Catalog {
         until: Instant,
         prepare: impl FnOnce(&CatalogState) -> Result<Option<stored::catalog_change::Change>, String>,
     ) -> Result<Option<u64>, ChangeError> {
+        if let Some(rehearsal) = rehearsal::current() {
+            let change = prepare(&rehearsal.state()).map_err(ChangeError::Refused)?;
+            let Some(change) = change else {
+                return Ok(None);
+            };
+            return Box::pin(rehearsal.apply(change, actor)).await.map(Some);
+        }
         // A closure's type is named after the function that defines it, so each operation gets a lane of its own.
         let lane = std::any::type_name_of_val(&prepare);
         let turn = tokio::time::timeout_at(until, self.turns.take(lane)).await;

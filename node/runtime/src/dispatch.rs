@@ -7,9 +7,11 @@
 mod admit;
 mod direct;
 mod erased;
+mod rehearsal;
 mod table;
 
 pub use admit::until_lapsed;
+pub use rehearsal::Rehearser;
 pub use table::{Handler, Outcome, Reply, Respond, Row};
 
 use crate::context::ApiContext;

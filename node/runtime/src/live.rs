@@ -3,6 +3,7 @@
 use crate::context::ApiContext;
 use crate::membership::topology::Owner;
 use sojourn_cluster::NodeId;
+use sojourn_engine::catalog::rehearsal;
 use sojourn_engine::owner::Shard;
 use sojourn_proto::cluster as wire;
 use sojourn_proto::cluster::nodes_client::NodesClient;
@@ -21,6 +22,10 @@ const AGAIN: Duration = Duration::from_millis(20);
 
 /// Waits until every shard decides with a position of the catalog; names those that do not by then, and why.
 pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1::ShardLag> {
+    // No shard will ever receive a rehearsed change.
+    if rehearsal::is_active() {
+        return Vec::new();
+    }
     let mut version = api.topology.version();
     let mut lagging: BTreeMap<u16, String> = (0..api.shards.count())
         .map(|shard| (shard, String::new()))

@@ -89,6 +89,12 @@ impl<'a> Registry<'a> {
         self.rows.push(row);
     }
 
+    /// Returns what rehearses the RPCs with these paths, which must have been added already.
+    pub fn rehearser(&self, paths: &[&str]) -> dispatch::Rehearser {
+        let rows = self.rows.iter();
+        dispatch::Rehearser::new(rows.filter(|row| paths.contains(&row.spec.path)))
+    }
+
     /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a prefix followed by `*`. A
     /// route without a rule is refused.
     pub fn add_routes(&mut self, audience: Audience, rule: (&'static str, Rule), routes: Router) {

@@ -1,6 +1,7 @@
 //! The Workspaces service, which manages workspace records and their quotas.
 
 mod register;
+mod rehearse;
 mod settings;
 pub(crate) mod upkeep;
 

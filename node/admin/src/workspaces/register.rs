@@ -1,5 +1,6 @@
 //! Registers the RPCs for workspaces, and the job that erases deleted ones.
 
+use super::rehearse::{METHODS, RehearsalService};
 use super::{WorkspacesService, upkeep};
 use crate::privacy::service::PrivacyService;
 use sojourn_node_runtime::jobs::Job;
@@ -15,6 +16,11 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
         SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit SMALL_MESSAGE_BYTES;
         Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
         Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+    });
+    // This feature is registered last, so the others have added their RPCs.
+    let (api, rehearser) = (registry.api.clone(), registry.rehearser(METHODS));
+    rpcs!(registry, RehearsalService { api, rehearser } => workspaces {
+        Rehearse => RehearsalService::rehearse, CatalogOwner, JourneysRead;
     });
     registry.add_job(Job::restartable("workspace_upkeep", privacy, upkeep::run));
 }

@@ -294,6 +294,9 @@ impl HooksService {
         };
         let changed = self.api.catalog.change_unviewed(by, call.left(), remove);
         changed.await.map_err(errors::not_changed)?;
+        if sojourn_engine::catalog::rehearsal::is_active() {
+            return Ok(v1::DeleteHookResponse { deleted });
+        }
         self.deliveries.retain(&self.api.catalog.hooks());
         Ok(v1::DeleteHookResponse { deleted })
     }

@@ -5,6 +5,7 @@
 
 mod describe;
 pub(crate) mod outdated;
+mod overrides;
 mod put;
 mod register;
 
@@ -84,6 +85,16 @@ impl IntegrationsService {
         hooks
             .get(space, name)
             .map(|hook| crate::hooks::definition(hook))
+    }
+
+    async fn overrides(
+        &self,
+        space: &str,
+        name: &str,
+        record: Record,
+    ) -> Result<v1::IntegrationOverrides, Status> {
+        let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));
+        blocking(move || overrides::find(&record, hook, endpoint)).await
     }
 
     /// The table requires only the permission for endpoints.
@@ -167,6 +178,7 @@ impl IntegrationsService {
         let endpoint = self.endpoint(space, name).filter(|_| record.outgoing);
         let hook = self.hook(space, name).filter(|_| record.incoming);
         let (incoming, outgoing) = (hook.is_some(), endpoint.is_some());
+        let overrides = self.overrides(space, name, record.clone()).await?;
         let endpoint = endpoint.unwrap_or_default();
         let mut credentials = endpoint.credentials;
         let rate = hook.as_ref().map_or(0.0, |hook| hook.rate);
@@ -179,6 +191,12 @@ impl IntegrationsService {
         }));
         let outdated = record.newer_files().is_some();
         let files = record.files;
+        let custom_files = record.custom.then(|| v1::PresetFiles {
+            preset: files.preset.clone(),
+            endpoint: files.endpoint.clone(),
+            hook: files.hook.clone(),
+            signals: files.signals.clone(),
+        });
         let preset = blocking(move || describe::preset(&Preset::parse(files)?)).await?;
         // One preset that this release cannot read must not hide the other integrations.
         let preset = preset.unwrap_or_else(|why| v1::Preset {
@@ -203,6 +221,8 @@ impl IntegrationsService {
             saved_at: saved.at,
             rate,
             outdated,
+            files: custom_files,
+            overrides: Some(overrides),
         })
     }
 

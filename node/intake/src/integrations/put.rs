@@ -3,7 +3,7 @@
 //! This takes up to three catalog changes. Everything is validated before the first, and the record comes first, so a
 //! request that fails halfway can be repeated or the integration removed.
 
-use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe};
+use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
 use sojourn_engine::actions::endpoints::read_credential;
 use sojourn_formats::presets::{Files, Preset, Values};
 use sojourn_journey::feature::Feature;
@@ -142,52 +142,52 @@ fn invalid_setting(why: String) -> Status {
 fn new_endpoint(
     request: &v1::PutIntegrationRequest,
     (preset, values): (&Preset, &Values),
-    stored: Option<v1::Endpoint>,
+    edited: Option<v1::Endpoint>,
 ) -> Result<v1::Endpoint, Status> {
-    let credentials = request
-        .credentials
-        .iter()
-        .filter(|c| c.name != WEBHOOK_SECRET);
-    // An update keeps the limits that were set with `endpoint put`.
-    let limits = stored.unwrap_or_else(|| v1::Endpoint {
-        concurrency: preset.manifest.concurrency,
-        rate: preset.manifest.rate,
-        ..Default::default()
-    });
-    Ok(v1::Endpoint {
-        name: request.name.clone(),
-        url: values.url().map_err(invalid_setting)?,
-        definition: values
-            .fill(&preset.files.endpoint)
-            .map_err(invalid_setting)?,
-        credentials: credentials.cloned().collect(),
-        ..limits
-    })
+    let mut endpoint = edited.unwrap_or_else(|| overrides::preset_limits(preset));
+    endpoint.name.clone_from(&request.name);
+    if endpoint.url.is_empty() {
+        endpoint.url = values.url().map_err(invalid_setting)?;
+    }
+    if endpoint.definition.is_empty() {
+        let filled = values.fill(&preset.files.endpoint);
+        endpoint.definition = filled.map_err(invalid_setting)?;
+    }
+    let given = request.credentials.iter();
+    for given in given.filter(|c| c.name != WEBHOOK_SECRET) {
+        endpoint.credentials.retain(|c| c.name != given.name);
+        endpoint.credentials.push(given.clone());
+    }
+    Ok(endpoint)
 }
 
 fn new_hook(
     request: &v1::PutIntegrationRequest,
     (preset, values): (&Preset, &Values),
     needs_secret: bool,
-    stored: Option<v1::Hook>,
+    (stored, edited): (Option<v1::Hook>, Option<v1::Hook>),
 ) -> Result<v1::Hook, Status> {
     let stored = stored.unwrap_or_default();
-    let given = request
-        .credentials
-        .iter()
-        .find(|c| c.name == WEBHOOK_SECRET);
-    let check = given.map(|given| v1::HookCheck {
-        secret_env: given.env.clone(),
-        secret_file: given.file.clone(),
-        ..Default::default()
-    });
-    Ok(v1::Hook {
-        name: request.name.clone(),
-        document: values.fill(&preset.files.hook).map_err(invalid_setting)?,
-        check: check.or(stored.check).filter(|_| needs_secret),
-        rate: request.rate.unwrap_or(stored.rate),
-        ..Default::default()
-    })
+    let mut hook = match edited {
+        Some(edited) => edited,
+        None => v1::Hook {
+            document: values.fill(&preset.files.hook).map_err(invalid_setting)?,
+            check: stored.check.filter(|_| needs_secret).map(|check| {
+                let header = String::new();
+                v1::HookCheck { header, ..check }
+            }),
+            ..Default::default()
+        },
+    };
+    let mut given = request.credentials.iter();
+    if let Some(given) = given.find(|c| c.name == WEBHOOK_SECRET) {
+        let check = hook.check.get_or_insert_default();
+        check.secret_env.clone_from(&given.env);
+        check.secret_file.clone_from(&given.file);
+    }
+    hook.name.clone_from(&request.name);
+    hook.rate = request.rate.unwrap_or(stored.rate);
+    Ok(hook)
 }
 
 impl IntegrationsService {
@@ -224,6 +224,19 @@ impl IntegrationsService {
             }
         }
 
+        let mut edited = match request.overrides.clone() {
+            Some(given) => given,
+            None => self.overrides(space, name, before.clone()).await?,
+        };
+        edited.hook.take_if(|_| !record.incoming);
+        edited.endpoint.take_if(|_| !record.outgoing);
+        if let (None, Some(_), Some(endpoint)) =
+            (&request.overrides, &request.url, &mut edited.endpoint)
+        {
+            endpoint.url.clear();
+        }
+        let kept = overrides::warning(name, &edited).filter(|_| request.overrides.is_none());
+
         let files = record.files.clone();
         let parsed = blocking(move || {
             let preset = Preset::parse(files)?;
@@ -240,8 +253,12 @@ impl IntegrationsService {
         let values = preset
             .values(&record.settings, &record.url)
             .map_err(invalid_setting)?;
+        // An edited part may need other credentials than the preset, and is checked when it is saved.
+        let has_own_definition = edited.endpoint.iter().any(|e| !e.definition.is_empty());
         let is_stored = |name: &str| match name {
+            WEBHOOK_SECRET if edited.hook.is_some() => true,
             WEBHOOK_SECRET => hook.as_ref().is_some_and(|hook| hook.check.is_some()),
+            _ if has_own_definition => true,
             _ => endpoint
                 .iter()
                 .flat_map(|e| &e.credentials)
@@ -255,7 +272,8 @@ impl IntegrationsService {
             ..Default::default()
         };
         if record.outgoing {
-            put_endpoint.endpoint = Some(new_endpoint(request, (&preset, &values), endpoint)?);
+            let endpoint = new_endpoint(request, (&preset, &values), edited.endpoint)?;
+            put_endpoint.endpoint = Some(endpoint);
             prepare(&self.api, call, space, put_endpoint.endpoint.clone()).await?;
         }
         let hooks = &self.hooks;
@@ -267,7 +285,13 @@ impl IntegrationsService {
         if record.incoming {
             self.may_change_hooks(call, space)?;
             let needs_secret = described.credentials.iter().any(|c| c.incoming);
-            put_hook.hook = Some(new_hook(request, (&preset, &values), needs_secret, hook)?);
+            let earlier = (hook, edited.hook);
+            put_hook.hook = Some(new_hook(
+                request,
+                (&preset, &values),
+                needs_secret,
+                earlier,
+            )?);
             hooks.check(call, &put_hook).await?;
         }
 
@@ -298,6 +322,7 @@ impl IntegrationsService {
                 "{why}; webhooks will be refused until every node can read it"
             ));
         }
+        response.warnings.extend(kept);
         if integration.outdated {
             response.warnings.push(format!(
                 "some opt-out rules need feature level 9; run `sojourn cluster upgrade --finish`, then \

@@ -292,6 +292,7 @@ impl Target {
 pub async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
+    let read = sojourn_engine::catalog::rehearsal::inherit(read);
     let read = tokio::task::spawn_blocking(read).await;
     read.map_err(|e| Status::internal(e.to_string()))?
 }

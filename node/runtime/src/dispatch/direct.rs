@@ -106,6 +106,10 @@ impl Row {
             })
         };
         let serve = Arc::new(serve);
-        Row { spec, serve }
+        Row {
+            spec,
+            serve,
+            decode: None,
+        }
     }
 }

@@ -14,10 +14,11 @@ use std::sync::Arc;
 use tonic::server::Grpc;
 use tonic::{Request, Status};
 
-type Decode = Arc<dyn Fn(Bytes) -> Result<Box<dyn Decoded>, Status> + Send + Sync>;
+pub(super) type Decode = Arc<dyn Fn(Bytes) -> Result<Box<dyn Decoded>, Status> + Send + Sync>;
 
 /// Creates the row of an RPC whose requests `decode` reads.
 pub(super) fn row(spec: Spec, decode: Decode) -> Row {
+    let rehearse = Some(decode.clone());
     let serve = move |api: Arc<ApiContext>, request: http::Request<Body>| -> HttpResponse {
         let decode = decode.clone();
         let handler = tower::service_fn(move |request| {
@@ -28,7 +29,11 @@ pub(super) fn row(spec: Spec, decode: Decode) -> Row {
         Box::pin(async move { server.server_streaming(handler, request).await })
     };
     let serve = Arc::new(serve);
-    Row { spec, serve }
+    Row {
+        spec,
+        serve,
+        decode: rehearse,
+    }
 }
 
 async fn handle(
@@ -71,7 +76,7 @@ async fn handle(
 }
 
 /// Runs a handler on the node that its row names.
-async fn run(
+pub(super) async fn run(
     api: &ApiContext,
     call: &CallContext,
     spec: &Spec,

@@ -135,6 +135,8 @@ impl Spec {
 pub struct Row {
     pub(crate) spec: Spec,
     pub(super) serve: Serve,
+    /// Decodes a request for a rehearsal; `None` for a direct RPC.
+    pub(super) decode: Option<super::erased::Decode>,
 }
 
 impl Row {

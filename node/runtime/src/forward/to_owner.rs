@@ -100,6 +100,10 @@ impl Owners {
         request: Outgoing<'_>,
         here: &(dyn Fn() -> Handling<'a> + Sync),
     ) -> Result<Response, Status> {
+        // Another node would make the change for real.
+        if sojourn_engine::catalog::rehearsal::is_active() {
+            return here().await;
+        }
         let mut version = self.membership.topology.version();
         let mut role = self.membership.catalog.group().role();
         loop {

@@ -1,0 +1,112 @@
+//! Runs requests through their usual checks and handlers, but against a private copy of the catalog.
+
+use super::erased::run;
+use super::table::{Reply, Row};
+use crate::access::Rule;
+use crate::context::ApiContext;
+use crate::errors::{self, with_reason};
+use crate::forward::context::CallContext;
+use crate::{fields, workspaces};
+use bytes::Bytes;
+use sojourn_proto::v1;
+use std::sync::Arc;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+/// The most steps in one rehearsal.
+const STEPS: usize = 10_000;
+/// The most bytes in the responses of all steps, which must fit into one message.
+const RESPONSES_BYTES: usize = 48 << 20;
+
+/// Rehearses a fixed set of RPCs.
+#[derive(Clone)]
+pub struct Rehearser {
+    rows: Arc<[Row]>,
+}
+
+impl Rehearser {
+    pub(crate) fn new<'a>(rows: impl Iterator<Item = &'a Row>) -> Rehearser {
+        Rehearser {
+            rows: rows.cloned().collect(),
+        }
+    }
+
+    /// Runs the steps in order. This must be called on the catalog's owner.
+    ///
+    /// # Errors
+    /// There are too many steps, or they take too long. A step's own failure is part of the response.
+    pub async fn run(
+        &self,
+        api: &ApiContext,
+        call: &CallContext,
+        request: &v1::RehearseRequest,
+    ) -> Result<v1::RehearseResponse, Status> {
+        let space = fields::workspace(&request.workspace)?;
+        if request.steps.len() > STEPS {
+            let why = format!("expected at most {STEPS}");
+            return Err(errors::invalid_field("steps", why));
+        }
+        let call = &CallContext {
+            forwarded: false,
+            ..call.for_upload()
+        };
+        let steps = async {
+            let (mut results, mut bytes) = (Vec::new(), 0);
+            for step in &request.steps {
+                let result = self.step(api, call, space, step).await;
+                if Instant::now() >= call.until {
+                    let why = "the check ran out of time; shorten the journey tests, or check fewer files at once";
+                    return Err(with_reason(Code::FailedPrecondition, "too_slow", why));
+                }
+                let error = result.as_ref().err().map(errors::item_error);
+                let response = result.unwrap_or_default();
+                bytes += response.len();
+                if bytes > RESPONSES_BYTES {
+                    let why = format!("their responses exceed {RESPONSES_BYTES} bytes");
+                    return Err(errors::invalid_field("steps", why));
+                }
+                results.push(v1::RehearsalResult { response, error });
+            }
+            Ok(v1::RehearseResponse { results })
+        };
+        let rehearsed = api.catalog.rehearse(call.until, Box::pin(steps)).await;
+        rehearsed.map_err(errors::not_changed)?
+    }
+
+    async fn step(
+        &self,
+        api: &ApiContext,
+        call: &CallContext,
+        space: &str,
+        step: &v1::RehearsalStep,
+    ) -> Result<Bytes, Status> {
+        let unsupported = || errors::invalid_field("method", "this method cannot be rehearsed");
+        let row = self.rows.iter().find(|row| row.spec.path == step.method);
+        let row = row.ok_or_else(unsupported)?;
+        let (Rule::Needs(permission), Some(decode)) = (row.spec.rule, &row.decode) else {
+            return Err(unsupported());
+        };
+        if step.request.len() > row.spec.limit {
+            let why = format!("expected at most {} bytes", row.spec.limit);
+            return Err(errors::invalid_field("request", why));
+        }
+        let mut request = decode(step.request.clone())?;
+        if fields::workspace(request.workspace().unwrap_or_default())? != space {
+            let why = format!("every step must be for workspace {space}");
+            return Err(errors::invalid_field("workspace", why));
+        }
+        let access = api.catalog.access();
+        call.caller.require(&access, permission, space)?;
+        workspaces::require_usable(api, space, permission)?;
+        if let Some(actor) = request.actor_mut() {
+            call.caller.set_actor(&access, actor);
+        }
+        if let Some(check) = request.check(call) {
+            check.await?;
+        }
+        match run(api, call, &row.spec, request.prepare(*call)).await? {
+            Reply::Message(response) => Ok(response),
+            Reply::Stream(_) => Err(unsupported()),
+        }
+    }
+}
