@@ -1,5 +1,7 @@
 //! `endpoint`: manages webhook destinations. Commands refer to secrets by location and never carry their values.
 
+mod limits;
+
 use super::credentials::{self, CredentialArgs};
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
@@ -15,6 +17,8 @@ use std::time::Duration;
 #[derive(Debug, clap::Subcommand)]
 pub enum EndpointCommand {
     /// Create or update an endpoint
+    ///
+    /// Limits that you leave out return to their defaults, unless the endpoint belongs to an integration.
     Put(PutArgs),
     /// List endpoints and their delivery status
     List,
@@ -98,7 +102,7 @@ pub(super) async fn run(
     let client = global.client().await?;
     match command {
         EndpointCommand::Put(put) => {
-            let endpoint = v1::Endpoint {
+            let mut endpoint = v1::Endpoint {
                 name: put.name,
                 url: put.url,
                 definition: put
@@ -124,10 +128,11 @@ pub(super) async fn run(
                     .credentials
                     .iter()
                     .any(|c| !credentials::location(c).is_empty());
+            let reset = limits::keep_or_warn(&client, &mut endpoint).await?;
             let saved = client
                 .put_endpoint_with_warnings(endpoint, put.by.name())
                 .await?;
-            for warning in &saved.warnings {
+            for warning in saved.warnings.iter().chain(&reset) {
                 output.talk(format_args!("warning: {warning}"));
             }
             let endpoint = saved.endpoint.unwrap_or_default();

@@ -66,6 +66,14 @@ pub(super) fn span(seconds: f64) -> String {
     }
 }
 
+/// A duration as a flag takes it, in its largest whole unit: `500ms`, `90s`, `1h`.
+pub(super) fn milliseconds(ms: u32) -> String {
+    let units = [("h", 3_600_000), ("m", 60_000), ("s", 1_000)];
+    let whole = units.into_iter().find(|(_, size)| ms.is_multiple_of(*size));
+    let (unit, size) = whole.unwrap_or(("ms", 1));
+    format!("{}{unit}", ms / size)
+}
+
 pub(super) fn status(status: i32) -> &'static str {
     use v1::Status as S;
     match v1::Status::try_from(status) {

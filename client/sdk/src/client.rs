@@ -266,6 +266,13 @@ impl Client {
             .await
     }
 
+    /// Like `call_once`, for a request that is already encoded. `sojourn apply` sends what it has rehearsed with this.
+    #[doc(hidden)]
+    pub async fn call_encoded(&self, path: &'static str, request: Bytes) -> Result<Bytes, Error> {
+        self.boxed_attempts(path, None, request, RetryPolicy::Once)
+            .await
+    }
+
     async fn attempts<R: Rpc<Shape = Unary>>(
         &self,
         _: R,

@@ -88,6 +88,23 @@ impl Client {
         self.call_patiently(rpc::workspaces::Delete, request).await
     }
 
+    /// Runs requests against a private copy of a workspace's definitions, and returns the result of each. Nothing is saved.
+    ///
+    /// # Errors
+    /// [`crate::Code::Unsupported`] if the server runs an earlier release. A step's own error is part of its result.
+    pub async fn rehearse(
+        &self,
+        name: &str,
+        steps: Vec<v1::RehearsalStep>,
+    ) -> Result<Vec<v1::RehearsalResult>, Error> {
+        let request = v1::RehearseRequest {
+            workspace: name.to_owned(),
+            steps,
+        };
+        let response = self.call_patiently(rpc::workspaces::Rehearse, request);
+        Ok(response.await?.results)
+    }
+
     /// Reopens a deleted workspace.
     ///
     /// # Errors

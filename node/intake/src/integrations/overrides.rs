@@ -7,15 +7,6 @@ use sojourn_proto::v1;
 /// The definition that stands for none.
 const NO_DEFINITION: &str = "{}";
 
-/// The limits that a preset gives a new endpoint.
-pub(super) fn preset_limits(preset: &Preset) -> v1::Endpoint {
-    v1::Endpoint {
-        concurrency: preset.manifest.concurrency,
-        rate: preset.manifest.rate,
-        ..Default::default()
-    }
-}
-
 /// Compares an integration's hook and endpoint with what its record generates. Parsing the preset blocks.
 pub(super) fn find(
     record: &Record,
@@ -41,6 +32,14 @@ pub(super) fn find(
         } else if endpoint.definition.is_empty() {
             NO_DEFINITION.clone_into(&mut endpoint.definition);
         }
+        if let Some(Preset { manifest, .. }) = &preset {
+            if endpoint.concurrency == manifest.concurrency {
+                endpoint.concurrency = 0;
+            }
+            if endpoint.rate == manifest.rate {
+                endpoint.rate = 0.0;
+            }
+        }
         v1::Endpoint {
             name: String::new(),
             put_at: 0,
@@ -48,14 +47,13 @@ pub(super) fn find(
             ..endpoint
         }
     });
-    let unchanged = preset.as_ref().map(preset_limits);
     v1::IntegrationOverrides {
         hook: hook.map(|hook| v1::Hook {
             name: String::new(),
             rate: 0.0,
             ..hook
         }),
-        endpoint: endpoint.filter(|endpoint| Some(endpoint) != unchanged.as_ref()),
+        endpoint: endpoint.filter(|endpoint| *endpoint != v1::Endpoint::default()),
     }
 }
 

@@ -144,8 +144,14 @@ fn new_endpoint(
     (preset, values): (&Preset, &Values),
     edited: Option<v1::Endpoint>,
 ) -> Result<v1::Endpoint, Status> {
-    let mut endpoint = edited.unwrap_or_else(|| overrides::preset_limits(preset));
+    let mut endpoint = edited.unwrap_or_default();
     endpoint.name.clone_from(&request.name);
+    if endpoint.concurrency == 0 {
+        endpoint.concurrency = preset.manifest.concurrency;
+    }
+    if endpoint.rate == 0.0 {
+        endpoint.rate = preset.manifest.rate;
+    }
     if endpoint.url.is_empty() {
         endpoint.url = values.url().map_err(invalid_setting)?;
     }
