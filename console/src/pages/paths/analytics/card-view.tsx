@@ -10,7 +10,7 @@ import { periodName, withDates } from "../../../words/times";
 import style from "./analytics.module.css";
 import { isTime } from "./cards";
 import { CardTable, Change, type Computed, Figure, isTotal, labelOf, linkOf, shareStyle, Terms, Value } from "./cells";
-import { format, tick } from "./formats";
+import { format, formatIn, tick } from "./formats";
 
 /** The number of series that colours can tell apart. */
 const mostSeries = 5;
@@ -60,7 +60,7 @@ function OverTime(of: Computed) {
         label={`${result.metric}, as ${card.type}s`}
         places={ticks}
         series={series}
-        words={(value) => format(value, unit, result.columns.at(-1)?.format)}
+        words={(value) => formatIn(card, value, unit, result.columns.at(-1)?.format)}
         tick={(value) => tick(value, unit)}
         partial={rows.map(({ heading }) => heading?.incomplete === true)}
         href={(index, place) => {

@@ -14,7 +14,7 @@ import { many, number } from "../../../words/numbers";
 import { hourLabel, periodName, withDates } from "../../../words/times";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
-import { changeOf, format } from "./formats";
+import { changeOf, formatIn } from "./formats";
 import { recordsBehind } from "./places";
 
 export interface Computed {
@@ -81,7 +81,7 @@ export function Value({ withBase, ...props }: NumberProps & { withBase?: boolean
   return (
     <>
       <Opens to={linkOf(props)} title={`${cell.text}: view ${counted}`}>
-        {format(cell.value, cell.unit, (terms[props.term ?? -1] ?? columns[props.at])?.format)}
+        {formatIn(props.of.card, cell.value, cell.unit, (terms[props.term ?? -1] ?? columns[props.at])?.format)}
       </Opens>
       {cell.incomplete && "*"}
       {withBase && base?.count !== undefined && (

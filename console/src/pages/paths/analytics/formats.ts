@@ -1,7 +1,8 @@
 // Writes a card's numbers in the user's number format. The server chooses the decimals and unit of each column.
-import { type CardCell, type CardFormat, CardUnit } from "../../../api/dashboards";
-import { decimal, fixed } from "../../../words/numbers";
+import { type Card, type CardCell, type CardFormat, CardUnit } from "../../../api/dashboards";
+import { decimal, fixed, percent } from "../../../words/numbers";
 import { short } from "../names";
+import { hasMetric } from "./cards";
 
 type Format = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
 
@@ -10,6 +11,12 @@ export function format(value: number, unit: CardUnit, { decimals = 0, currency, 
   if (unit === CardUnit.SHARE) return `${fixed(value * 100, decimals)} %`;
   const number = fixed(value, decimals, currency);
   return suffix ? `${number} ${suffix}` : number;
+}
+
+/** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10 %. */
+export function formatIn(card: Card, value: number, unit: CardUnit, column?: Format): string {
+  if (!hasMetric(card) || card.metric !== "conversion") return format(value, unit, column);
+  return value > 0 && value < 0.1 ? `${decimal(value * 100)} %` : percent(value, 1);
 }
 
 /** A value on a chart's axis, which has no room for a unit or for needless decimals. */
