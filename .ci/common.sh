@@ -39,6 +39,14 @@ finish() {
                 if ($(i + 1) == "skipped") skipped += $i
             }
         }
+        # unittest: "Ran 20 tests in 9.1s", and then "OK" or "FAILED (failures=1, errors=2)"
+        /^Ran [0-9]+ tests? in / { passed += $2 }
+        /^FAILED \(/ {
+            for (i = split($0, counts, /[^0-9]+/); i > 0; i--) { failed += counts[i]; passed -= counts[i] }
+        }
+        # node --test: "ℹ pass 24"
+        /^ℹ pass / { passed += $3 }
+        /^ℹ (fail|cancelled) / { failed += $3 }
         END {
             # Lints and builds have no test counts, but must not fail with "0 failed".
             if (failed < failed_steps) failed = failed_steps
@@ -153,6 +161,13 @@ install_test_tools() {
     rclone serve --help 2>/dev/null | grep -w s3 >/dev/null || conda_install rclone 1.73.3
     SOJOURN_RCLONE=$(command -v rclone)
     export SOJOURN_RCLONE
+}
+
+install_sdk_tools() {
+    install_rust
+    install_python
+    install_console
+    has openssl || apt_install openssl
 }
 
 install_browser_tools() {

@@ -1,0 +1,32 @@
+"""Send signals to Sojourn, query executions, run workers and verify webhooks."""
+
+from . import webhooks
+from ._async_client import AsyncSojourn
+from ._client import Sojourn
+from ._errors import BatchError, PermanentError, RefusedError, SojournError, UnavailableError, UnknownOutcomeError, WebhookError
+from ._models import Call, Execution, Explanation, Position, Receipt, ReceiptPart, Status
+from ._signal import Customer, Signal
+from .webhooks import Webhook
+
+__all__ = [
+    "AsyncSojourn",
+    "BatchError",
+    "Call",
+    "Customer",
+    "Execution",
+    "Explanation",
+    "PermanentError",
+    "Position",
+    "Receipt",
+    "ReceiptPart",
+    "RefusedError",
+    "Signal",
+    "Sojourn",
+    "SojournError",
+    "Status",
+    "UnavailableError",
+    "UnknownOutcomeError",
+    "Webhook",
+    "WebhookError",
+    "webhooks",
+]

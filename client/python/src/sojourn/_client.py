@@ -1,0 +1,135 @@
+"""The blocking client."""
+
+import inspect
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import nullcontext
+from datetime import datetime
+from typing import Any, Self, TypeVar
+from uuid import UUID
+
+from . import _sending
+from ._base import BaseClient
+from ._models import Call, Execution, Explanation, Receipt, Status
+from ._signal import Customer, Signal, encode_signal, new_id
+from ._transport import run
+from ._worker import in_thread, run_workers, stop_on_signals
+
+Handler = TypeVar("Handler", bound=Callable[[Call], object])
+
+
+class Sojourn(BaseClient):
+    """A client for a Sojourn cluster. Create one and share it between threads."""
+
+    def send(
+        self,
+        type: str,
+        *,
+        customer: Customer,
+        data: Mapping[str, Any] | None = None,
+        attributes: Mapping[str, Any] | None = None,
+        id: str | int | UUID | None = None,
+        time: datetime | None = None,
+        source: str | None = None,
+        traceparent: str | None = None,
+    ) -> Receipt:
+        """Sends a signal, and returns its receipt once it is durable. The arguments are those of `Signal`.
+
+        Raises:
+            RefusedError: The signal had no effect.
+            UnknownOutcomeError: The signal may have taken effect. Send it again with `id=error.signal_id`.
+        """
+        id = new_id() if id is None else id
+        signal = Signal(
+            type, customer=customer, data=data, attributes=attributes, id=id, time=time, source=source, traceparent=traceparent
+        )
+        return _sending.only_receipt(self._send([signal]))
+
+    def send_batch(self, signals: Iterable[Signal]) -> list[Receipt]:
+        """Sends any number of signals, keeping each customer's order, and returns their receipts.
+
+        Raises:
+            BatchError: Some signals have no receipt. Its `results` say which, and why.
+        """
+        return _sending.all_receipts(self._send(signals))
+
+    def _send(self, signals: Iterable[Signal]) -> list[_sending.Result]:
+        encoded = [encode_signal(signal, self._source) for signal in signals]
+        return run(_sending.send(self._transport, self._workspace, encoded, self._timeout))
+
+    def execution(
+        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+    ) -> Execution | None:
+        """Returns a customer's latest execution of a journey, or `None` if there is none.
+
+        The result reflects every acknowledged signal. With `after`, any replica that has processed that signal may respond.
+        """
+        return run(self._execution(journey, customer, instance, after))
+
+    def why(
+        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+    ) -> Explanation | None:
+        """Explains what a customer's latest execution of a journey is waiting for, or returns `None` if there is none."""
+        return run(self._why(journey, customer, instance, after))
+
+    def executions(
+        self,
+        journey: str | None = None,
+        *,
+        stage: str | None = None,
+        status: Status | Iterable[Status] | None = None,
+        customer: Customer | None = None,
+        where: str | None = None,
+    ) -> Iterator[Execution]:
+        """Iterates over the matching executions, a page at a time. `where` is an expression such as `vars.amount > 1000`."""
+        request, token = self._list_request(journey, stage, status, customer, where), ""
+        while True:
+            executions, token = run(self._page(request, token))
+            yield from executions
+            if not token:
+                return
+
+    def request(self, operation: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        """Calls any operation of the JSON API, such as `executions/timeline`. The body must name its own workspace.
+
+        The request is retried only while it is certain that nothing has changed.
+        """
+        return run(self._request(operation, body))
+
+    def worker(self, name: str, *, capacity: int = 1, lease: float = 30) -> Callable[[Handler], Handler]:
+        """Registers the decorated function as the handler of the `call` actions whose `to` is `name`.
+
+        The handler returns the call's result. An exception retries the call, unless it is a `PermanentError`.
+
+        Args:
+            capacity: The maximum number of concurrent calls. Each runs in its own thread.
+            lease: The seconds after which a call is reassigned if this process dies. A running call's lease is renewed.
+        """
+
+        def register(handler: Handler) -> Handler:
+            if inspect.iscoroutinefunction(handler):
+                raise TypeError("an async handler needs AsyncSojourn")
+            self._add_worker(name, lambda call: in_thread(handler, call), capacity, lease)
+            return handler
+
+        return register
+
+    def run_workers(self, stop: threading.Event | None = None) -> None:
+        """Handles calls until `stop` is set, or without it until SIGINT or SIGTERM, and then finishes the running calls.
+
+        Raises:
+            RefusedError: The server rejected the worker's name or credentials.
+        """
+        event = stop or threading.Event()
+        with nullcontext() if stop else stop_on_signals(event):
+            run_workers(self._workers, event)
+
+    def close(self) -> None:
+        """Closes the idle connections."""
+        self._transport.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

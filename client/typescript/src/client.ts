@@ -1,0 +1,172 @@
+import { variable } from "./credentials.js";
+import type { CredentialOptions } from "./credentials.js";
+import { BatchError, RefusedError, SojournError } from "./errors.js";
+import { toExecution, toExplanation } from "./models.js";
+import type { Execution, Explanation, Receipt, Status } from "./models.js";
+import { Sender } from "./sender.js";
+import { encodeSignal, toIdentifiers, toJson } from "./signal.js";
+import type { AnySignals, Customer, Signal, SignalFields } from "./signal.js";
+import { Transport } from "./transport.js";
+import * as webhooks from "./webhooks.js";
+import type * as wire from "./wire.js";
+import { work } from "./worker.js";
+import type { Handler, WorkOptions } from "./worker.js";
+
+const DEFAULT_URL = "http://127.0.0.1:7411";
+
+export interface ClientOptions extends CredentialOptions {
+  /** The HTTP addresses of the nodes, in order of preference. The default is `SOJOURN_URL`, or else the local server. */
+  urls?: string | readonly string[] | undefined;
+  /** The name of your application. A signal is identified by its source and ID. */
+  source?: string | undefined;
+  /** The default is `SOJOURN_WORKSPACE`, or else `default`. */
+  workspace?: string | undefined;
+  /** How long a request may take, including its retries. The default is 30 seconds. */
+  timeoutMs?: number | undefined;
+}
+
+export interface RequestOptions {
+  /** Aborts the request. A query rejects with the signal's reason, and a send with an error that gives its outcome. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface ExecutionQuery extends RequestOptions {
+  customer: Customer;
+  /** The instance key, if the journey has one. */
+  instance?: string | undefined;
+  /** Lets any replica that has processed this signal respond. Without it, the result reflects every acknowledged signal. */
+  after?: Receipt | undefined;
+}
+
+export interface ExecutionFilter extends RequestOptions {
+  journey?: string | undefined;
+  stage?: string | undefined;
+  status?: Status | readonly Status[] | undefined;
+  customer?: Customer | undefined;
+  /** An expression such as `vars.amount > 1000`. */
+  where?: string | undefined;
+}
+
+/** A client for a Sojourn cluster. `Signals` maps each signal type to its data; `sojourn-types` generates it. */
+export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySignals> {
+  readonly webhooks = webhooks;
+  readonly workspace: string;
+  readonly #source: string | undefined;
+  readonly #timeoutMs: number;
+  readonly #transport: Transport;
+  readonly #sender: Sender;
+
+  /** Creates a client, which connects when it is first used. Its idle connections do not keep the process running. */
+  constructor(options: ClientOptions = {}) {
+    const { urls = variable("SOJOURN_URL") ?? DEFAULT_URL, timeoutMs = 30_000 } = options;
+    if (!(timeoutMs > 0)) throw new RangeError("timeoutMs must be positive");
+    this.workspace = options.workspace || (variable("SOJOURN_WORKSPACE") ?? "default");
+    this.#source = options.source;
+    this.#timeoutMs = timeoutMs;
+    this.#transport = new Transport(typeof urls === "string" ? urls.split(",") : urls, options);
+    this.#sender = new Sender(this.#transport, this.workspace, timeoutMs);
+  }
+
+  /**
+   * Sends a signal, and returns its receipt once it is durable. Concurrent sends for one customer take effect in the
+   * order in which they started.
+   *
+   * @throws {RefusedError} The signal had no effect.
+   * @throws {UnknownOutcomeError} The signal may have taken effect. Send it again with `id: error.signalId`.
+   */
+  async send<Type extends keyof Signals & string>(
+    type: Type,
+    fields: SignalFields<Signals[Type]>,
+    { signal }: RequestOptions = {},
+  ): Promise<Receipt> {
+    const [result] = await this.#sender.send([encodeSignal({ ...fields, type } as Signal, this.#source)], signal);
+    if (result instanceof SojournError) throw result;
+    return result!;
+  }
+
+  /**
+   * Sends any number of signals, keeping each customer's order, and returns their receipts.
+   *
+   * @throws {BatchError} Some signals have no receipt. Its `results` say which, and why.
+   */
+  async sendBatch(signals: Iterable<Signal<Signals>>, { signal }: RequestOptions = {}): Promise<Receipt[]> {
+    const encoded = Array.from(signals, (one) => encodeSignal(one as Signal, this.#source));
+    const results = await this.#sender.send(encoded, signal);
+    const errors = results.filter((result) => result instanceof SojournError);
+    const first = errors.find((error) => error.reason !== "not_sent") ?? errors[0];
+    if (!first) return results as Receipt[];
+    const message = `${errors.length} of ${results.length} signals have no receipt; ${first.signalId}: ${first.message}`;
+    throw new BatchError(message, results, first);
+  }
+
+  /** Returns a customer's latest execution of a journey, or null if there is none. */
+  async execution(journey: string, query: ExecutionQuery): Promise<Execution | null> {
+    const found = await this.#find<{ execution: wire.Execution }>("executions/get", journey, query);
+    return found && toExecution(found.execution);
+  }
+
+  /** Explains what a customer's latest execution of a journey is waiting for, or returns null if there is none. */
+  async why(journey: string, query: ExecutionQuery): Promise<Explanation | null> {
+    const found = await this.#find<wire.WhyResponse>("executions/why", journey, query);
+    return found && toExplanation(found);
+  }
+
+  /** Iterates over the matching executions, a page at a time. */
+  async *executions(filter: ExecutionFilter = {}): AsyncGenerator<Execution, void> {
+    const { journey, stage, status = [], customer, where, signal } = filter;
+    const request = {
+      workspace: this.workspace,
+      journey,
+      stage,
+      statuses: [status].flat().map((name) => `STATUS_${name.toUpperCase()}`),
+      filter: { where, customers: customer && toIdentifiers(customer).slice(0, 1) },
+      page_token: "",
+    };
+    do {
+      type Page = { executions: wire.Execution[]; next_page_token: string };
+      const page = await this.#read<Page>("executions/list", request, signal);
+      yield* page.executions.map(toExecution);
+      request.page_token = page.next_page_token;
+    } while (request.page_token);
+  }
+
+  /**
+   * Calls any operation of the JSON API, such as `executions/timeline`. The body must name its own workspace. The
+   * request is retried only while it is certain that nothing has changed.
+   */
+  async request<Response = unknown>(
+    operation: string,
+    body: object,
+    { signal }: RequestOptions = {},
+  ): Promise<Response> {
+    const policy = { timeoutMs: this.#timeoutMs, signal, changes: true, repeatable: false };
+    return this.#transport.request(operation, toJson(body), policy);
+  }
+
+  /**
+   * Handles the `call` actions whose `to` is `name`. Resolves once `options.signal` is aborted and the running calls
+   * have finished.
+   *
+   * @throws {RefusedError} The server rejected the worker's name or credentials.
+   */
+  work<Data = Record<string, unknown>>(name: string, handler: Handler<Data>, options: WorkOptions = {}): Promise<void> {
+    const connection = { transport: this.#transport, workspace: this.workspace, timeoutMs: this.#timeoutMs };
+    return work(connection, name, handler, options);
+  }
+
+  #read<Response>(operation: string, body: object, signal: AbortSignal | undefined): Promise<Response> {
+    const policy = { timeoutMs: this.#timeoutMs, signal, changes: false, repeatable: true };
+    return this.#transport.request(operation, toJson(body), policy);
+  }
+
+  async #find<Response>(operation: string, journey: string, query: ExecutionQuery): Promise<Response | null> {
+    const { customer, instance, after, signal } = query;
+    const execution = { workspace: this.workspace, journey, customer: toIdentifiers(customer)[0], instance };
+    try {
+      return await this.#read<Response>(operation, { execution, options: { at_least: after?.position } }, signal);
+    } catch (error) {
+      if (error instanceof RefusedError && error.reason === "not_found") return null;
+      throw error;
+    }
+  }
+}

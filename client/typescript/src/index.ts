@@ -1,0 +1,16 @@
+export { Sojourn } from "./client.js";
+export type { ClientOptions, ExecutionFilter, ExecutionQuery, RequestOptions } from "./client.js";
+export {
+  BatchError,
+  PermanentError,
+  RefusedError,
+  SojournError,
+  UnavailableError,
+  UnknownOutcomeError,
+  WebhookError,
+} from "./errors.js";
+export type { Call, Execution, Explanation, Fate, Position, Receipt, ReceiptPart, Status } from "./models.js";
+export type { AnySignals, Customer, Signal, SignalFields } from "./signal.js";
+export * as webhooks from "./webhooks.js";
+export type { Webhook } from "./webhooks.js";
+export type { Handler, WorkOptions } from "./worker.js";

@@ -1,0 +1,73 @@
+// Signals, and the conversion of JavaScript values to JSON.
+
+import { randomUUID } from "node:crypto";
+import type { Identifier } from "./wire.js";
+
+/** A customer's identifiers by name. The first is the customer key; any other is left out if it is null or undefined. */
+export type Customer = Readonly<Record<string, string | number | bigint | null | undefined>>;
+
+/** Any signal type, with any data. To check both, give the client your own map from each type to its data. */
+export type AnySignals = Record<string, object>;
+
+/** Everything about a signal except its type. `data` is required if it has a required field. */
+export type SignalFields<Data = object> = {
+  customer: Customer;
+  /** Values to merge into the customer's record. */
+  attributes?: object | undefined;
+  /** A signal with the same source and ID takes effect only once. The default is a random ID. */
+  id?: string | number | bigint | undefined;
+  /** When the event happened. The default is when it arrives. */
+  time?: Date | undefined;
+  /** The default is the client's source. */
+  source?: string | undefined;
+  traceparent?: string | undefined;
+} & ({} extends Data ? { data?: Data | undefined } : { data: Data });
+
+/** A business event. */
+export type Signal<Signals = AnySignals> = {
+  [Type in keyof Signals & string]: { type: Type } & SignalFields<Signals[Type]>;
+}[keyof Signals & string];
+
+export interface EncodedSignal {
+  id: string;
+  json: string;
+  /** Signals that share a lane may belong to one customer, and must keep their order. */
+  lanes: string[];
+}
+
+export function encodeSignal(signal: Signal, defaultSource: string | undefined): EncodedSignal {
+  const { type, time, data, attributes, traceparent } = signal;
+  const source = signal.source || defaultSource;
+  if (!source) throw new TypeError("a signal needs a source; pass one to the client or to the signal");
+  if (time !== undefined && !(time instanceof Date)) throw new TypeError(`time must be a Date, not ${typeof time}`);
+  const id = toText(signal.id ?? randomUUID(), "id");
+  const identifiers = toIdentifiers(signal.customer);
+  // This folds at least as much as the server does, so two spellings of one identifier always share a lane.
+  const lanes = identifiers.map(({ name, value }) =>
+    `${name}:${value.replace(/\p{White_Space}/gu, "").toLowerCase()}`.normalize("NFC"),
+  );
+  return { id, lanes, json: toJson({ id, source, type, time, identifiers, data, attributes, traceparent }) };
+}
+
+export function toIdentifiers(customer: Customer): Identifier[] {
+  const given = Object.entries(customer).filter(([, value], i) => i === 0 || (value !== undefined && value !== null));
+  if (given.length === 0) throw new TypeError('customer needs an identifier, such as { email: "ada@example.com" }');
+  return given.map(([name, value]) => ({ name, value: toText(value, `customer.${name}`) }));
+}
+
+function toText(value: unknown, what: string): string {
+  if (typeof value === "string" || typeof value === "bigint" || Number.isSafeInteger(value)) return String(value);
+  throw new TypeError(`${what} must be a string or a safe integer, not ${value === null ? "null" : typeof value}`);
+}
+
+/** Like `JSON.stringify`, but refuses the values that it would silently turn into `null` or `{}`. */
+export function toJson(json: unknown): string {
+  return JSON.stringify(json, function (this: Record<string, unknown>, key, value: unknown) {
+    const original = this[key];
+    const number = original instanceof Date ? original.getTime() : value;
+    if ((typeof number === "number" && !Number.isFinite(number)) || value instanceof Map || value instanceof Set) {
+      throw new TypeError(`cannot convert ${key} to JSON: ${String(original)}`);
+    }
+    return value;
+  });
+}
