@@ -3,9 +3,10 @@
 mod builder;
 mod cases;
 mod names;
+mod rows;
 
 pub use builder::LogBuilder;
-pub use cases::ValueChange;
+pub use rows::{CaseRows, EventValue};
 
 use cases::{Cases, Row};
 use names::{Activities, Values};
@@ -65,7 +66,7 @@ pub struct CaseId<'a> {
     pub key: u64,
     /// The version of the journey in which the case began, where it is of one; else 0.
     pub version: u32,
-    /// The value of each variable of the log, as [`LogBuilder::value`] numbers it; empty: all are unknown.
+    /// The newest value of each property, as numbered by [`LogBuilder::value`].
     pub values: &'a [u32],
 }
 
@@ -83,8 +84,10 @@ pub struct Case<'a> {
     pub starts: &'a [i64],
     /// The time of the last event, including repeats that were merged and events that were filtered out.
     pub last_seen: i64,
-    /// How the variables came to their values, in time order. Empty if the log doesn't say.
-    pub changes: &'a [ValueChange],
+    /// A row of `columns` values per event.
+    cells: &'a [EventValue],
+    /// How many of the properties belong to events. The rest belong to the customer.
+    columns: usize,
 }
 
 impl Case<'_> {
@@ -96,32 +99,19 @@ impl Case<'_> {
         }
     }
 
-    /// The number of the value that a variable had at an event, including any change that the event made.
-    pub fn value_at(&self, event: usize, variable: usize) -> u32 {
-        if self.changes.is_empty() {
-            return self.whose.values.get(variable).copied().unwrap_or_default();
+    /// A property at one of the events.
+    #[inline]
+    pub fn value(&self, event: usize, column: usize) -> EventValue {
+        if column < self.columns {
+            return self.cells[event * self.columns + column];
         }
-        let moment = self.moment(event);
-        let seen = self.changes.partition_point(|c| (c.time, c.rank) <= moment);
-        let mut newest_first = self.changes[..seen].iter().rev();
-        let change = newest_first.find(|change| change.variable as usize == variable);
-        change.map_or(0, |change| change.value)
+        let value = self.whose.values.get(column).copied().unwrap_or_default();
+        EventValue::constant(value, event == 0)
     }
 
-    /// An event's time and rank, as in a [`ValueChange`].
-    pub(crate) fn moment(&self, event: usize) -> (i64, u32) {
-        let time = self.times[event];
-        let earlier = self.times.partition_point(|other| *other < time);
-        (time, (event + 1 - earlier) as u32)
-    }
-
-    /// Adjusts the rank of a change for a copy of the case that has only the `kept` events.
-    pub(crate) fn among(&self, kept: &[usize], change: &ValueChange) -> ValueChange {
-        let before = |rank| kept.partition_point(|event| self.moment(*event) < (change.time, rank));
-        ValueChange {
-            rank: (before(change.rank) - before(0) + 1) as u32,
-            ..*change
-        }
+    /// The values of an event's properties, without those of the customer.
+    pub(crate) fn cells(&self, event: usize) -> &[EventValue] {
+        &self.cells[event * self.columns..][..self.columns]
     }
 
     /// From the first event to the last.
@@ -197,6 +187,11 @@ impl Log {
         self.cases.bytes() + self.values.bytes
     }
 
+    /// How many of the properties belong to events rather than to customers. They come first.
+    pub(crate) fn columns(&self) -> usize {
+        self.cases.columns
+    }
+
     /// How many cases there are.
     pub fn cases(&self) -> usize {
         self.cases.len()
@@ -240,7 +235,7 @@ impl Log {
         self.others.iter().map(|(name, number)| (&**name, *number))
     }
 
-    /// The place of a variable in [`CaseId::values`].
+    /// The column of a property, by its [`crate::Property::key`], for [`CaseId::values`] and [`Case::value`].
     pub fn variable(&self, name: &str) -> Option<usize> {
         let mut variables = self.variables.iter();
         variables.find_map(|(known, at)| (known == name).then_some(*at))
@@ -288,7 +283,8 @@ impl Log {
                 times: row.times,
                 starts: row.starts,
                 last_seen: row.last_seen,
-                changes: row.changes,
+                cells: row.cells,
+                columns: self.cases.columns,
             };
             look(&case, &row);
         }

@@ -1,13 +1,13 @@
 //! Applies a definition to a log, producing one case per path, with stages instead of signals.
 
 use super::{Definition, MARK, Repeats, Stage, fits};
-use crate::log::{Activity, Case, CaseId, Log, LogBuilder, ValueChange};
+use crate::log::{Activity, Case, CaseId, CaseRows, Log, LogBuilder};
 use crate::trace::Step;
 use std::collections::HashMap;
 
 impl Definition {
-    /// The paths in a log of types of signals, as the definition sees them: a case for each path. Touchpoints have their titles,
-    /// if the log has them ([`LogBuilder::titles`]).
+    /// Turns a log of signals into one with a case for each path. Touchpoints get their titles, if the log has them
+    /// ([`LogBuilder::titles`]).
     pub fn view(&self, log: &Log) -> Log {
         let mut paths = LogBuilder::like(log);
         // two stages never have one name, and none a reserved one
@@ -41,44 +41,32 @@ impl Definition {
                 _ => paths.activity(name).ok(),
             })
             .collect();
-        let mut path: Vec<Step> = Vec::new();
+        let mut rows = CaseRows::default();
         let mut values: Vec<u32> = Vec::new();
         let mut patterns: Vec<Pattern<'_>> = self.stages.iter().map(Pattern::new).collect();
-        // The indexes of the path's events in the case, and the changes of its variables.
-        let (mut kept, mut own) = (Vec::new(), Vec::new());
         log.each(|case| {
-            let (mut number, mut changes) = (0, case.changes);
-            values.clear();
-            values.extend_from_slice(case.whose.values);
-            if !changes.is_empty() {
-                values.fill(0);
-            }
-            // A path has the newest values up to its end. `at` is the index of its last event.
-            let mut give = |path: &mut Vec<Step>, kept: &mut Vec<usize>, last: Step, at: usize| {
+            let mut number = 0;
+            // Adds the path whose last event has the index `at`, and returns the index of the first signal after its end.
+            let mut finish = |rows: &mut CaseRows, last: Step, at: usize| {
                 let end = self.end(case, at, ends.contains(&last.activity));
-                let (due, later) =
-                    changes.split_at(changes.partition_point(|c| (c.time, c.rank) <= end));
-                changes = later;
-                own.clear();
-                let inherited = (0..).zip(&values).filter(|(_, value)| **value != 0);
-                own.extend(inherited.map(|(variable, &value)| ValueChange {
-                    time: i64::MIN,
-                    rank: 0,
-                    variable,
-                    value,
-                }));
-                own.extend(due.iter().map(|change| case.among(kept, change)));
-                kept.clear();
-                for change in due {
-                    values[change.variable as usize] = change.value;
+                values.clear();
+                values.extend_from_slice(case.whose.values);
+                if let Some(end) = end {
+                    let newest = values.iter_mut().zip(case.cells(end));
+                    newest.for_each(|(value, cell)| *value = cell.latest());
                 }
                 number += 1;
                 let whose = CaseId {
                     values: &values,
                     ..case.whose
                 };
-                paths.add_path(whose, number, path.drain(..), &own, last.time);
+                paths.add_path(whose, number, rows, last.time);
+                rows.start_path();
+                end.map_or(case.times.len(), |end| end + 1)
             };
+            rows.start(log.columns());
+            // The index of the first signal whose values `rows` has not seen.
+            let mut unseen = 0;
             patterns.iter_mut().for_each(|p| p.times.fill(None));
             let mut last: Option<(Step, usize)> = None;
             for (at, activity) in case.activities.iter().enumerate() {
@@ -109,35 +97,30 @@ impl Definition {
                 });
                 let again = last.is_some_and(|(last, _)| last.activity == activity);
                 last = Some((step, at));
-                if let Some((last, at)) = ended {
-                    give(&mut path, &mut kept, last, at);
+                if let Some((last, last_at)) = ended {
+                    unseen = finish(&mut rows, last, last_at).min(at);
                 } else if again && self.repeats == Repeats::Merge {
                     continue;
                 }
-                path.push(step);
-                kept.push(at);
+                (unseen..=at).for_each(|signal| rows.follow(case.cells(signal)));
+                unseen = at + 1;
+                rows.add(step);
             }
             if let Some((last, at)) = last {
-                give(&mut path, &mut kept, last, at);
+                finish(&mut rows, last, at);
             }
         });
         paths.build()
     }
 
-    /// Returns when the path whose last event has the index `at` ends, as the time and rank of a [`ValueChange`].
-    fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> (i64, u32) {
-        let time = case.times[at];
-        if !is_final {
-            let silence = self.ends.after;
-            return (
-                silence.map_or(i64::MAX, |s| time.saturating_add(s)),
-                u32::MAX,
-            );
+    /// Returns the index of the last signal that sets values for the path whose last event has the index `at`, or `None`
+    /// if the path never ends.
+    fn end(&self, case: &Case<'_>, at: usize, is_final: bool) -> Option<usize> {
+        if is_final {
+            return Some(at);
         }
-        if case.times.get(at + 1) != Some(&time) {
-            return (time, u32::MAX);
-        }
-        case.moment(at)
+        let end = case.times[at].saturating_add(self.ends.after?);
+        Some(case.times.partition_point(|time| *time <= end) - 1)
     }
 
     fn meaning(&self, name: &str, mut number: impl FnMut(&str) -> Option<Activity>) -> Meaning {

@@ -1,8 +1,8 @@
 //! Builds a log from single events or from whole cases.
 
-use super::cases::{Cases, ValueChange};
+use super::cases::Cases;
 use super::names::{Activities, Values};
-use super::{Activity, Case, CaseId, Event, Log, ReservedName};
+use super::{Activity, Case, CaseId, CaseRows, Event, Log, ReservedName};
 use crate::trace::{self, Step};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,6 +18,8 @@ pub struct LogBuilder {
     /// The index in `arriving` of each case whose events are added one at a time.
     indexes: HashMap<Box<str>, usize>,
     arriving: Vec<Arriving>,
+    /// The newest values of the case that is being added.
+    newest: Vec<u32>,
 }
 
 /// A case whose events arrive in any order.
@@ -26,8 +28,18 @@ struct Arriving {
     bytes: Vec<u8>,
     last: i64,
     events: u32,
-    /// Until the log is built, `rank` counts all events that had arrived.
-    changes: Vec<ValueChange>,
+    values: Vec<Arrived>,
+}
+
+/// A value of a case whose events arrive in any order.
+struct Arrived {
+    time: i64,
+    /// How many events had arrived by then.
+    events: u32,
+    /// Whether the last of those events carries it.
+    is_own: bool,
+    column: u32,
+    value: u32,
 }
 
 impl LogBuilder {
@@ -48,9 +60,17 @@ impl LogBuilder {
         }
     }
 
-    /// Names the variables that cases may have. Call it before adding cases.
+    /// Names the properties that events may have. Call it before adding cases.
     pub fn variables(&mut self, names: impl IntoIterator<Item = String>) {
         self.variables = names.into_iter().zip(0..).collect();
+        self.cases.variables = self.variables.len();
+        self.cases.columns = self.variables.len();
+    }
+
+    /// Names the properties that belong to customers. Call it after [`Self::variables`].
+    pub fn constants(&mut self, names: impl IntoIterator<Item = String>) {
+        let first = self.variables.len();
+        self.variables.extend(names.into_iter().zip(first..));
         self.cases.variables = self.variables.len();
     }
 
@@ -60,14 +80,24 @@ impl LogBuilder {
         known.unwrap_or_else(|| Arc::make_mut(&mut self.values).add(text))
     }
 
-    /// Records that an event set a variable of its case. Call it after adding the event, if the event counts at all.
+    /// Records a value of the event that was just added to a case.
     pub fn set(&mut self, case: &str, time: i64, variable: usize, text: &str) {
+        self.record(case, time, variable, text, true);
+    }
+
+    /// Records a value of an event that the log omits. Later events inherit it.
+    pub fn set_between(&mut self, case: &str, time: i64, variable: usize, text: &str) {
+        self.record(case, time, variable, text, false);
+    }
+
+    fn record(&mut self, case: &str, time: i64, column: usize, text: &str, is_own: bool) {
         let value = self.value(text);
         let case = self.case(case);
-        case.changes.push(ValueChange {
+        case.values.push(Arrived {
             time,
-            rank: case.events,
-            variable: variable as u32,
+            events: case.events,
+            is_own: is_own && case.events > 0 && case.last == time,
+            column: column as u32,
             value,
         });
     }
@@ -123,47 +153,31 @@ impl LogBuilder {
         self.activities.show_aliases();
     }
 
-    /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths from 1. `activity`
-    /// maps the trace's numbers to those of [`Self::activity`], and events that it doesn't map are omitted. The trace must
-    /// have start times if and only if this log does.
-    pub fn add_case(
-        &mut self,
-        whose: CaseId<'_>,
-        path: u32,
-        trace: &[u8],
-        activity: impl Fn(Activity) -> Option<Activity>,
-    ) {
-        self.add_changing_case(whose, path, trace, activity, &[]);
+    /// Adds a separate case, even if another has the same name. `path` numbers a customer's paths from 1, and
+    /// `whose.values` has only the values of [`Self::constants`]. A case without events is ignored.
+    pub fn add_rows(&mut self, whose: CaseId<'_>, path: u32, rows: &CaseRows) {
+        self.newest.clear();
+        self.newest.extend(rows.now.iter().map(|now| now.latest()));
+        self.newest.extend_from_slice(whose.values);
+        let whose = CaseId {
+            values: &self.newest,
+            ..whose
+        };
+        let steps = rows.steps.iter().copied();
+        self.cases.push(whose, path, steps, &rows.cells, None);
     }
 
-    /// Like [`Self::add_case`], with the changes that led to the case's values, in time order. They give each path the
-    /// values that applied at its end, and each event those of its time.
-    pub fn add_changing_case(
-        &mut self,
-        whose: CaseId<'_>,
-        path: u32,
-        trace: &[u8],
-        activity: impl Fn(Activity) -> Option<Activity>,
-        changes: &[ValueChange],
-    ) {
-        let steps = trace::steps_with(trace, self.cases.with_start).filter_map(|step| {
-            let activity = activity(step.activity)?;
-            Some(Step { activity, ..step })
-        });
-        self.cases.push(whose, path, steps, changes, None);
-    }
-
-    /// Adds a path whose customer was last seen at a time that may be after its last event.
+    /// Adds a path with the values in `whose`. Its customer was last seen at a time that may be after its last event.
     pub(crate) fn add_path(
         &mut self,
         whose: CaseId<'_>,
         path: u32,
-        steps: impl Iterator<Item = Step>,
-        changes: &[ValueChange],
+        rows: &CaseRows,
         last_seen: i64,
     ) {
+        let steps = rows.steps.iter().copied();
         self.cases
-            .push(whose, path, steps, changes, Some(last_seen));
+            .push(whose, path, steps, &rows.cells, Some(last_seen));
     }
 
     /// Returns the log, with its cases sorted by name.
@@ -177,36 +191,37 @@ impl LogBuilder {
         let mut names: Vec<_> = std::mem::take(&mut self.indexes).into_iter().collect();
         names.sort_unstable();
         let mut steps: Vec<(u32, Step)> = Vec::new();
-        let mut values = vec![0; self.cases.variables];
+        let mut rows = CaseRows::default();
         for (name, at) in names {
-            let Arriving {
-                bytes, mut changes, ..
-            } = std::mem::take(&mut self.arriving[at]);
+            let mut case = std::mem::take(&mut self.arriving[at]);
             steps.clear();
-            steps.extend((0..).zip(trace::steps_with(&bytes, self.cases.with_start)));
+            steps.extend((1..).zip(trace::steps_with(&case.bytes, self.cases.with_start)));
+            // The sorts are stable, so whatever has the same time stays in order of arrival.
             steps.sort_by_key(|(_, step)| step.time);
-            for change in &mut changes {
-                let before = |arrived: u32| {
-                    steps.partition_point(|(n, step)| (step.time, *n) < (change.time, arrived))
-                };
-                change.rank = (before(change.rank) - before(0)) as u32;
+            let order = |value: &Arrived| (value.time, value.events, !value.is_own);
+            case.values.sort_by_key(order);
+            let mut values = case.values.iter().peekable();
+            rows.start(self.cases.columns);
+            for &(number, step) in &steps {
+                let own = (step.time, number, false);
+                while let Some(earlier) = values.next_if(|value| order(value) < own) {
+                    rows.set(earlier.column as usize, earlier.value);
+                }
+                rows.end_signal();
+                while let Some(value) = values.next_if(|value| order(value) == own) {
+                    rows.set(value.column as usize, value.value);
+                }
+                rows.add(step);
             }
-            changes.sort_by_key(|change| change.time);
-            // Drop the changes that repeat a value. This leaves the newest values in `values`.
-            values.fill(0);
-            changes.retain(|change| {
-                std::mem::replace(&mut values[change.variable as usize], change.value)
-                    != change.value
-            });
+            values.for_each(|later| rows.set(later.column as usize, later.value));
             let whose = CaseId {
                 identifier: "",
                 name: &name,
                 key: 0,
                 version: 0,
-                values: &values,
+                values: &[],
             };
-            let steps = steps.iter().map(|(_, step)| *step);
-            self.cases.push(whose, 1, steps, &changes, None);
+            self.add_rows(whose, 1, &rows);
         }
     }
 }
@@ -228,35 +243,33 @@ impl Log {
     /// Returns a copy with only the events of the activities whose names `keep` accepts.
     pub fn with_only(&self, keep: impl Fn(&str) -> bool) -> Log {
         let kept: Vec<bool> = self.names.iter().map(|name| keep(name)).collect();
-        self.select(|_| true, |activity, _| kept[activity as usize])
+        self.select(|_| true, |case, at| kept[case.activities[at] as usize])
     }
 
-    /// Returns a copy with the cases that `case` accepts, and those of their events whose activity and time `event`
+    /// Returns a copy with the cases that `case` accepts, and those of their events whose position `event`
     /// accepts. Cases without events and names without events are dropped.
     pub(crate) fn select(
         &self,
         mut case: impl FnMut(&Case<'_>) -> bool,
-        event: impl Fn(Activity, i64) -> bool,
+        event: impl Fn(&Case<'_>, usize) -> bool,
     ) -> Log {
         let mut cases = Cases::like(&self.cases);
         // Pages that are never written cost nothing, whereas growing would copy the columns repeatedly.
         cases.reserve(&[&self.cases]);
-        let (mut kept, mut changes) = (Vec::new(), Vec::new());
+        let mut rows = CaseRows::default();
         self.each_row(|one, row| {
             if !case(one) {
                 return;
             }
-            kept.clear();
-            kept.extend(
-                (0..one.times.len()).filter(|at| event(one.activities[*at], one.times[*at])),
-            );
-            changes.clear();
-            match kept.len() == one.times.len() {
-                true => changes.extend_from_slice(one.changes),
-                false => changes.extend(one.changes.iter().map(|change| one.among(&kept, change))),
+            rows.start(cases.columns);
+            for at in 0..one.times.len() {
+                rows.follow(one.cells(at));
+                if event(one, at) {
+                    rows.add(row.step(at));
+                }
             }
-            let steps = kept.iter().map(|at| row.step(*at));
-            cases.push(row.whose, row.path, steps, &changes, Some(row.last_seen));
+            let (steps, seen) = (rows.steps.iter().copied(), Some(row.last_seen));
+            cases.push(row.whose, row.path, steps, &rows.cells, seen);
         });
         let (variables, values) = (self.variables.clone(), self.values.clone());
         Log::new(self.activities.clone(), variables, values, Arc::new(cases))

@@ -1,21 +1,8 @@
 //! Stores cases in columns, so that reading or copying a million of them allocates nothing per case.
 
-use super::{Activity, CaseId};
+use super::{Activity, CaseId, EventValue};
 use crate::trace::Step;
 use std::ops::Range;
-
-/// An event set a variable of its case.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ValueChange {
-    /// When the event occurred.
-    pub time: i64,
-    /// How many of the case's events have this exact time and had arrived by then, including this one.
-    pub rank: u32,
-    /// The index of the variable.
-    pub variable: u32,
-    /// The new value, as numbered by [`super::LogBuilder::value`].
-    pub value: u32,
-}
 
 /// Cases and their events. Activities are numbered in order of first appearance.
 #[derive(Default)]
@@ -29,10 +16,13 @@ pub(super) struct Cases {
     starts: Vec<i64>,
     /// `variables` entries per case.
     values: Vec<u32>,
-    changes: Vec<ValueChange>,
+    /// `columns` entries per event.
+    cells: Vec<EventValue>,
     /// Whether any event has each activity.
     used: Vec<bool>,
+    /// The number of properties, and how many of them belong to events.
     pub variables: usize,
+    pub columns: usize,
     pub with_start: bool,
     pub last_time: Option<i64>,
 }
@@ -44,7 +34,6 @@ struct Head {
     last_seen: i64,
     name_end: usize,
     events_end: usize,
-    changes_end: usize,
     identifier: u32,
     path: u32,
     version: u32,
@@ -57,7 +46,7 @@ pub(super) struct Row<'a> {
     pub activities: &'a [Activity],
     pub times: &'a [i64],
     pub starts: &'a [i64],
-    pub changes: &'a [ValueChange],
+    pub cells: &'a [EventValue],
     pub last_seen: i64,
 }
 
@@ -76,6 +65,7 @@ impl Cases {
     pub fn like(other: &Cases) -> Cases {
         Cases {
             variables: other.variables,
+            columns: other.columns,
             with_start: other.with_start,
             ..Cases::default()
         }
@@ -101,7 +91,7 @@ impl Cases {
             + size_of_val(&self.times[..])
             + size_of_val(&self.starts[..])
             + size_of_val(&self.values[..])
-            + size_of_val(&self.changes[..])
+            + size_of_val(&self.cells[..])
     }
 
     fn span(&self, at: usize, end: impl Fn(&Head) -> usize) -> Range<usize> {
@@ -132,8 +122,8 @@ impl Cases {
             path: head.path,
             activities: &self.activities[events.clone()],
             times: &self.times[events.clone()],
+            cells: &self.cells[events.start * self.columns..events.end * self.columns],
             starts: &starts[events],
-            changes: &self.changes[self.span(at, |head| head.changes_end)],
             last_seen: head.last_seen,
         }
     }
@@ -144,7 +134,7 @@ impl Cases {
         whose: CaseId<'_>,
         path: u32,
         steps: impl Iterator<Item = Step>,
-        changes: &[ValueChange],
+        cells: &[EventValue],
         last_seen: Option<i64>,
     ) {
         let before = self.events();
@@ -172,13 +162,14 @@ impl Cases {
         self.names.push_str(whose.name);
         self.values.extend_from_slice(whose.values);
         self.values.resize((self.len() + 1) * self.variables, 0);
-        self.changes.extend_from_slice(changes);
+        self.cells.extend_from_slice(cells);
+        let all = self.events() * self.columns;
+        self.cells.resize(all, EventValue::default());
         self.heads.push(Head {
             key: whose.key,
             last_seen: last_seen.unwrap_or(self.times[self.events() - 1]),
             name_end: self.names.len(),
             events_end: self.events(),
-            changes_end: self.changes.len(),
             identifier: identifier as u32,
             path,
             version: whose.version,
@@ -191,7 +182,7 @@ impl Cases {
             row.whose,
             row.path,
             (0..row.times.len()).map(|at| row.step(at)),
-            row.changes,
+            row.cells,
             Some(row.last_seen),
         );
     }
@@ -205,7 +196,7 @@ impl Cases {
         self.times.reserve_exact(sum(Cases::events));
         self.starts.reserve_exact(sum(|c| c.starts.len()));
         self.values.reserve_exact(sum(|c| c.values.len()));
-        self.changes.reserve_exact(sum(|c| c.changes.len()));
+        self.cells.reserve_exact(sum(|c| c.cells.len()));
     }
 
     fn sorted_indexes(&self) -> Vec<usize> {

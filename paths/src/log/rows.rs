@@ -1,0 +1,122 @@
+//! The values that properties have at each event of a case.
+
+use crate::trace::Step;
+
+const OWN: u32 = 1 << 31;
+const NEW: u32 = 1 << 30;
+
+/// A property at one event: the number of its latest value, and where that came from. Number 0 means unknown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EventValue(u32);
+
+impl EventValue {
+    /// The value of a property that belongs to the customer rather than to an event.
+    pub(super) fn constant(value: u32, is_first: bool) -> EventValue {
+        EventValue(value | OWN | if is_first && value != 0 { NEW } else { 0 })
+    }
+
+    /// The value that the event itself carries.
+    pub fn own(self) -> u32 {
+        match self.0 & OWN {
+            0 => 0,
+            _ => self.latest(),
+        }
+    }
+
+    /// The value at the time of the event, which may come from an earlier signal, even one that the log omits.
+    pub fn latest(self) -> u32 {
+        self.0 & !(OWN | NEW)
+    }
+
+    /// Whether a signal has set it since the previous event, even to the same value. If one signal causes several events,
+    /// only the first is new.
+    pub fn is_new(self) -> bool {
+        self.0 & NEW != 0
+    }
+}
+
+/// Collects the events of one case in order, and carries values forward. Reuse it for the next case.
+#[derive(Default)]
+pub struct CaseRows {
+    pub(super) steps: Vec<Step>,
+    /// One row per step.
+    pub(super) cells: Vec<EventValue>,
+    /// The row that the next step gets.
+    pub(super) now: Vec<EventValue>,
+    /// The newer values that the current signal hides because it is late.
+    hidden: Vec<(usize, EventValue)>,
+}
+
+impl CaseRows {
+    /// Starts a case whose events have this many properties.
+    pub fn start(&mut self, columns: usize) {
+        self.start_path();
+        self.hidden.clear();
+        self.now.clear();
+        self.now.resize(columns, EventValue::default());
+    }
+
+    /// Starts another path of the same customer, which inherits the latest values.
+    pub(crate) fn start_path(&mut self) {
+        self.steps.clear();
+        self.cells.clear();
+        self.now.iter_mut().for_each(|cell| cell.0 = cell.latest());
+    }
+
+    /// Ends the current signal, so that later events only inherit its values.
+    pub fn end_signal(&mut self) {
+        while let Some((column, newer)) = self.hidden.pop() {
+            self.now[column] = newer;
+        }
+        self.now.iter_mut().for_each(|cell| cell.0 &= !OWN);
+    }
+
+    /// Records a value of the current signal, as numbered by [`super::LogBuilder::value`]. Unknown values change nothing.
+    pub fn set(&mut self, column: usize, value: u32) {
+        if value != 0 {
+            self.now[column].0 = value | OWN | NEW;
+        }
+    }
+
+    /// Like [`Self::set`], for a signal that is older than the latest value. That value returns when the signal ends.
+    pub fn set_late(&mut self, column: usize, value: u32) {
+        self.hidden.push((column, self.now[column]));
+        self.set(column, value);
+    }
+
+    /// Records that the current signal has the same value as before.
+    pub fn repeat(&mut self, column: usize) {
+        self.set(column, self.now[column].latest());
+    }
+
+    /// Makes a value unknown again.
+    pub fn clear(&mut self, column: usize) {
+        self.now[column] = EventValue::default();
+    }
+
+    /// Continues with the values of an event in another log, whether or not it will be added.
+    pub(crate) fn follow(&mut self, cells: &[EventValue]) {
+        for (now, cell) in self.now.iter_mut().zip(cells) {
+            now.0 = cell.0 | now.0 & NEW;
+        }
+    }
+
+    /// Adds an event that the current signal caused.
+    pub fn add(&mut self, step: Step) {
+        self.steps.push(step);
+        self.cells.extend_from_slice(&self.now);
+        self.now.iter_mut().for_each(|cell| cell.0 &= !NEW);
+    }
+
+    /// Adds an event that has no values of its own, and leaves new values to the next event.
+    pub fn add_aside(&mut self, step: Step) {
+        self.steps.push(step);
+        let inherited = self.now.iter().map(|cell| EventValue(cell.latest()));
+        self.cells.extend(inherited);
+    }
+
+    /// The events so far.
+    pub fn steps_mut(&mut self) -> &mut [Step] {
+        &mut self.steps
+    }
+}
