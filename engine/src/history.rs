@@ -14,6 +14,7 @@ pub mod fault;
 pub mod give;
 pub mod index;
 mod receipts;
+pub mod scan;
 mod scrub;
 pub mod store;
 pub mod take;

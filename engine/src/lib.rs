@@ -28,3 +28,4 @@ pub mod owner;
 pub mod quota;
 pub mod request;
 pub mod shard;
+mod wire;

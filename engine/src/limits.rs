@@ -39,6 +39,8 @@ pub const TRACE_EVENTS: usize = 4_096;
 pub const TRACE_TYPES: usize = 4_096;
 /// Changes of one customer's variables that a report tells apart.
 pub const TRACE_CHANGES: usize = 65_536;
+/// The longest value of a property that reports show in full.
+pub const PROPERTY_BYTES: usize = 1_024;
 /// The size at which a page of traces is full.
 pub const TRACE_PAGE_BYTES: usize = 2 << 20;
 /// Decisions that a shard remembers per workspace for reports. A reader that falls further behind starts again.

@@ -1,4 +1,8 @@
-//! Evaluates conditions on single signals outside any journey, for path definitions.
+//! Evaluates conditions and values on single signals outside any journey, for reports.
+
+mod fields;
+
+pub use fields::field_of;
 
 use crate::customer::Customer;
 use crate::expr::{Base, Expression, Scope};
@@ -54,50 +58,94 @@ impl Conditions {
     }
 }
 
-/// Expressions that give values of single signals: what path definitions call variables.
+/// The sources of values in single signals: fields such as `event.amount`, and expressions.
 #[derive(Debug, Default)]
 pub struct Sources {
-    expressions: Vec<Expression>,
+    /// Each with its index among all sources.
+    fields: Vec<(usize, String)>,
+    expressions: Vec<(usize, Expression)>,
     base: Base,
 }
 
 impl Sources {
-    /// Reads expressions that ask for nothing but `signal`, each with the name of its variable.
+    /// Reads sources, each with the name of its variable. Expressions may only use `signal`.
     ///
     /// # Errors
-    /// The variable of the first that is wrong, and why.
+    /// Names the first variable that is invalid, and says why.
     pub fn read<'a>(
         texts: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<Sources, String> {
         let mut found = Sources::default();
-        for (name, text) in texts {
+        for (index, (name, text)) in texts.into_iter().enumerate() {
             let wrong = |why: &str| format!("variables: {name}: {why}");
-            if found.expressions.len() == MOST {
+            if index == MOST {
                 return Err(wrong("there are more than 100 variables"));
             }
-            found
-                .expressions
-                .push(of_signal(text).map_err(|why| wrong(&why))?);
+            match field_of(text) {
+                Some(field) => found.fields.push((index, field.to_owned())),
+                None => {
+                    let expression = of_signal(text).map_err(|why| wrong(&why))?;
+                    found.expressions.push((index, expression));
+                }
+            }
         }
         Ok(found)
     }
 
-    /// The values as texts; empty: the signal does not say it.
+    /// Returns the values as text, which is empty where the signal has none.
     pub fn of(&self, signal: &Signal) -> Vec<String> {
-        let Some(customer) = signal.identifiers.first() else {
-            return vec![String::new(); self.expressions.len()];
+        let mut texts = vec![String::new(); self.fields.len() + self.expressions.len()];
+        for (index, field) in &self.fields {
+            if let Some(value) = fields::find(&signal.data, field) {
+                texts[*index] = text_of(value.clone());
+            }
+        }
+        self.evaluate(signal, &mut texts);
+        texts
+    }
+
+    /// Writes the values of the fields in a signal's JSON data to `texts`, which has an entry per source.
+    ///
+    /// # Errors
+    /// The data is not valid JSON.
+    pub fn read_fields(&self, json: &[u8], texts: &mut [String]) -> Result<(), String> {
+        if self.fields.is_empty() || json.is_empty() {
+            return Ok(());
+        }
+        fields::read(&self.fields, json, texts).map_err(|error| error.to_string())
+    }
+
+    /// Whether any source is more than a field.
+    pub fn has_expressions(&self) -> bool {
+        !self.expressions.is_empty()
+    }
+
+    /// Writes the values of the expressions to `texts`, which has an entry per source.
+    pub fn evaluate(&self, signal: &Signal, texts: &mut [String]) {
+        let Some(key) = signal
+            .identifiers
+            .first()
+            .filter(|_| self.has_expressions())
+        else {
+            return;
         };
-        let customer = Customer::new(customer.clone());
+        let customer = Customer::new(key.clone());
         let scope = scope(signal, &customer);
-        let each = self.expressions.iter();
-        each.map(|one| match one.eval(&self.base, &scope) {
-            Ok(Value::String(text)) => text,
-            Ok(Value::Bool(value)) => value.to_string(),
-            Ok(Value::Int(value)) => value.to_string(),
-            Ok(Value::Double(value)) => value.to_string(),
-            _ => String::new(),
-        })
-        .collect()
+        for (index, expression) in &self.expressions {
+            let value = expression.eval(&self.base, &scope);
+            texts[*index] = value.map(text_of).unwrap_or_default();
+        }
+    }
+}
+
+/// A value as reports see it. Only text, numbers and booleans count; anything else is empty.
+pub fn text_of(value: Value) -> String {
+    match value {
+        Value::String(text) => text,
+        Value::Bool(value) => value.to_string(),
+        Value::Int(value) => value.to_string(),
+        Value::Double(value) => value.to_string(),
+        _ => String::new(),
     }
 }
 

@@ -473,7 +473,7 @@ pub(super) fn be32(bytes: &[u8]) -> u32 {
 }
 
 /// One format byte, then `stored::PackedRecords`.
-const FORMAT: u8 = 1;
+pub(super) const FORMAT: u8 = 1;
 
 pub(super) fn pack(records: &[Record]) -> Vec<u8> {
     let message = stored::PackedRecords {

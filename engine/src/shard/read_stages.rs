@@ -274,8 +274,8 @@ fn take(
     }
 }
 
-/// What happened in a stage, if it is of interest; in brackets, as no stage is called so.
-fn detail(what: &What) -> Option<&'static str> {
+/// Names an event within a stage, if reports show it. The parentheses keep it apart from stage names.
+pub(super) fn detail(what: &What) -> Option<&'static str> {
     use v1::event::action_outcome::Outcome;
     Some(match what {
         What::Moved(moved) => {
@@ -297,8 +297,8 @@ fn detail(what: &What) -> Option<&'static str> {
     })
 }
 
-/// How an execution ended, unless it came to a stage that says so.
-fn end(ended: &v1::event::Ended) -> Option<String> {
+/// Names the end of an execution, unless it reached an end stage.
+pub(super) fn end(ended: &v1::event::Ended) -> Option<String> {
     let how = match ended.status() {
         v1::Status::Exited => "exited",
         v1::Status::Expired => "expired",

@@ -1,0 +1,116 @@
+//! Reads the records of many customers with one iterator, which is much cheaper than a lookup for each.
+
+use super::engine::Rows;
+use super::fault::Damaged;
+use super::store::{FORMAT, Store, be64, record_key};
+use crate::convert::Unreadable;
+use crate::wire::fields;
+use fjall::KvPair;
+
+const DOING: &str = "reading records";
+/// How many values of other customers are skipped before seeking is cheaper.
+const LONGEST_SKIP: usize = 32;
+
+/// A position in the records of a shard. It may not see what is written after its first read.
+pub struct Scan<'a> {
+    store: &'a Store,
+    shard: u16,
+    /// The iterator, and the last customer that was requested.
+    rows: Option<(Rows, u64)>,
+    /// The first value that belongs to a later customer, if there is one.
+    ahead: Option<KvPair>,
+}
+
+/// A record that is borrowed from the store.
+#[derive(Clone, Copy, Default)]
+pub struct Scanned<'a> {
+    /// The log index of its entry, and its position in that.
+    pub position: (u64, u32),
+    /// The encoded `stored::Decision`.
+    pub decision: &'a [u8],
+}
+
+impl Store {
+    /// Starts a scan. Customers can be requested in any order, but ascending hashes are fastest.
+    pub fn scan(&self, shard: u16) -> Scan<'_> {
+        Scan {
+            store: self,
+            shard,
+            rows: None,
+            ahead: None,
+        }
+    }
+}
+
+impl Scan<'_> {
+    /// Visits the records of a customer hash in log order.
+    ///
+    /// # Errors
+    /// They cannot be read, or `visit` fails.
+    pub fn records<E: From<Damaged>>(
+        &mut self,
+        customer: u64,
+        mut visit: impl FnMut(Scanned<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        self.move_to(customer)?;
+        while let Some((_, value)) = self.ahead.take_if(|row| customer_of(row) == customer) {
+            let Some((&FORMAT, packed)) = value.split_first() else {
+                let why = "found records in an unknown format".to_owned();
+                return Err(self.store.damaged(why).into());
+            };
+            for record in fields(packed) {
+                let record = record.and_then(|record| unpack(record.bytes));
+                visit(record.map_err(|error| self.store.damaged(error.to_string()))?)?;
+            }
+            self.advance()?;
+        }
+        Ok(())
+    }
+
+    fn move_to(&mut self, customer: u64) -> Result<(), Damaged> {
+        if let Some((_, last)) = &mut self.rows
+            && std::mem::replace(last, customer) < customer
+        {
+            for _ in 0..LONGEST_SKIP {
+                let ahead = self.ahead.as_ref();
+                if ahead.is_none_or(|row| customer_of(row) >= customer) {
+                    return Ok(());
+                }
+                self.advance()?;
+            }
+        }
+        let keys = record_key(self.shard, customer, 0)..=record_key(self.shard, u64::MAX, u64::MAX);
+        let open = || Ok(self.store.records.range(keys));
+        self.rows = Some((self.store.faults.reading(DOING, open)?, customer));
+        self.advance()
+    }
+
+    fn advance(&mut self) -> Result<(), Damaged> {
+        if let Some((rows, _)) = &mut self.rows {
+            self.ahead = self
+                .store
+                .faults
+                .reading(DOING, || rows.next().transpose())?;
+        }
+        Ok(())
+    }
+}
+
+fn customer_of((key, _): &KvPair) -> u64 {
+    be64(key.get(2..10).unwrap_or_default())
+}
+
+/// Reads a `stored::PackedRecord`.
+fn unpack(record: &[u8]) -> Result<Scanned<'_>, Unreadable> {
+    let mut found = Scanned::default();
+    for field in fields(record) {
+        let field = field?;
+        match field.number {
+            1 => found.position.0 = field.value,
+            2 => found.position.1 = field.value as u32,
+            3 => found.decision = field.bytes,
+            _ => {}
+        }
+    }
+    Ok(found)
+}

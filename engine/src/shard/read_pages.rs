@@ -1,0 +1,245 @@
+//! Reads a shard's customers in pages while signals continue to arrive.
+//!
+//! A reader walks the customers in hash order, a batch at a time, and also rereads those that the journal lists as
+//! changed. Once both are exhausted in the same batch, its copy is exact at that log position. It can later continue
+//! from its cursor, and then reads only the changes.
+
+use super::customer::{Slot, chain_of_packed};
+use super::read::{ReadError, Replica};
+use crate::history::Record;
+use crate::history::scan::Scan;
+use crate::limits::TRACE_PAGE_BYTES;
+use bytes::Bytes;
+use sojourn_proto::v1;
+use std::collections::{BTreeMap, HashSet};
+use std::ops::Bound;
+use std::sync::Arc;
+use std::time::Instant;
+
+/// The number of unread customers, and also of changes, to take under one lock.
+const BATCH: usize = 512;
+
+/// What was read of each hash on a page.
+pub(super) struct Page<T> {
+    pub records: BTreeMap<u64, T>,
+    /// The page without its contents. Its `types` are those of the shard's traces.
+    pub header: v1::ShardTraces,
+}
+
+/// The customers of one hash, as of their batch.
+pub(super) struct Taken {
+    pub hash: u64,
+    pub slot: Slot,
+    /// Evicted customers that have not reached the history store yet.
+    waiting: Option<Arc<[u8]>>,
+    /// Decisions that have not reached it yet, if the reader wants history.
+    recent: Vec<Record>,
+    erased_before: u64,
+    /// Where to continue if the page is full before this slot.
+    before: v1::TraceCursor,
+}
+
+/// What the customers of one batch share.
+pub(super) struct Pass<'a> {
+    /// The log index at which they were taken.
+    pub applied: u64,
+    /// The names of the types in their traces, from 1.
+    pub types: &'a [String],
+    /// It starts after the batch was taken, so a checkpoint in between can only repeat a record, never hide one.
+    history: Scan<'a>,
+}
+
+impl Pass<'_> {
+    /// Visits the encoded decisions of a hash in log order.
+    pub fn decisions(
+        &mut self,
+        taken: &Taken,
+        mut visit: impl FnMut(&[u8]) -> Result<(), ReadError>,
+    ) -> Result<(), ReadError> {
+        let (indexes, mut last) = (taken.erased_before..=self.applied, None);
+        let mut once = |position: (u64, u32), decision: &[u8]| {
+            if !indexes.contains(&position.0) || Some(position) <= last {
+                return Ok(());
+            }
+            last = Some(position);
+            visit(decision)
+        };
+        self.history
+            .records(taken.hash, |record| once(record.position, record.decision))?;
+        let mut recent = taken.recent.iter();
+        recent.try_for_each(|record| once((record.index, record.sub), &record.bytes))
+    }
+}
+
+impl Taken {
+    /// Returns the packed customers of an evicted slot.
+    pub fn evicted(&self, replica: &impl Replica, chain: u64) -> Result<Bytes, ReadError> {
+        let stored = match &self.waiting {
+            Some(packed) => Some(Bytes::copy_from_slice(packed)),
+            None => replica.history().evicted(replica.shard(), self.hash)?,
+        };
+        match stored {
+            Some(packed) if chain_of_packed(&packed)? == chain => Ok(packed),
+            _ => Err(ReadError::Lost { hash: self.hash }),
+        }
+    }
+
+    fn has_returned(&self, replica: &impl Replica) -> bool {
+        let state = replica.state().lock();
+        match (&self.slot, state.buckets.get(&self.hash)) {
+            (Slot::Evicted(then, _), Some(Slot::Evicted(now, _))) => then != now,
+            (then, _) => matches!(then, Slot::Evicted(..)),
+        }
+    }
+}
+
+/// Reads one page, which ends when it is full or at `until`. Without `until`, reads all customers. `read` returns the
+/// record of a hash and its size, and may call [`Pass::decisions`] only if `with_history` is set.
+pub(super) fn page<T>(
+    replica: &impl Replica,
+    request: &v1::TracesRequest,
+    until: Option<Instant>,
+    with_history: bool,
+    mut read: impl FnMut(&Taken, &mut Pass<'_>) -> Result<Option<(T, usize)>, ReadError>,
+) -> Result<Page<T>, ReadError> {
+    let shard = u32::from(replica.shard());
+    let paging = request.paging.as_ref();
+    let mut page = v1::TracePage {
+        cursor: paging.and_then(|paging| paging.cursors.get(&shard).copied()),
+        ..Default::default()
+    };
+    let (mut records, mut types, mut bytes) = (BTreeMap::new(), Vec::new(), 0);
+    let last_batch = loop {
+        let workspace = &request.workspace;
+        let mut batch = take_batch(replica, workspace, page.cursor, with_history, &mut types);
+        if batch.restarted {
+            records.clear();
+            page.replaced.clear();
+            page.first = true;
+        }
+        for hash in &batch.changed {
+            records.remove(hash);
+        }
+        page.replaced.append(&mut batch.changed);
+        (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
+        let mut pass = Pass {
+            applied: batch.applied,
+            types: &types,
+            history: replica.history().scan(replica.shard()),
+        };
+        for taken in std::mem::take(&mut batch.slots) {
+            if until.is_some() && bytes >= TRACE_PAGE_BYTES {
+                (page.cursor, page.last) = (Some(taken.before), false);
+                break;
+            }
+            match read(&taken, &mut pass) {
+                Ok(None) => {}
+                Ok(Some((record, size))) => {
+                    bytes += size;
+                    records.insert(taken.hash, record);
+                }
+                // The customer has returned to memory since, so the journal lists them for a later batch.
+                Err(ReadError::Lost { .. }) if taken.has_returned(replica) => page.last = false,
+                Err(error) => return Err(error),
+            }
+        }
+        let is_full = |until| bytes >= TRACE_PAGE_BYTES || Instant::now() >= until;
+        if page.last || until.is_some_and(is_full) {
+            break batch;
+        }
+    };
+    let header = v1::ShardTraces {
+        position: Some(v1::Position {
+            shard,
+            index: last_batch.applied,
+        }),
+        types,
+        dropped: last_batch.dropped,
+        page: until.map(|_| page),
+        ..Default::default()
+    };
+    Ok(Page { records, header })
+}
+
+/// The slots that were taken under one lock.
+struct Batch {
+    applied: u64,
+    dropped: u64,
+    cursor: v1::TraceCursor,
+    /// The previous cursor was missing or invalid.
+    restarted: bool,
+    is_last: bool,
+    changed: Vec<u64>,
+    slots: Vec<Taken>,
+}
+
+/// Takes the next slots, and brings `types` up to date.
+fn take_batch(
+    replica: &impl Replica,
+    workspace: &str,
+    cursor: Option<v1::TraceCursor>,
+    with_history: bool,
+    types: &mut Vec<String>,
+) -> Batch {
+    let mut state = replica.state().lock();
+    let journal = state.journals.open(workspace);
+    let resumed = cursor.filter(|c| c.journal == journal.id).and_then(|c| {
+        let changed: Vec<(u64, u64)> = (c.changes..)
+            .zip(journal.after(c.changes)?.take(BATCH))
+            .collect();
+        let changes = c.changes + changed.len() as u64;
+        Some((v1::TraceCursor { changes, ..c }, changed))
+    });
+    let restarted = resumed.is_none();
+    let start = v1::TraceCursor {
+        journal: journal.id,
+        changes: journal.end(),
+        next: Some(0),
+    };
+    let (mut cursor, mut changed) = resumed.unwrap_or((start, Vec::new()));
+    let has_all_changes = cursor.changes == journal.end();
+    let mut seen = HashSet::new();
+    changed.retain(|(_, hash)| cursor.next.is_none_or(|next| *hash < next) && seen.insert(*hash));
+    let take = |hash: u64, slot: &Slot, before| {
+        let history = with_history.then_some(&state.waiting);
+        Taken {
+            hash,
+            slot: slot.clone(),
+            waiting: match slot {
+                Slot::Evicted(..) => state.waiting.evicted_of(hash),
+                Slot::Awake(_) | Slot::Packed(_) => None,
+            },
+            recent: history.map_or_else(Vec::new, |waiting| waiting.records(hash)),
+            erased_before: history.map_or(0, |waiting| waiting.erased_before(hash)),
+            before,
+        }
+    };
+    let present = changed.iter().filter_map(|&(changes, hash)| {
+        let before = v1::TraceCursor { changes, ..cursor };
+        Some(take(hash, state.buckets.get(&hash)?, before))
+    });
+    let mut slots: Vec<Taken> = present.collect();
+    if let Some(next) = cursor.next {
+        let mut unread = state.buckets.iter_from(Bound::Included(next));
+        slots.extend(unread.by_ref().take(BATCH).map(|(&hash, slot)| {
+            let next = Some(hash);
+            take(hash, slot, v1::TraceCursor { next, ..cursor })
+        }));
+        cursor.next = unread.next().map(|(hash, _)| *hash);
+    }
+    // Types are only ever appended, but a restart may mean a different state.
+    if restarted {
+        types.clear();
+    }
+    let added = state.traces.types().iter().skip(types.len());
+    types.extend(added.cloned());
+    Batch {
+        applied: state.applied,
+        dropped: state.traces.dropped(workspace),
+        cursor,
+        restarted,
+        is_last: has_all_changes && cursor.next.is_none(),
+        changed: changed.into_iter().map(|(_, hash)| hash).collect(),
+        slots,
+    }
+}

@@ -1,0 +1,234 @@
+//! Reads a shard's part of the event table in one sequential pass over its customers and their history. Decision record
+//! 19 explains the design.
+
+mod columns;
+mod decision;
+mod executions;
+mod messages;
+pub mod rows;
+mod signals;
+mod state;
+
+use super::customer::{Slot, messages as packed_states};
+use super::read::{ReadError, Replica};
+use super::read_pages::{Page, Pass, Taken, page};
+use super::remembered::Names;
+use crate::convert::Unreadable;
+use crate::wire;
+use bytes::Bytes;
+use columns::Columns;
+use decision::Outline;
+use executions::{Decided, Executions};
+use messages::Messages;
+use prost::Message;
+use rows::{Row, Values};
+use signals::Signals;
+use sojourn_proto::v1::{self, table_column::Kind};
+use state::{Record, States};
+use std::time::Instant;
+
+/// Reads one page of rows, which ends when it is full or at `until`. This blocks while it reads from disk.
+///
+/// # Errors
+/// A column is invalid, or a customer cannot be read.
+pub fn table(
+    replica: &impl Replica,
+    request: &v1::TracesRequest,
+    wanted: &v1::TableRequest,
+    until: Instant,
+) -> Result<v1::ShardTraces, ReadError> {
+    let reads_signals =
+        |column: &v1::TableColumn| matches!(column.kind, Some(Kind::Value(_) | Kind::Condition(_)));
+    let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(reads_signals);
+    // Compiling expressions is slow, and most requests find that nobody has changed.
+    let mut reader: Option<Reader<'_>> = None;
+    let read = |taken: &Taken, pass: &mut Pass<'_>| {
+        let reader = match &mut reader {
+            Some(reader) => reader,
+            none => none.insert(Reader::new(request, wanted, with_history)?),
+        };
+        reader.read(replica, taken, pass)?;
+        let rows = &reader.rows;
+        Ok((!rows.is_empty()).then(|| (Bytes::copy_from_slice(rows), rows.len())))
+    };
+    let Page { records, header } = page(replica, request, Some(until), with_history, read)?;
+    let (hashes, rows) = records.into_iter().unzip();
+    Ok(v1::ShardTraces {
+        types: reader.map(|reader| reader.names.names).unwrap_or_default(),
+        table: Some(v1::TablePage { hashes, rows }),
+        ..header
+    })
+}
+
+struct Reader<'a> {
+    wanted: &'a v1::TableRequest,
+    /// Without it, signals come from traces.
+    with_history: bool,
+    columns: Columns<'a>,
+    states: States<'a>,
+    names: Names,
+    signals: Signals,
+    executions: Executions,
+    /// The values of the current signal.
+    values: Vec<u8>,
+    /// The rows of the current hash.
+    rows: Vec<u8>,
+}
+
+impl<'a> Reader<'a> {
+    fn new(
+        request: &'a v1::TracesRequest,
+        wanted: &'a v1::TableRequest,
+        with_history: bool,
+    ) -> Result<Reader<'a>, Unreadable> {
+        Ok(Reader {
+            wanted,
+            with_history,
+            columns: Columns::compile(&wanted.columns)?,
+            states: States {
+                workspace: &request.workspace,
+                with_links: request.paging.as_ref().is_some_and(|paging| paging.links),
+                values: Vec::new(),
+            },
+            names: Names::default(),
+            signals: Signals::default(),
+            executions: Executions::default(),
+            values: Vec::new(),
+            rows: Vec::new(),
+        })
+    }
+
+    fn read(
+        &mut self,
+        replica: &impl Replica,
+        taken: &Taken,
+        pass: &mut Pass<'_>,
+    ) -> Result<(), ReadError> {
+        self.rows.clear();
+        let evicted;
+        let packed: &[u8] = match &taken.slot {
+            Slot::Awake(bucket) => {
+                for state in bucket.iter() {
+                    let start = self.rows.len();
+                    let record = self.states.awake(state, &self.columns, &mut self.rows);
+                    self.events(record, start, taken, pass)?;
+                }
+                return Ok(());
+            }
+            Slot::Packed(packed) => packed,
+            Slot::Evicted(chain, _) => {
+                evicted = taken.evicted(replica, *chain)?;
+                &evicted
+            }
+        };
+        let mut rest = packed_states(packed);
+        while !rest.is_empty() {
+            let state = wire::take_bytes(&mut rest).ok_or_else(|| Unreadable {
+                what: "a packed customer",
+                why: "it is cut short".to_owned(),
+            })?;
+            let start = self.rows.len();
+            let record = self.states.packed(state, &self.columns, &mut self.rows)?;
+            self.events(record, start, taken, pass)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the events of a customer whose rows begin at `start`, or removes those rows if they are of no use.
+    fn events(
+        &mut self,
+        record: Option<Record<'_>>,
+        start: usize,
+        taken: &Taken,
+        pass: &mut Pass<'_>,
+    ) -> Result<(), ReadError> {
+        let Some(record) = record else {
+            return Ok(());
+        };
+        let before = self.rows.len();
+        if self.with_history {
+            self.history(&record, taken, pass)?;
+        } else {
+            for step in sojourn_paths::steps(record.trace) {
+                let kind = pass.types.get((step.activity as usize).wrapping_sub(1));
+                let row = Row::Signal {
+                    name: kind.map_or(0, |kind| self.names.number(kind)),
+                    time: step.time,
+                    values: Values::default(),
+                };
+                row.write(&mut self.rows);
+            }
+        }
+        if self.rows.len() == before && !record.is_needed {
+            self.rows.truncate(start);
+        }
+        Ok(())
+    }
+
+    fn history(
+        &mut self,
+        record: &Record<'_>,
+        taken: &Taken,
+        pass: &mut Pass<'_>,
+    ) -> Result<(), ReadError> {
+        self.signals.clear();
+        self.executions.clear();
+        let mut messages = Messages::default();
+        let key = (record.identifier.as_bytes(), record.name.as_bytes());
+        pass.decisions(taken, |decision| {
+            let outline = Outline::read(decision)?;
+            // The next checkpoint deletes what came before an expiry.
+            if outline.is_expiry {
+                self.signals.clear();
+                self.executions.clear();
+                messages = Messages::default();
+            }
+            if outline.workspace != self.states.workspace.as_bytes() || outline.customer != key {
+                return Ok(());
+            }
+            if self.wanted.messages {
+                messages.add(decision)?;
+            }
+            Ok(self.decision(taken.hash, decision, &outline)?)
+        })?;
+        self.signals.write(&mut self.rows);
+        for event in messages.finish() {
+            Row::Message(&event.encode_to_vec()).write(&mut self.rows);
+        }
+        self.executions.write(&mut self.rows);
+        Ok(())
+    }
+
+    fn decision(
+        &mut self,
+        hash: u64,
+        bytes: &[u8],
+        outline: &Outline<'_>,
+    ) -> Result<(), Unreadable> {
+        self.values.clear();
+        if let Some(signal) = outline.signal {
+            self.columns.of_signal(signal, &mut self.values)?;
+            if outline.is_traced {
+                let name = self.names.number(wire::field(signal, 3)?.text()?);
+                self.signals.add(name, outline.occurred, &self.values);
+            }
+        }
+        if !self.wanted.stages {
+            return Ok(());
+        }
+        let decided = Decided {
+            workspace: self.states.workspace,
+            hash,
+            outline,
+            values: Values(&self.values),
+        };
+        for part in wire::fields(bytes) {
+            let part = part?;
+            if part.number == 9 {
+                let (columns, names) = (&mut self.columns, &mut self.names);
+                self.executions.add(&decided, part.bytes, columns, names)?;
+            }
+        }
+        Ok(())
+    }
+}

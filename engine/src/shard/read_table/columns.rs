@@ -1,0 +1,110 @@
+//! Computes the requested columns of signals and customers.
+
+use super::rows::put_value;
+use crate::convert::Unreadable;
+use crate::convert::signal::signal_from_stored;
+use crate::wire::field;
+use prost::Message;
+use sojourn_journey::marks::{Conditions, Sources, text_of};
+use sojourn_journey::value::Value;
+use sojourn_paths::definition::fits;
+use sojourn_proto::v1::{self, table_column::Kind};
+
+/// The columns of a request, compiled. Each list pairs a column's index with what it reads.
+#[derive(Default)]
+pub(super) struct Columns<'a> {
+    sources: Sources,
+    /// The index of each source, and its value in the current signal.
+    values: Vec<usize>,
+    texts: Vec<String>,
+    conditions: Conditions,
+    condition_types: Vec<(usize, &'a [String])>,
+    pub variables: Vec<(usize, &'a str)>,
+    pub attributes: Vec<(usize, &'a str)>,
+    pub splits: Vec<(usize, &'a v1::TableSplit)>,
+}
+
+impl<'a> Columns<'a> {
+    pub fn compile(columns: &'a [v1::TableColumn]) -> Result<Columns<'a>, Unreadable> {
+        let mut found = Columns::default();
+        let (mut sources, mut conditions) = (Vec::new(), Vec::new());
+        for (index, column) in columns.iter().enumerate() {
+            match &column.kind {
+                Some(Kind::Value(text)) => {
+                    sources.push(("", text.as_str()));
+                    found.values.push(index);
+                }
+                Some(Kind::Condition(condition)) => {
+                    conditions.push((index as u32, "", condition.expression.as_str()));
+                    found.condition_types.push((index, &condition.types));
+                }
+                Some(Kind::Variable(name)) => found.variables.push((index, name)),
+                Some(Kind::Attribute(name)) => found.attributes.push((index, name)),
+                Some(Kind::Split(split)) => found.splits.push((index, split)),
+                None => return Err(invalid("a column is of an unknown kind".to_owned())),
+            }
+        }
+        found.texts.resize(sources.len(), String::new());
+        found.sources = Sources::read(sources).map_err(invalid)?;
+        found.conditions = Conditions::read(conditions).map_err(invalid)?;
+        Ok(found)
+    }
+
+    /// Whether any column reads the data of signals.
+    fn reads_signals(&self) -> bool {
+        !self.values.is_empty() || !self.condition_types.is_empty()
+    }
+
+    /// Appends the values of an encoded `v1::Signal`.
+    pub fn of_signal(&mut self, signal: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
+        if !self.reads_signals() {
+            return Ok(());
+        }
+        let unreadable = |why| Unreadable {
+            what: "the data of a signal",
+            why,
+        };
+        self.texts.iter_mut().for_each(String::clear);
+        let data = field(signal, 6)?.bytes;
+        let read = self.sources.read_fields(data, &mut self.texts);
+        read.map_err(unreadable)?;
+        let kind = match self.condition_types.is_empty() {
+            true => "",
+            false => field(signal, 3)?.text()?,
+        };
+        let all = self.condition_types.iter();
+        let mut conditions = all
+            .filter(|(_, types)| types.iter().any(|pattern| fits(pattern, kind)))
+            .peekable();
+        if self.sources.has_expressions() || conditions.peek().is_some() {
+            let whole = v1::Signal::decode(signal).map_err(|e| unreadable(e.to_string()))?;
+            let whole = signal_from_stored(whole)?;
+            self.sources.evaluate(&whole, &mut self.texts);
+            for (column, _) in conditions {
+                if self.conditions.hold(*column as u32, &whole) {
+                    put_value(to, *column, "true");
+                }
+            }
+        }
+        for (column, text) in self.values.iter().zip(&self.texts) {
+            put_value(to, *column, text);
+        }
+        Ok(())
+    }
+}
+
+/// Appends the value of an attribute or variable.
+pub(super) fn put_stored(to: &mut Vec<u8>, column: usize, value: Value) {
+    let text = match value {
+        Value::Timestamp(_) | Value::Duration(_) => value.to_text(),
+        value => text_of(value),
+    };
+    put_value(to, column, &text);
+}
+
+fn invalid(why: String) -> Unreadable {
+    Unreadable {
+        what: "the columns of a report",
+        why,
+    }
+}

@@ -1,0 +1,74 @@
+//! The parts of a stored decision that the table needs, borrowed from its bytes.
+
+use crate::convert::Unreadable;
+use crate::wire::{field, fields};
+
+/// A `stored::Decision`, without its parts.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Outline<'a> {
+    pub workspace: &'a [u8],
+    /// The name and value of the customer's key.
+    pub customer: (&'a [u8], &'a [u8]),
+    pub at: i64,
+    pub occurred: i64,
+    /// The encoded `v1::Signal`, if one caused the decision.
+    pub signal: Option<&'a [u8]>,
+    pub changes_customer: bool,
+    pub is_traced: bool,
+    pub is_expiry: bool,
+}
+
+impl<'a> Outline<'a> {
+    pub fn read(decision: &'a [u8]) -> Result<Outline<'a>, Unreadable> {
+        let mut found = Outline::default();
+        for one in fields(decision) {
+            let one = one?;
+            match one.number {
+                3 => found.workspace = one.bytes,
+                4 => found.customer = (field(one.bytes, 1)?.bytes, field(one.bytes, 2)?.bytes),
+                5 => found.at = one.value.cast_signed(),
+                6 => found.occurred = one.value.cast_signed(),
+                7 => match fields(one.bytes).next().transpose()? {
+                    Some(cause) if cause.number == 1 => found.signal = Some(cause.bytes),
+                    Some(cause) if cause.number == 7 => {
+                        found.is_expiry = field(cause.bytes, 1)?.value != 0;
+                    }
+                    _ => {}
+                },
+                8 => found.changes_customer = !one.bytes.is_empty(),
+                15 => found.is_traced = one.value != 0,
+                _ => {}
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// A `stored::Part`, without its events.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Part<'a> {
+    pub journey: &'a str,
+    pub instance: Option<&'a str>,
+    pub run: u32,
+    /// The encoded `stored::Origin` of an adopted execution.
+    pub origin: Option<&'a [u8]>,
+    pub has_events: bool,
+}
+
+impl<'a> Part<'a> {
+    pub fn read(part: &'a [u8]) -> Result<Part<'a>, Unreadable> {
+        let mut found = Part::default();
+        for one in fields(part) {
+            let one = one?;
+            match one.number {
+                1 => found.journey = one.text()?,
+                2 => found.instance = Some(one.text()?),
+                3 => found.run = one.value as u32,
+                5 => found.has_events = true,
+                8 => found.origin = Some(one.bytes),
+                _ => {}
+            }
+        }
+        Ok(found)
+    }
+}

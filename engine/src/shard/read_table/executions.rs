@@ -1,0 +1,349 @@
+//! Turns the parts of a customer's decisions into the rows of their executions.
+
+use super::columns::Columns;
+use super::decision::{Outline, Part};
+use super::rows::{Row, Rows, Values};
+use super::state::{decode, put_named};
+use crate::convert::Unreadable;
+use crate::convert::value::identifier_from;
+use crate::shard::read_stages::{detail, end};
+use crate::shard::remembered::Names;
+use crate::wire::{Field, field, fields};
+use sojourn_journey::execution::VARIABLE_SINCE;
+use sojourn_journey::identifier::{ExecutionId, slot_hash};
+use sojourn_proto::stored::{self, event_moves::What};
+use sojourn_proto::v1::{self, CauseKind};
+use std::collections::HashMap;
+
+// The numbers of the kinds of `v1::Event`.
+const STARTED: u32 = 10;
+const FACT: u32 = 11;
+const VARIABLE: u32 = 12;
+const MOVED: u32 = 16;
+const SIGNAL_WAITS: u32 = 29;
+const SIGNAL_TAKEN: u32 = 30;
+const ENDED: u32 = 32;
+const REFUSED: u32 = 33;
+const ASSIGNED: u32 = 130;
+/// The other kinds in `stored::EventMoves`, which are rare enough to decode.
+const DECODED: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
+/// `Kept`, `Seen`, `Unmatched` and `Acted`, which only a signal that reached the execution causes.
+const SIGNS_OF_SIGNAL: [u32; 4] = [13, 14, 22, 38];
+
+/// The executions of one customer. Reuse it for the next.
+#[derive(Default)]
+pub(super) struct Executions {
+    /// In order of their start.
+    all: Vec<Execution>,
+    /// Their indexes, by slot and run on this record.
+    indexes: HashMap<(u64, u32), usize>,
+    /// What the current input did, which is written after the input itself.
+    variables: Vec<u8>,
+    moves: Vec<u8>,
+}
+
+struct Execution {
+    rows: Vec<u8>,
+    /// Where the last input starts, if it did nothing but bring values.
+    idle_input: Option<usize>,
+    has_ended: bool,
+}
+
+/// A decision, with the values of its signal.
+pub(super) struct Decided<'a> {
+    pub workspace: &'a str,
+    pub hash: u64,
+    pub outline: &'a Outline<'a>,
+    pub values: Values<'a>,
+}
+
+impl Execution {
+    /// Adds an input that only brings values. It replaces the previous one if it overwrites all of that one's, so that
+    /// an execution that receives many signals stays small.
+    fn add_idle(&mut self, time: i64, values: Values<'_>) {
+        let is_overwritten = |start: &usize| match Rows(&self.rows[*start..]).next() {
+            Some(Row::Input {
+                time: then,
+                values: mut old,
+            }) => {
+                then <= time && old.all(|(column, _)| { values }.any(|(other, _)| other == column))
+            }
+            _ => false,
+        };
+        let start = self
+            .idle_input
+            .filter(is_overwritten)
+            .unwrap_or(self.rows.len());
+        self.rows.truncate(start);
+        self.idle_input = Some(start);
+        Row::Input { time, values }.write(&mut self.rows);
+    }
+}
+
+impl Executions {
+    pub fn clear(&mut self) {
+        self.all.clear();
+        self.indexes.clear();
+    }
+
+    pub fn write(&self, to: &mut Vec<u8>) {
+        self.all
+            .iter()
+            .for_each(|one| to.extend_from_slice(&one.rows));
+    }
+
+    /// Adds an encoded `stored::Part`.
+    pub fn add(
+        &mut self,
+        decided: &Decided<'_>,
+        bytes: &[u8],
+        columns: &mut Columns<'_>,
+        names: &mut Names,
+    ) -> Result<(), Unreadable> {
+        let part = Part::read(bytes)?;
+        let slot = slot_hash(part.journey, part.instance);
+        let mut index = self.indexes.get(&(slot, part.run)).copied();
+        if index.is_none() && part.origin.is_some() {
+            index = Some(self.start(decided, &part, 0, names)?);
+        }
+        let time = decided.outline.occurred;
+        let input = |values| Row::Input { time, values };
+        let mut current = input(decided.values);
+        // A signal that changes the customer also wakes their other instances, without reaching them.
+        let mut has_reached = part.instance.is_none() || !decided.outline.changes_customer;
+        let (mut waiting, mut ends) = (Vec::new(), false);
+        for event in fields(bytes) {
+            let event = event?;
+            let Some(what) = kind_of(event)? else {
+                continue;
+            };
+            match what.number {
+                STARTED => {
+                    let version = field(what.bytes, 2)?.value as u32;
+                    index = Some(self.start(decided, &part, version, names)?);
+                    self.visit(names.number(field(what.bytes, 6)?.text()?), time, true);
+                    has_reached = true;
+                }
+                MOVED => {
+                    let has_signal = decided.outline.signal.is_some() || is_taken(current);
+                    has_reached |= self.moved(what.bytes, time, has_signal, names)?;
+                }
+                FACT => has_reached |= self.fact(what.bytes, columns)?,
+                VARIABLE => self.variable(what.bytes, columns)?,
+                REFUSED if is_taken(current) => current = Row::Taken { is_refused: true },
+                REFUSED => current = input(Values::default()),
+                SIGNAL_WAITS => {
+                    current = input(Values::default());
+                    let mut values = Vec::new();
+                    columns.of_signal(what.bytes, &mut values)?;
+                    let values = Values(&values);
+                    Row::Waiting { time, values }.write(&mut waiting);
+                }
+                SIGNAL_TAKEN => {
+                    self.flush(index, current, &mut waiting);
+                    current = Row::Taken { is_refused: false };
+                }
+                ASSIGNED => self.assigned(what.bytes, time, names)?,
+                number if DECODED.contains(&number) => {
+                    ends |= number == ENDED;
+                    // An exit rule leaves no other sign of its signal.
+                    has_reached |=
+                        number == ENDED && field(what.bytes, 1)?.value == v1::Status::Exited as u64;
+                    self.rare(event.bytes, time, names)?;
+                }
+                number => has_reached |= SIGNS_OF_SIGNAL.contains(&number),
+            }
+        }
+        let had_ended = index.is_some_and(|index| self.all[index].has_ended);
+        if (had_ended || !has_reached) && !is_taken(current) {
+            current = input(Values::default());
+        }
+        if part.has_events {
+            self.flush(index, current, &mut waiting);
+        }
+        if let Some(index) = index {
+            self.all[index].has_ended |= ends;
+        }
+        Ok(())
+    }
+
+    fn visit(&mut self, name: u32, time: i64, is_caused: bool) {
+        Row::Visit {
+            name,
+            time,
+            is_caused,
+        }
+        .write(&mut self.moves);
+    }
+
+    /// Returns whether a signal triggered the move.
+    fn moved(
+        &mut self,
+        event: &[u8],
+        time: i64,
+        has_signal: bool,
+        names: &mut Names,
+    ) -> Result<bool, Unreadable> {
+        let cause = field(field(event, 4)?.bytes, 1)?.value as i32;
+        let cause = CauseKind::try_from(cause).unwrap_or_default();
+        if cause == CauseKind::Override {
+            let name = names.number("(moved by hand)");
+            Row::Detail { name, time }.write(&mut self.moves);
+        }
+        let is_timer = matches!(cause, CauseKind::Timer | CauseKind::Deadline);
+        self.visit(
+            names.number(field(event, 2)?.text()?),
+            time,
+            !(has_signal && is_timer),
+        );
+        Ok(cause == CauseKind::Signal)
+    }
+
+    /// A signal that repeats a variable's value leaves only a fact with its time. Returns whether the fact came from a
+    /// signal, rather than being a trigger's note.
+    fn fact(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<bool, Unreadable> {
+        let Some(name) = field(event, 1)?.text()?.strip_prefix(VARIABLE_SINCE) else {
+            return Ok(true);
+        };
+        for (column, _) in columns.variables.iter().filter(|(_, other)| *other == name) {
+            Row::Repeated(*column as u32).write(&mut self.variables);
+        }
+        Ok(!name.contains('/'))
+    }
+
+    fn variable(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
+        for column in &columns.variables {
+            if field(event, 1)?.bytes == column.1.as_bytes() {
+                let mut value = Vec::new();
+                put_named(event, &[*column], &mut value)?;
+                let row = match value.is_empty() {
+                    true => Row::Cleared(column.0 as u32),
+                    false => Row::Variable(Values(&value)),
+                };
+                row.write(&mut self.variables);
+            }
+        }
+        Ok(())
+    }
+
+    fn start(
+        &mut self,
+        decided: &Decided<'_>,
+        part: &Part<'_>,
+        version: u32,
+        names: &mut Names,
+    ) -> Result<usize, Unreadable> {
+        let slot = slot_hash(part.journey, part.instance);
+        let (customer, run) = match part.origin {
+            None => (decided.hash, part.run),
+            Some(origin) => {
+                let origin: stored::Origin = decode(origin)?;
+                let key = identifier_from(origin.key.unwrap_or_default());
+                (crate::erasure::hash_of(decided.workspace, &key), origin.run)
+            }
+        };
+        let header = Row::Execution {
+            journey: names.number(part.journey),
+            id: ExecutionId {
+                customer,
+                slot,
+                run,
+            },
+            version,
+            time: decided.outline.at,
+        };
+        let mut rows = Vec::with_capacity(128);
+        header.write(&mut rows);
+        self.indexes.insert((slot, part.run), self.all.len());
+        self.all.push(Execution {
+            rows,
+            idle_input: None,
+            has_ended: false,
+        });
+        Ok(self.all.len() - 1)
+    }
+
+    /// Writes an input and what it did. Without an execution, whose start may have expired, they are dropped.
+    fn flush(&mut self, index: Option<usize>, input: Row<'_>, waiting: &mut Vec<u8>) {
+        if let Some(execution) = index.map(|index| &mut self.all[index]) {
+            let is_idle = self.variables.is_empty() && self.moves.is_empty() && waiting.is_empty();
+            match input {
+                Row::Input { values, .. } if is_idle && values.0.is_empty() => {}
+                Row::Input { time, values } if is_idle => execution.add_idle(time, values),
+                _ => {
+                    execution.idle_input = None;
+                    execution.rows.append(waiting);
+                    input.write(&mut execution.rows);
+                    execution.rows.extend_from_slice(&self.variables);
+                    execution.rows.extend_from_slice(&self.moves);
+                }
+            }
+        }
+        self.variables.clear();
+        self.moves.clear();
+    }
+
+    /// The record can't say when and how a customer was counted, because a later draw replaces their assignment.
+    fn assigned(&mut self, event: &[u8], time: i64, names: &mut Names) -> Result<(), Unreadable> {
+        if field(event, 4)?.value != 0 {
+            let row = Row::Counted {
+                split: names.number(field(event, 1)?.text()?),
+                group: names.number(field(event, 2)?.text()?),
+                version: field(event, 3)?.value as u32,
+                time,
+            };
+            row.write(&mut self.moves);
+        }
+        Ok(())
+    }
+
+    fn rare(&mut self, event: &[u8], time: i64, names: &mut Names) -> Result<(), Unreadable> {
+        let Some(what) = decode::<stored::EventMoves>(event)?.what else {
+            return Ok(());
+        };
+        if let Some(name) = detail(&what) {
+            let name = names.number(name);
+            Row::Detail { name, time }.write(&mut self.moves);
+        }
+        match what {
+            What::Ended(ended) => {
+                if let Some(name) = end(&ended) {
+                    self.visit(names.number(&name), time, true);
+                }
+            }
+            What::Migrated(migrated) => self.migrated(&migrated, names),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn migrated(&mut self, migrated: &v1::event::Migrated, names: &mut Names) {
+        let current = (&migrated.from_stage, &migrated.stage);
+        if current.0 != current.1 {
+            Row::Continued(names.number(current.1)).write(&mut self.moves);
+        }
+        let mapped = migrated.stages.iter().chain([current]);
+        for (from, to) in mapped.filter(|(from, to)| from != to) {
+            let row = Row::Mapped {
+                version: migrated.from_version,
+                from: names.number(from),
+                to: names.number(to),
+            };
+            row.write(&mut self.moves);
+        }
+    }
+}
+
+fn is_taken(input: Row<'_>) -> bool {
+    matches!(input, Row::Taken { .. })
+}
+
+/// If a field of a part is an event, returns the field that says what it is.
+fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable> {
+    if event.number != 5 {
+        return Ok(None);
+    }
+    let mut all = fields(event.bytes);
+    all.find(|field| !matches!(field, Ok(field) if field.number < STARTED))
+        .transpose()
+}

@@ -1,0 +1,247 @@
+//! The rows of the event table, and their encoding on pages and in memory. Nodes of different releases exchange them, so
+//! a new kind of row needs a feature level.
+//!
+//! A row is a tag and its fields. Names are numbers on their page, from 1, and columns are indexes in the request. Values
+//! stay text, so that removing a customer's rows leaves nothing of theirs behind.
+
+use crate::wire::{take_bytes, take_fixed, take_varint};
+use prost::encoding::encode_varint;
+use sojourn_journey::identifier::ExecutionId;
+
+/// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Row<'a> {
+    /// The key of a record.
+    Customer { identifier: &'a str, name: &'a str },
+    /// The hash of a record that was merged into this one.
+    Linked(u64),
+    /// The values of attribute and split columns.
+    Constants(Values<'a>),
+    /// A signal. They are in time order. Name 0 is a type that has no number.
+    Signal {
+        name: u32,
+        time: i64,
+        values: Values<'a>,
+    },
+    /// Values of signals that are not listed.
+    Omitted { time: i64, values: Values<'a> },
+    /// An encoded `v1::MessageEvent`.
+    Message(&'a [u8]),
+    /// An execution, or with version 0 its continuation on this record after a merge. `time` orders the pieces.
+    Execution {
+        journey: u32,
+        id: ExecutionId,
+        version: u32,
+        time: i64,
+    },
+    /// The next input of the execution, with its values if it is a signal.
+    Input { time: i64, values: Values<'a> },
+    /// A signal that waits for a hold to end.
+    Waiting { time: i64, values: Values<'a> },
+    /// The first waiting signal is the next input. Its values don't count if it was refused.
+    Taken { is_refused: bool },
+    /// The input set a variable of the journey.
+    Variable(Values<'a>),
+    /// It set the variable in this column to the value that it had.
+    Repeated(u32),
+    /// It set the variable in this column to nothing.
+    Cleared(u32),
+    /// The execution entered a stage, or ended. `is_caused` is false if a timer that fired with the input moved it.
+    Visit {
+        name: u32,
+        time: i64,
+        is_caused: bool,
+    },
+    /// Something happened within a stage.
+    Detail { name: u32, time: i64 },
+    /// The experiment of a split counted the customer in this group.
+    Counted {
+        split: u32,
+        group: u32,
+        version: u32,
+        time: i64,
+    },
+    /// A migration continued the current visit under this name.
+    Continued(u32),
+    /// A migration from this version mapped one stage to another.
+    Mapped { version: u32, from: u32, to: u32 },
+}
+
+/// Pairs of a column and its text.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Values<'a>(pub &'a [u8]);
+
+impl<'a> Iterator for Values<'a> {
+    type Item = (usize, &'a str);
+
+    #[inline]
+    fn next(&mut self) -> Option<(usize, &'a str)> {
+        Some((take_varint(&mut self.0)? as usize, take_text(&mut self.0)?))
+    }
+}
+
+/// Appends a value for [`Values`], unless it is empty. A very long one is shortened, but stays distinct.
+pub fn put_value(to: &mut Vec<u8>, column: usize, text: &str) {
+    if text.is_empty() {
+        return;
+    }
+    encode_varint(column as u64, to);
+    if text.len() <= crate::limits::PROPERTY_BYTES {
+        return put_bytes(to, text.as_bytes());
+    }
+    let start = &text[..text.floor_char_boundary(200)];
+    let hash = xxhash_rust::xxh3::xxh3_64(text.as_bytes());
+    put_bytes(to, format!("{start}… ({hash:016x})").as_bytes());
+}
+
+fn put_bytes(to: &mut Vec<u8>, bytes: &[u8]) {
+    encode_varint(bytes.len() as u64, to);
+    to.extend_from_slice(bytes);
+}
+
+fn take_text<'a>(from: &mut &'a [u8]) -> Option<&'a str> {
+    std::str::from_utf8(take_bytes(from)?).ok()
+}
+
+impl Row<'_> {
+    /// Appends the row.
+    pub fn write(&self, to: &mut Vec<u8>) {
+        let mut put = |tag: u8, numbers: &[u32], wide: &[u64], bytes: &[&[u8]]| {
+            to.push(tag);
+            numbers.iter().for_each(|n| encode_varint((*n).into(), to));
+            wide.iter().for_each(|n| to.extend(n.to_le_bytes()));
+            bytes.iter().for_each(|bytes| put_bytes(to, bytes));
+        };
+        let wide = i64::cast_unsigned;
+        match *self {
+            Row::Customer { identifier, name } => {
+                put(0, &[], &[], &[identifier.as_bytes(), name.as_bytes()])
+            }
+            Row::Linked(hash) => put(1, &[], &[hash], &[]),
+            Row::Constants(values) => put(2, &[], &[], &[values.0]),
+            Row::Counted {
+                split,
+                group,
+                version,
+                time,
+            } => put(3, &[split, group, version], &[wide(time)], &[]),
+            Row::Signal { name, time, values } => put(4, &[name], &[wide(time)], &[values.0]),
+            Row::Omitted { time, values } => put(5, &[], &[wide(time)], &[values.0]),
+            Row::Message(bytes) => put(6, &[], &[], &[bytes]),
+            Row::Execution {
+                journey,
+                id,
+                version,
+                time,
+            } => {
+                let numbers = [journey, version, id.run];
+                put(7, &numbers, &[id.customer, id.slot, wide(time)], &[]);
+            }
+            Row::Input { time, values } => put(8, &[], &[wide(time)], &[values.0]),
+            Row::Waiting { time, values } => put(9, &[], &[wide(time)], &[values.0]),
+            Row::Taken { is_refused } => put(10, &[is_refused.into()], &[], &[]),
+            Row::Variable(values) => put(11, &[], &[], &[values.0]),
+            Row::Visit {
+                name,
+                time,
+                is_caused,
+            } => put(12, &[name, is_caused.into()], &[wide(time)], &[]),
+            Row::Detail { name, time } => put(13, &[name], &[wide(time)], &[]),
+            Row::Continued(name) => put(14, &[name], &[], &[]),
+            Row::Repeated(column) => put(16, &[column], &[], &[]),
+            Row::Cleared(column) => put(17, &[column], &[], &[]),
+            Row::Mapped { version, from, to } => put(15, &[version, from, to], &[], &[]),
+        }
+    }
+}
+
+/// Reads encoded rows. The field is what remains of them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rows<'a>(pub &'a [u8]);
+
+impl<'a> Rows<'a> {
+    fn number(&mut self) -> Option<u32> {
+        u32::try_from(take_varint(&mut self.0)?).ok()
+    }
+
+    fn time(&mut self) -> Option<i64> {
+        take_fixed(&mut self.0).map(u64::cast_signed)
+    }
+
+    fn values(&mut self) -> Option<Values<'a>> {
+        take_bytes(&mut self.0).map(Values)
+    }
+}
+
+impl<'a> Iterator for Rows<'a> {
+    type Item = Row<'a>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Row<'a>> {
+        Some(match *self.0.split_off_first()? {
+            0 => Row::Customer {
+                identifier: take_text(&mut self.0)?,
+                name: take_text(&mut self.0)?,
+            },
+            1 => Row::Linked(take_fixed(&mut self.0)?),
+            2 => Row::Constants(self.values()?),
+            3 => Row::Counted {
+                split: self.number()?,
+                group: self.number()?,
+                version: self.number()?,
+                time: self.time()?,
+            },
+            4 => Row::Signal {
+                name: self.number()?,
+                time: self.time()?,
+                values: self.values()?,
+            },
+            5 => Row::Omitted {
+                time: self.time()?,
+                values: self.values()?,
+            },
+            6 => Row::Message(take_bytes(&mut self.0)?),
+            7 => Row::Execution {
+                journey: self.number()?,
+                version: self.number()?,
+                id: ExecutionId {
+                    run: self.number()?,
+                    customer: take_fixed(&mut self.0)?,
+                    slot: take_fixed(&mut self.0)?,
+                },
+                time: self.time()?,
+            },
+            8 => Row::Input {
+                time: self.time()?,
+                values: self.values()?,
+            },
+            9 => Row::Waiting {
+                time: self.time()?,
+                values: self.values()?,
+            },
+            10 => Row::Taken {
+                is_refused: self.number()? != 0,
+            },
+            11 => Row::Variable(self.values()?),
+            12 => Row::Visit {
+                name: self.number()?,
+                is_caused: self.number()? != 0,
+                time: self.time()?,
+            },
+            13 => Row::Detail {
+                name: self.number()?,
+                time: self.time()?,
+            },
+            14 => Row::Continued(self.number()?),
+            15 => Row::Mapped {
+                version: self.number()?,
+                from: self.number()?,
+                to: self.number()?,
+            },
+            16 => Row::Repeated(self.number()?),
+            17 => Row::Cleared(self.number()?),
+            _ => return None,
+        })
+    }
+}

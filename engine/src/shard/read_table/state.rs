@@ -1,0 +1,158 @@
+//! Reads what a customer's record contributes to the table: links, attributes, groups and the trace.
+
+use super::columns::{Columns, put_stored};
+use super::rows::{Row, Values, put_value};
+use crate::convert::Unreadable;
+use crate::convert::value::{identifier_from, value_from};
+use crate::shard::customer::CustomerState;
+use crate::wire::{field, fields};
+use prost::Message;
+use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1;
+
+/// A customer of the requested workspace.
+pub(super) struct Record<'a> {
+    pub identifier: &'a str,
+    pub name: &'a str,
+    pub trace: &'a [u8],
+    /// Whether the table needs the customer even if they have no events.
+    pub is_needed: bool,
+}
+
+/// Writes the first rows of customers.
+pub(super) struct States<'a> {
+    pub workspace: &'a str,
+    pub with_links: bool,
+    /// A buffer for the values of one customer.
+    pub values: Vec<u8>,
+}
+
+impl States<'_> {
+    /// Reads a customer who is in memory. Returns `None` if they belong to another workspace.
+    pub fn awake<'c>(
+        &mut self,
+        state: &'c CustomerState,
+        columns: &Columns<'_>,
+        to: &mut Vec<u8>,
+    ) -> Option<Record<'c>> {
+        if state.workspace != self.workspace {
+            return None;
+        }
+        let customer = &state.customer;
+        let (identifier, name) = (customer.key.name.as_str(), customer.key.value.as_str());
+        let start = self.start(identifier, name, to);
+        for linked in customer.owned().skip(1).filter(|_| self.with_links) {
+            Row::Linked(customer_hash(self.workspace, linked)).write(to);
+        }
+        for &(column, name) in &columns.attributes {
+            if let Some(attribute) = customer.attributes.get(name) {
+                put_stored(&mut self.values, column, attribute.value.clone());
+            }
+        }
+        for &(column, split) in &columns.splits {
+            if let Some(found) = customer.assignment(&split.journey, &split.split) {
+                put_value(&mut self.values, column, &found.group);
+            }
+        }
+        Some(Record {
+            identifier,
+            name,
+            trace: state.trace.bytes(),
+            is_needed: self.finish(start, to),
+        })
+    }
+
+    /// Reads an encoded `stored::CustomerState`. Returns `None` if it belongs to another workspace.
+    pub fn packed<'c>(
+        &mut self,
+        state: &'c [u8],
+        columns: &Columns<'_>,
+        to: &mut Vec<u8>,
+    ) -> Result<Option<Record<'c>>, Unreadable> {
+        if field(state, 1)?.bytes != self.workspace.as_bytes() {
+            return Ok(None);
+        }
+        let key = field(state, 2)?.bytes;
+        let (identifier, name) = (field(key, 1)?.text()?, field(key, 2)?.text()?);
+        let start = self.start(identifier, name, to);
+        let mut trace: &[u8] = &[];
+        for part in fields(state) {
+            let part = part?;
+            match part.number {
+                4 => put_named(part.bytes, &columns.attributes, &mut self.values)?,
+                15 => trace = part.bytes,
+                16 if self.with_links => self.links(part.bytes, to)?,
+                130 if !columns.splits.is_empty() => self.assignment(part.bytes, columns)?,
+                _ => {}
+            }
+        }
+        Ok(Some(Record {
+            identifier,
+            name,
+            trace,
+            is_needed: self.finish(start, to),
+        }))
+    }
+
+    fn start(&mut self, identifier: &str, name: &str, to: &mut Vec<u8>) -> usize {
+        self.values.clear();
+        Row::Customer { identifier, name }.write(to);
+        to.len()
+    }
+
+    /// Returns whether any link was written since `start`.
+    fn finish(&self, start: usize, to: &mut Vec<u8>) -> bool {
+        let has_rows = to.len() > start;
+        if !self.values.is_empty() {
+            Row::Constants(Values(&self.values)).write(to);
+        }
+        has_rows
+    }
+
+    /// Reads `stored::CustomerLinks`.
+    fn links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
+        for link in fields(links) {
+            let link = link?;
+            if link.number == 1 {
+                let linked = identifier_from(decode(field(link.bytes, 1)?.bytes)?);
+                Row::Linked(customer_hash(self.workspace, &linked)).write(to);
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a `stored::Assignment`.
+    fn assignment(&mut self, stored: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
+        let (journey, name) = (field(stored, 1)?.text()?, field(stored, 2)?.text()?);
+        for &(column, split) in &columns.splits {
+            if split.journey == journey && split.split == name {
+                put_value(&mut self.values, column, field(stored, 3)?.text()?);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Appends the value of an encoded attribute or variable, if one of the columns has its name.
+pub(super) fn put_named(
+    named: &[u8],
+    columns: &[(usize, &str)],
+    to: &mut Vec<u8>,
+) -> Result<(), Unreadable> {
+    for &(column, name) in columns {
+        if field(named, 1)?.bytes == name.as_bytes() {
+            let value: v1::Value = decode(field(named, 2)?.bytes)?;
+            let value = value.kind.is_some().then(|| value_from(value));
+            put_stored(to, column, value.transpose()?.unwrap_or(Value::Null));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn decode<M: Message + Default>(bytes: &[u8]) -> Result<M, Unreadable> {
+    M::decode(bytes).map_err(|error| Unreadable {
+        what: "a stored message",
+        why: error.to_string(),
+    })
+}
