@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::paths_client::PathsClient;
 use sojourn_client::{Client, Command, Paths, Signal, wire};
 use std::time::Duration;
 
@@ -91,6 +92,60 @@ async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> 
         complete,
     )
     .await
+}
+
+/// Reports read stored decisions in place, whereas `Paths.Traces` decodes them whole. Both must find the same events.
+async fn agrees_with_traces(
+    node: &Server,
+    workspace: &str,
+    journey: &str,
+    report: &Value,
+) -> Result<()> {
+    let request = wire::TracesRequest {
+        workspace: workspace.to_owned(),
+        journey: journey.to_owned(),
+        keys: journey.is_empty().then(|| wire::SignalKeys {
+            variables: vec!["signal.data['channel']".to_owned()],
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    let mut expected = Vec::new();
+    let mut service = PathsClient::connect(node.url()).await?;
+    for shard in service.traces(request).await?.into_inner().shards {
+        for customer in &shard.customers {
+            let steps = sojourn_paths::steps(&customer.trace);
+            let names: Vec<&String> = steps
+                .map(|step| &shard.types[step.activity as usize - 1])
+                .collect();
+            let channel = customer.values.first().filter(|value| !value.is_empty());
+            let row = json!([
+                customer.customer,
+                names.len(),
+                names.first(),
+                names.last(),
+                channel
+            ]);
+            expected.push(row.to_string());
+        }
+    }
+    let cases = report["cases"]["cases"].as_array().context("no cases")?;
+    let row = |case: &Value| {
+        let channel = journey.is_empty().then(|| &case["vars"]["channel"]);
+        json!([
+            case["case"],
+            case["events"],
+            case["first"],
+            case["last"],
+            channel
+        ])
+        .to_string()
+    };
+    let mut found: Vec<String> = cases.iter().map(row).collect();
+    found.sort();
+    expected.sort();
+    ensure!(found == expected, "{found:?}\nexpected {expected:?}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -188,6 +243,9 @@ async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
             );
             let cases = found[3]["cases"]["cases"].as_array().context("no paths")?;
             ensure!(cases.len() >= 5, "{cases:?}");
+            for (journey, report) in [("", &found[3]), ("purchase", &found[2])] {
+                agrees_with_traces(cluster.node(0), workspace, journey, report).await?;
+            }
             let has_erased = cases
                 .iter()
                 .any(|case| case["case"] == "erased" && case["identifier"] == "crm");
@@ -284,4 +342,88 @@ async fn reports_count_every_acknowledged_signal_while_more_arrive() -> Result<(
         "{results:?}"
     );
     Ok(())
+}
+
+const ORDERS: &str = "
+journey: orders
+instance_key: signal.data.order
+entry: [{ on: shop.ordered }]
+variables: { total: { type: number, from: signal.data.total } }
+stages:
+  - stage: placed
+    transitions: [{ to: delivered, on: shop.delivered }, { to: placed, on: shop.reordered }]
+  - { stage: delivered, end: converted }
+";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_execution_has_its_own_values_and_a_table_must_fit_in_memory() -> Result<()> {
+    let limit = Setup::default().env("SOJOURN_REPORTS__MEMORY_BYTES", "65536");
+    let server = Server::start(limit).await?;
+    let client = server.client()?;
+    publish(&client, ORDERS).await?;
+    let order = |kind: &str, number: usize, data: Value| {
+        signal(kind, &format!("{kind} {number}"), "crm=7").data(&data)
+    };
+    for (number, total) in [(0, 900), (1, 15)] {
+        let data = json!({ "order": number, "total": total });
+        send(&client, order("shop.ordered", number, data)?).await?;
+    }
+    for (number, carrier) in [(0, "post"), (1, "bike")] {
+        let data = json!({ "order": number, "by": { "carrier": carrier } });
+        send(&client, order("shop.delivered", number, data)?).await?;
+    }
+    let stages = Paths::Stages {
+        journey: "orders",
+        version: 0,
+    };
+    let by_carrier = async || {
+        let pivot = json!({ "rows": "event.by.carrier", "activities": "delivered" });
+        let config = json!({ "measure": "vars.total", "pivot": pivot }).to_string();
+        let found = client.path_report("pivot", &config, stages).await?;
+        let found: Value = serde_json::from_str(&found.report)?;
+        let row = |at: usize| {
+            json!([
+                found["rows"][at]["key"],
+                found["table"][at]["all"]["value"]["sum"].as_f64()
+            ])
+        };
+        ensure!(
+            json!([row(0), row(1)]) == json!([["bike", 15.0], ["post", 900.0]]),
+            "{found}"
+        );
+        Ok(())
+    };
+    by_carrier().await?;
+
+    // Equal totals count each time, although the journey records no change.
+    for number in [200, 201] {
+        let data = json!({ "order": 2, "total": 20 });
+        let kind = if number == 200 {
+            "shop.ordered"
+        } else {
+            "shop.reordered"
+        };
+        send(&client, order(kind, number, data)?).await?;
+    }
+    let pivot = json!({ "rows": "activity", "activities": "placed" });
+    let config = json!({ "measure": "vars.total", "pivot": pivot }).to_string();
+    let placed: Value =
+        serde_json::from_str(&client.path_report("pivot", &config, stages).await?.report)?;
+    ensure!(
+        placed["all"]["all"]["value"]["sum"].as_f64() == Some(955.0),
+        "{placed}"
+    );
+
+    for number in 2..102 {
+        let data = json!({ "order": 1, "note": format!("{number:0900}") });
+        send(&client, order("shop.delivered", number, data)?).await?;
+    }
+    let config = json!({ "pivot": { "rows": "event.note" } }).to_string();
+    let refusal = client.path_report("pivot", &config, Paths::All).await.err();
+    let refusal = refusal.context("the notes cannot fit")?.to_string();
+    ensure!(
+        refusal.contains("need about 1 MiB") && refusal.contains("reports.memory_bytes"),
+        "{refusal}"
+    );
+    by_carrier().await
 }

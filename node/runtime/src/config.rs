@@ -41,6 +41,8 @@ pub struct Config {
     pub backup: Backup,
     /// How long history is kept.
     pub retention: Retention,
+    /// Path reports and dashboards.
+    pub reports: Reports,
     /// The audit trail.
     pub audit: crate::audit::AuditConfig,
     /// It is the node of `dev` or `demo`.
@@ -59,6 +61,22 @@ pub struct Access {
     pub first_token_file: Option<PathBuf>,
     /// Confirms that a cluster that requires no credentials may listen on addresses other than loopback.
     pub open: bool,
+}
+
+/// Path reports and dashboards.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reports {
+    /// The memory for this node's copies of events. Default: a quarter of the machine's, and at least 1 GiB. Since 0.3.
+    pub memory_bytes: Option<u64>,
+}
+
+impl Reports {
+    /// The configured limit, or else the default.
+    pub fn memory_bytes(&self) -> u64 {
+        let quarter = || crate::metrics::memory_limit().unwrap_or(0) / 4;
+        self.memory_bytes.unwrap_or_else(|| quarter().max(1 << 30))
+    }
 }
 
 /// How long history is kept. The owner of a shard decides: configure all alike.
@@ -285,6 +303,7 @@ impl Default for Config {
             },
             access: Access::default(),
             retention: Retention::default(),
+            reports: Reports::default(),
             audit: Default::default(),
             is_trial: false,
         }

@@ -12,6 +12,8 @@ mod quotas;
 mod requests;
 mod scrape;
 
+pub(crate) use process::memory_limit;
+
 pub(crate) use requests::{measure_route, measure_rpc};
 pub use scrape::Scrape;
 

@@ -1,124 +1,156 @@
-//! The datasets that a node keeps between reports. Decision record 19 explains the design.
+//! The event tables that a node keeps between reports, within its memory limit.
 
 use super::background;
-use super::dataset::Dataset;
-use super::scan::variables;
+use super::table::{Failure, Key, Needs, Table};
 use crate::limits;
 use parking_lot::Mutex;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::v1;
 use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::{Code, Status};
 
-/// Datasets and when each was last used, the most recent first.
-type Datasets = Mutex<Vec<(Instant, Arc<Dataset>)>>;
+/// Tables and when each was last used, the most recent first.
+type Tables = Mutex<Vec<(Instant, Arc<Table>)>>;
 
-/// A node's datasets, and its permits to compute reports.
+/// A table that was too large or could not be read.
+struct Refusal {
+    at: Instant,
+    key: Key,
+    needs: Needs,
+    /// The memory that it needs, if its rows alone exceeded the limit.
+    bytes: Option<usize>,
+}
+
+/// A node's tables, and its permits to compute reports.
 pub struct PathCache {
-    datasets: Arc<Datasets>,
+    tables: Arc<Tables>,
+    refusals: Mutex<Vec<Refusal>>,
     permits: Arc<Semaphore>,
-}
-
-impl Default for PathCache {
-    fn default() -> PathCache {
-        PathCache {
-            datasets: Arc::default(),
-            permits: Arc::new(Semaphore::new(limits::REPORTS_AT_ONCE)),
-        }
-    }
-}
-
-/// Whether two requests differ at most in their variables, and either both have some or neither has. Variables come from
-/// history, which takes much longer to read, so a request without them doesn't wait for one with them.
-pub(super) fn can_share(a: &v1::TracesRequest, b: &v1::TracesRequest) -> bool {
-    let bare = |request: &v1::TracesRequest| {
-        let mut request = request.clone();
-        if let Some(keys) = &mut request.keys {
-            keys.variables.clear();
-        }
-        request
-    };
-    variables(a).is_empty() == variables(b).is_empty() && bare(a) == bare(b)
-}
-
-/// Adds the variables of `other` to `request`, unless there would be too many. Returns whether it did.
-pub(super) fn widen(request: &mut v1::TracesRequest, other: &v1::TracesRequest) -> bool {
-    let Some(keys) = &mut request.keys else {
-        return true;
-    };
-    let added = variables(other)
-        .iter()
-        .filter(|text| !keys.variables.contains(text));
-    let added: Vec<String> = added.cloned().collect();
-    let fits = added.is_empty() || keys.variables.len() + added.len() <= limits::SHARED_VARIABLES;
-    if fits {
-        keys.variables.extend(added);
-    }
-    fits
+    /// `reports.memory_bytes`.
+    pub(super) memory_bytes: usize,
+    /// When a node last turned out to be unable to send rows.
+    pub(super) no_rows_at: Mutex<Option<Instant>>,
 }
 
 impl PathCache {
-    /// Returns a dataset with at least the variables of the request, creating it if necessary.
-    pub(super) fn dataset(&self, mut request: v1::TracesRequest, links: bool) -> Arc<Dataset> {
-        let mut all = self.datasets.lock();
-        let similar = |dataset: &Dataset, request: &_| {
-            dataset.links == links && can_share(&dataset.request, request)
-        };
-        let covers = |(_, dataset): &(Instant, Arc<Dataset>)| {
-            let has = |text| variables(&dataset.request).contains(text);
-            similar(dataset, &request) && variables(&request).iter().all(has)
-        };
-        let dataset = match all.iter().position(covers) {
+    pub(super) fn new(memory_bytes: u64) -> PathCache {
+        PathCache {
+            tables: Arc::default(),
+            refusals: Mutex::default(),
+            permits: Arc::new(Semaphore::new(limits::REPORTS_AT_ONCE)),
+            memory_bytes: usize::try_from(memory_bytes).unwrap_or(usize::MAX),
+            no_rows_at: Mutex::default(),
+        }
+    }
+
+    /// Returns a table that has what is needed. A new one also takes over the columns of the workspace's other tables,
+    /// unless one was refused lately. Those keep answering their own reports until it is loaded.
+    pub(super) fn table(&self, key: &Key, needs: &Needs) -> Result<Arc<Table>, Failure> {
+        let mut refusals = self.refusals.lock();
+        refusals.retain(|refusal| refusal.at.elapsed() < limits::TABLE_REFUSAL);
+        let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
+        let narrow = refused.clone().next().is_some();
+        if let Some(bytes) =
+            refused.find_map(|refusal| refusal.bytes.filter(|_| needs.covers(&refusal.needs)))
+        {
+            return Err(Failure::TooLarge(bytes));
+        }
+        let mut all = self.tables.lock();
+        let covering = all.iter().enumerate();
+        let covering =
+            covering.filter(|(_, (_, table))| table.key == *key && table.needs.covers(needs));
+        let best = covering.min_by_key(|(_, (_, table))| !table.is_loaded());
+        let table = match best.map(|(at, _)| at) {
             Some(at) => all.remove(at).1,
             None => {
-                // The new dataset replaces those whose variables it can take over.
+                let mut needs = needs.clone();
                 all.retain(|(_, other)| {
-                    !(similar(other, &request) && widen(&mut request, &other.request))
+                    let is_taken_over = other.key == *key && !narrow && needs.widen(&other.needs);
+                    !is_taken_over || other.is_loaded()
                 });
-                let dataset = Arc::new(Dataset::new(request, links));
-                tokio::spawn(expire(
-                    Arc::downgrade(&self.datasets),
-                    Arc::downgrade(&dataset),
-                ));
-                dataset
+                let table = Arc::new(Table::new(key.clone(), needs));
+                tokio::spawn(expire(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
+                table
             }
         };
-        all.insert(0, (Instant::now(), dataset.clone()));
-        all.truncate(limits::CACHED_DATASETS);
-        dataset
+        all.insert(0, (Instant::now(), table.clone()));
+        all.truncate(limits::CACHED_TABLES);
+        Ok(table)
     }
 
-    pub(super) fn holds(&self, dataset: &Arc<Dataset>) -> bool {
-        self.datasets
-            .lock()
-            .iter()
-            .any(|(_, other)| Arc::ptr_eq(other, dataset))
-    }
-
-    /// Drops the least recently used datasets until the rest fit the memory limit. Those in use stay, because a dashboard
-    /// whose datasets evicted each other would never finish.
-    pub(super) fn trim(&self) {
-        let mut bytes = 0;
-        self.datasets.lock().retain(|(used_at, dataset)| {
-            bytes += dataset.bytes();
-            bytes <= limits::CACHED_PATH_BYTES
-                || used_at.elapsed() < limits::DEADLINE_MAX
-                || dataset.is_refreshing()
+    /// Drops a table, and remembers not to load it again soon.
+    pub(super) fn refuse(&self, table: &Arc<Table>, bytes: Option<usize>) {
+        self.remove(table);
+        let mut refusals = self.refusals.lock();
+        refusals.retain(|other| other.key != table.key || other.needs != table.needs);
+        refusals.push(Refusal {
+            at: Instant::now(),
+            key: table.key.clone(),
+            needs: table.needs.clone(),
+            bytes,
         });
     }
 
-    /// Drops a workspace's datasets, which may hold the values of an erased customer.
-    pub(crate) fn forget(&self, workspace: &str) {
-        self.datasets
+    /// Drops the tables that a loaded one makes unnecessary.
+    pub(super) fn supersede(&self, table: &Arc<Table>) {
+        if !self.holds(table) {
+            return;
+        }
+        self.tables.lock().retain(|(_, other)| {
+            let is_covered = match other.key == table.key {
+                true => table.needs.covers(&other.needs),
+                false => other.key.workspace == table.key.workspace && table.key.fallback.is_none(),
+            };
+            !is_covered || Arc::ptr_eq(other, table)
+        });
+    }
+
+    pub(super) fn holds(&self, table: &Arc<Table>) -> bool {
+        self.tables
             .lock()
-            .retain(|(_, dataset)| dataset.request.workspace != workspace);
+            .iter()
+            .any(|(_, other)| Arc::ptr_eq(other, table))
+    }
+
+    pub(super) fn remove(&self, table: &Arc<Table>) {
+        self.tables
+            .lock()
+            .retain(|(_, other)| !Arc::ptr_eq(other, table));
+    }
+
+    pub(super) fn of_workspace(&self, workspace: &str) -> Vec<Arc<Table>> {
+        let all = self.tables.lock();
+        let tables = all.iter().map(|(_, table)| table);
+        tables
+            .filter(|table| table.key.workspace == workspace)
+            .cloned()
+            .collect()
+    }
+
+    /// Frees memory until the rest fits the limit: first unused logs, and then tables, the least recently used first. A
+    /// table that is being read stays, or two reports could evict each other's for ever.
+    pub(super) fn trim(&self) {
+        let mut all = self.tables.lock();
+        let is_full = |all: &[(Instant, Arc<Table>)]| {
+            all.iter().map(|(_, table)| table.bytes()).sum::<usize>() > self.memory_bytes
+        };
+        for (_, table) in all.iter().rev() {
+            if !is_full(&all) {
+                return;
+            }
+            table.drop_unused_logs();
+        }
+        for at in (1..all.len()).rev() {
+            if is_full(&all) && !all[at].1.is_refreshing() {
+                all.remove(at);
+            }
+        }
     }
 
     /// Runs a computation in the background once a permit is free.
-    pub(super) async fn compute<T: Send + 'static>(
+    pub(crate) async fn compute<T: Send + 'static>(
         &self,
         call: &CallContext,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,
@@ -136,14 +168,14 @@ impl PathCache {
     }
 }
 
-/// Drops a dataset once it has been unused for long enough.
-async fn expire(datasets: Weak<Datasets>, dataset: Weak<Dataset>) {
+/// Drops a table once it has been unused for long enough.
+async fn expire(tables: Weak<Tables>, table: Weak<Table>) {
     let due = || {
-        let datasets = datasets.upgrade()?;
-        let mut all = datasets.lock();
+        let tables = tables.upgrade()?;
+        let mut all = tables.lock();
         let at = all
             .iter()
-            .position(|(_, other)| Arc::as_ptr(other) == dataset.as_ptr())?;
+            .position(|(_, other)| Arc::as_ptr(other) == table.as_ptr())?;
         let due = all[at].0 + limits::JOURNAL_IDLE;
         if due <= Instant::now() {
             all.remove(at);

@@ -1,9 +1,10 @@
 //! Generates a journey from paths, and derives the expected paths from a journey.
 
 use super::PathsService;
-use super::reports::current;
+use super::reports::columns;
 use super::snapshot::View;
-use super::{keys, not_made, query, sources};
+use super::table::{Current, Signals, Source, Wanted};
+use super::{keys, loading, not_made, query, sources};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::{conformance, replay};
@@ -32,22 +33,25 @@ pub(crate) async fn draft(
     let space = workspace(&request.workspace)?;
     let query = query(&request.config)?;
     sources(query.variables.clone().into_iter().collect(), "config").await?;
-    let asked = v1::TracesRequest {
-        workspace: space.to_owned(),
-        keys: keys(&query),
-        ..Default::default()
+    let columns = columns(&query, None);
+    let wanted = Wanted {
+        source: Source::Signals(Signals {
+            keys: keys(&query),
+            ..Signals::default()
+        }),
+        columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
-    let current = current(api, call, asked).await?;
+    let Current { snapshot, coverage } = loading::log(api, call, space, &wanted).await?;
     let view = View {
         titles: titles::list(api, space).titles.into(),
         show_titles: false,
         prefixes: query.act_prefix.clone(),
         definition: None,
     };
-    let write = move || written(&request, &query, &current.snapshot.view(&view, &query));
+    let write = move || written(&request, &query, &snapshot.view(&view, &columns));
     let mut drafted = api.cache.compute(call, write).await?;
-    drafted.missing_shards = current.missing_shards;
-    drafted.dropped = current.dropped;
+    drafted.missing_shards = coverage.missing_shards;
+    drafted.dropped = coverage.dropped;
     Ok(drafted)
 }
 

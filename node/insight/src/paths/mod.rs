@@ -2,22 +2,23 @@
 
 mod background;
 mod cache;
-mod dataset;
 pub(crate) mod definitions;
 pub(crate) mod drafts;
 pub(crate) mod generate;
 mod joined;
+mod loading;
 mod members;
-mod pieces;
 mod register;
 mod reports;
 mod scan;
 mod snapshot;
+mod table;
 mod values;
 
 pub(crate) use register::register;
 
 pub use cache::PathCache;
+pub(crate) use loading::assigned;
 pub(crate) use reports::{report, reports};
 
 use sojourn_journey::marks::{Conditions, Sources};
@@ -52,7 +53,7 @@ pub(crate) async fn validate(text: &str, field: &'static str) -> Result<Definiti
         let definition = Definition::read(&text)?;
         Conditions::read(definition.conditions())?;
         let asked = definition.asked(Query::default()).variables;
-        Sources::read(asked.iter().map(|(name, text)| (&**name, &**text)))?;
+        check_variables(&Vec::from_iter(asked))?;
         Ok(definition)
     };
     reading(move || read().map_err(|why: String| errors::invalid_field(field, why))).await
@@ -74,23 +75,32 @@ pub(crate) async fn sources(
     if variables.is_empty() {
         return Ok(());
     }
-    reading(move || {
-        let read = Sources::read(variables.iter().map(|(name, text)| (&**name, &**text)));
-        read.map(drop)
-            .map_err(|why| errors::invalid_field(field, why))
-    })
-    .await
+    reading(move || check_variables(&variables).map_err(|why| errors::invalid_field(field, why)))
+        .await
 }
 
-/// Returns the signal data that a query needs, if any.
-pub(crate) fn keys(query: &Query) -> Option<v1::SignalKeys> {
+fn check_variables(variables: &[(String, String)]) -> Result<(), String> {
+    // Earlier releases must be able to read what is saved.
+    if let Some((name, _)) = variables
+        .iter()
+        .find(|(_, text)| text.starts_with("event."))
+    {
+        return Err(format!(
+            "variables: {name}: write signal.data.FIELD here; event.FIELD needs no variable"
+        ));
+    }
+    Sources::read(variables.iter().map(|(name, text)| (&**name, &**text))).map(drop)
+}
+
+/// Returns the fields that give the start and lifecycle transition of a query's events, if it uses any.
+fn keys(query: &Query) -> Option<v1::SignalKeys> {
     let start = query.columns.start.as_ref().or(query.start_key.as_ref());
     let keys = v1::SignalKeys {
         start: start.cloned().unwrap_or_default(),
         transition: String::new(),
         only: query.lifecycle.clone().unwrap_or_default(),
         with_transition: query.suffix_lifecycle,
-        variables: query.variables.values().cloned().collect(),
+        variables: Vec::new(),
     };
     let transition = query.columns.lifecycle.as_deref().unwrap_or(TRANSITION);
     (keys != v1::SignalKeys::default()).then(|| v1::SignalKeys {

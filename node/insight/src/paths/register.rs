@@ -1,13 +1,14 @@
 //! Registers Path Finder's RPCs.
 
-use super::{PathsService, definitions, drafts};
+use super::{PathCache, PathsService, definitions, drafts, loading};
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
+use std::sync::Arc;
 
 pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
     let service = PathsService {
         api: registry.api.clone(),
-        cache: Default::default(),
+        cache: Arc::new(PathCache::new(registry.config.reports.memory_bytes())),
         members: Default::default(),
     };
     rpcs!(registry, service.clone() => paths {
@@ -22,9 +23,9 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> PathsService {
         PutDefinitionDraft => drafts::put, CatalogOwner, PathsDraft, needs PathDefinitions;
         ListDefinitionDrafts => PathsService::list_definition_drafts, Receiver, PathsRead;
     });
-    let cache = service.cache.clone();
+    let api = service.clone();
     registry
         .caches
-        .add(move |workspace| cache.forget(workspace));
+        .add(move |workspace| loading::forget(&api, workspace));
     service
 }

@@ -1,16 +1,14 @@
-//! Validates requests for reports, and answers them from shared datasets.
+//! Validates requests for reports, and answers them from the event table.
 
 use super::PathsService;
-use super::cache::{can_share, widen};
-use super::dataset::Current;
 use super::snapshot::{Question, View};
-use super::{definitions, generate, keys, members, query, sources, validate};
+use super::table::{Column, Current, EMAIL_TYPES, Signals, Source, Stages, Wanted, upgrading};
+use super::{definitions, generate, keys, loading, members, query, sources, validate};
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_node_journeys::journeys;
-use sojourn_node_journeys::linking::is_on;
 use sojourn_node_runtime::access::rule::refused;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
@@ -24,7 +22,7 @@ use tonic::{Code, Status};
 
 /// A valid request: the paths to read, and what to compute from them.
 struct Prepared {
-    traces: v1::TracesRequest,
+    wanted: Wanted,
     question: Question,
     /// Empty for all customers.
     audience: String,
@@ -42,8 +40,8 @@ pub(crate) async fn report(
     let space = workspace(&request.workspace)?;
     authorize(api, call, rpc::paths::Report::PATH, space, &request)?;
     let prepared = prepare(api, space, &request).await?;
-    let current = current(api, call, prepared.traces.clone()).await?;
-    answer(api, call, prepared, current).await
+    let current = loading::log(api, call, space, &prepared.wanted).await?;
+    answer(api, call, space, prepared, current).await
 }
 
 /// Returns several reports. An invalid one gets an error in its place, and doesn't affect the others.
@@ -66,27 +64,21 @@ pub(crate) async fn reports(
     for one in &request.reports {
         authorize(api, call, rpc::paths::Reports::PATH, space, one)?;
     }
-    let mut shared: Vec<v1::TracesRequest> = Vec::new();
     let mut all = Vec::new();
     for one in &request.reports {
-        all.push(prepare(api, space, one).await.map(|prepared| {
-            let traces = &prepared.traces;
-            let at = shared
-                .iter_mut()
-                .position(|other| can_share(other, traces) && widen(other, traces));
-            let at = at.unwrap_or_else(|| {
-                shared.push(traces.clone());
-                shared.len() - 1
-            });
-            (at, prepared)
-        }));
+        all.push(prepare(api, space, one).await);
     }
-    let datasets = join_all(shared.into_iter().map(|traces| current(api, call, traces))).await;
-    let datasets = &datasets.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let answers = all.into_iter().map(|one| async move {
-        let (at, prepared) = one?;
-        answer(api, call, prepared, datasets[at].clone()).await
+    let wanted: Vec<&Wanted> = all.iter().flatten().map(|one| &one.wanted).collect();
+    let mut logs = loading::logs(api, call, space, &wanted).await?.into_iter();
+    let answers = all.into_iter().map(|one| {
+        let one = one.map(|prepared| (prepared, logs.next()));
+        async move {
+            let (prepared, current) = one?;
+            let current = current.ok_or_else(|| Status::internal("a report has no log"))?;
+            answer(api, call, space, prepared, current).await
+        }
     });
+    let answers: Vec<_> = answers.collect();
     let mut results = Vec::new();
     let mut room = limits::REPORT_BYTES;
     for answer in join_all(answers).await {
@@ -126,38 +118,29 @@ fn authorize(
     allowed.map_err(|status| refused(api, caller, rpc, space, status))
 }
 
-/// Returns up-to-date paths.
-pub(super) async fn current(
-    api: &PathsService,
-    call: &CallContext,
-    traces: v1::TracesRequest,
-) -> Result<Current, Status> {
-    let links = is_on(api, &traces.workspace);
-    // A dataset covers all shards, whatever the caller's metadata says.
-    let call = CallContext {
-        shard: None,
-        ..*call
-    };
-    api.cache.dataset(traces, links).refresh(api, &call).await
-}
-
 async fn answer(
     api: &PathsService,
     call: &CallContext,
+    space: &str,
     Prepared {
-        traces,
+        wanted,
         question,
         audience,
     }: Prepared,
-    current: Current,
+    Current {
+        mut snapshot,
+        coverage,
+    }: Current,
 ) -> Result<v1::PathReportResponse, Status> {
-    if question.query.measure.is_some() && !current.has_changes {
-        let text = "a node runs an earlier version, which cannot sum variables; try again after the upgrade";
-        return Err(errors::with_reason(Code::Unavailable, "upgrading", text));
+    let (journey, names_events) = match wanted.source {
+        Source::Stages(stages) => (stages.journey, false),
+        source => (String::new(), source != Source::Signals(Signals::default())),
+    };
+    if !coverage.has_event_values && (names_events || question.query.measure.is_some()) {
+        return Err(upgrading());
     }
-    let mut snapshot = current.snapshot;
     if !audience.is_empty() {
-        let members = members::of(api, call, &traces.workspace, &audience).await?;
+        let members = members::of(api, call, space, &audience).await?;
         snapshot = members::only(snapshot, members).await?;
     }
     let report = match snapshot.known(&question) {
@@ -170,10 +153,14 @@ async fn answer(
     };
     Ok(v1::PathReportResponse {
         report,
-        positions: current.positions,
-        missing_shards: current.missing_shards,
-        dropped: current.dropped,
-        journey: traces.journey,
+        positions: coverage.positions,
+        missing_shards: coverage.missing_shards,
+        dropped: if journey.is_empty() {
+            coverage.dropped
+        } else {
+            0
+        },
+        journey,
     })
 }
 
@@ -190,29 +177,36 @@ async fn prepare(
         }
         (_, text) => Some((text.clone(), "definition_text")),
     };
-    let (mut definition, mut with_conditions) = (None, String::new());
+    let mut definition = None;
     if let Some((text, field)) = text {
         let read = validate(&text, field).await?;
         query = read.asked(query);
-        // The shards need the definition only to evaluate its conditions on signal data.
-        if read.conditions().next().is_some() {
-            with_conditions.clone_from(&text);
-        }
-        definition = Some(Arc::new((text, read)));
+        definition = Some(Arc::new(read));
     }
     sources(query.variables.clone().into_iter().collect(), "config").await?;
     let is_stages = !request.journey.is_empty();
-    if is_stages {
-        if definition.is_some() {
-            let text = "a report can cover a journey or a path definition, but not both";
-            return Err(errors::invalid_field("journey", text));
-        }
-        let journey = journeys::published(api, space, &request.journey)?;
-        if query.goals.is_empty() {
-            query.goals = goals(&journey);
-        }
-        query.ends.get_or_insert_with(|| ends(&journey));
+    if is_stages && (definition.is_some() || request.messages) {
+        let text = "a report on a journey's stages cannot also have a path definition or emails";
+        return Err(errors::invalid_field("journey", text));
     }
+    let journey = is_stages.then(|| journeys::published(api, space, &request.journey));
+    let journey = journey.transpose()?;
+    let source = match &journey {
+        Some(journey) => {
+            if query.goals.is_empty() {
+                query.goals = goals(journey);
+            }
+            query.ends.get_or_insert_with(|| ends(journey));
+            Source::Stages(Stages::new(journey, request.version, query.details))
+        }
+        None => Source::Signals(Signals {
+            keys: keys(&query),
+            marks: definition
+                .clone()
+                .filter(|read| read.conditions().next().is_some()),
+            messages: request.messages,
+        }),
+    };
     if !request.model.is_empty() {
         if definition.is_some() || is_stages {
             let text = "a journey can be the model for signals, but not for stages";
@@ -226,43 +220,62 @@ async fn prepare(
         name => name,
     };
     report::check(report).map_err(|wrong| super::not_made(&wrong))?;
-    let traces = v1::TracesRequest {
-        workspace: space.to_owned(),
-        journey: request.journey.clone(),
-        version: if is_stages { request.version } else { 0 },
-        definition_text: with_conditions,
-        details: query.details && is_stages,
-        keys: match is_stages {
-            false => keys(&query),
-            // Stages have no data of their own, only their customers' variables.
-            true => keys(&Query {
-                variables: query.variables.clone(),
-                ..Query::default()
-            }),
-        },
-        paging: None,
+    let mut columns = columns(&query, journey.as_deref());
+    if request.messages {
+        let mut types = EMAIL_TYPES.iter();
+        if let Some(kind) =
+            types.find(|kind| definition.as_ref().is_some_and(|read| read.asks_for(kind)))
+        {
+            let text = format!(
+                "the path definition has a condition on {kind}, which cannot be applied to sent emails"
+            );
+            return Err(errors::invalid_field("messages", text));
+        }
+        // Variables follow signals, so they must not share a column with an email's field of the same name.
+        for (name, column) in &mut columns {
+            if let Some(text) = query.variables.get(name) {
+                *column = Column::Expression(text.clone());
+            }
+        }
+    }
+    let wanted = Wanted {
+        source,
+        columns: columns.iter().map(|(_, column)| column.clone()).collect(),
     };
+    if !wanted.needs().fits() {
+        return Err(errors::invalid_field(
+            "config",
+            "a report can use at most 100 properties",
+        ));
+    }
     let view = View {
         titles: match is_stages {
             false => titles::list(api, space).titles.into(),
             true => Vec::new().into(),
         },
         // A definition refers to types, and shows their titles itself.
-        show_titles: definition.is_none(),
+        show_titles: definition.is_none() && !is_stages,
         prefixes: query.act_prefix.clone(),
         definition,
     };
-    let report = report.to_owned();
     let question = Question {
-        report,
+        report: report.to_owned(),
         query,
         view,
+        columns,
     };
     Ok(Prepared {
-        traces,
+        wanted,
         question,
         audience: request.audience.clone(),
     })
+}
+
+/// Returns the column of each property in a query, by its key. `journey` is set for a report on its stages.
+pub(super) fn columns(query: &Query, journey: Option<&JourneyView>) -> Vec<(String, Column)> {
+    let properties = query.properties().into_iter();
+    let columns = properties.filter_map(|one| Some((one.key(), Column::of(&one, query, journey)?)));
+    columns.collect()
 }
 
 /// Returns the stages in which a journey ends as converted.

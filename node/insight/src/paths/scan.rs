@@ -1,7 +1,8 @@
-//! Collects traces from the shards' owners.
+//! Collects traces and table rows from the shards' owners.
 
 use super::{background, joined, values};
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::read_table::table;
 use sojourn_engine::shard::read_traces::traces;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_journeys::linking::is_on;
@@ -15,13 +16,13 @@ use std::time::Instant;
 use tonic::{Code, Status};
 
 /// Whether the traces for a request include the start times of events.
-pub(super) fn has_start(request: &v1::TracesRequest) -> bool {
+fn has_start(request: &v1::TracesRequest) -> bool {
     let keys = request.keys.as_ref();
     request.journey.is_empty() && keys.is_some_and(|keys| !keys.start.is_empty())
 }
 
 /// The expressions of a request's variables.
-pub(super) fn variables(request: &v1::TracesRequest) -> &[String] {
+fn variables(request: &v1::TracesRequest) -> &[String] {
     request.keys.as_ref().map_or(&[], |keys| &keys.variables)
 }
 
@@ -33,6 +34,7 @@ pub(super) async fn whole(
     mut request: v1::TracesRequest,
 ) -> Result<(Vec<v1::ShardTraces>, Vec<u32>), Status> {
     let links = is_on(api, &request.workspace);
+    request.table = None;
     request.paging = Some(v1::TracePaging {
         links,
         whole: true,
@@ -93,12 +95,12 @@ fn page(
     request: v1::TracesRequest,
     until: Instant,
 ) -> Result<v1::TracesResponse, Status> {
-    let until = request
-        .paging
-        .as_ref()
-        .is_some_and(|p| !p.whole)
-        .then_some(until);
-    let found = traces(shard, &shard.context.stage_paths, &request, until);
+    let is_paged = request.paging.as_ref().is_some_and(|p| !p.whole);
+    let stage_paths = &shard.context.stage_paths;
+    let found = match &request.table {
+        Some(wanted) => table(shard, &request, wanted, until),
+        None => traces(shard, stage_paths, &request, is_paged.then_some(until)),
+    };
     let mut shards = vec![found.map_err(|error| unreadable(&error))?];
     // Nodes of earlier releases expect values rather than their changes, and clients need no more unless traces are joined.
     if request.paging.as_ref().is_none_or(|p| p.whole && !p.links) {

@@ -1,6 +1,7 @@
 //! An unchanging log, with the views and reports that have been computed from it.
 
 use super::not_made;
+use super::table::Column;
 use crate::limits;
 use parking_lot::Mutex;
 use sojourn_node_runtime::errors;
@@ -10,7 +11,7 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, OnceLock};
 use tonic::{Code, Status};
 
-/// A dataset's log between two changes. Activities are named by type, and variables by expression.
+/// A log between two changes. Activities are named by type, and properties by [`Column::key`].
 pub(super) struct Snapshot {
     pub log: Log,
     views: Recent<View, Log>,
@@ -18,24 +19,14 @@ pub(super) struct Snapshot {
 }
 
 /// Determines the paths and activity names that a report sees.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(super) struct View {
     pub titles: Arc<[v1::TypeTitle]>,
     /// Whether activities are named by title rather than by type.
     pub show_titles: bool,
     /// If there are any, only types or titles that start with one of these count.
     pub prefixes: Vec<String>,
-    /// A path definition and its text.
-    pub definition: Option<Arc<(String, Definition)>>,
-}
-
-impl PartialEq for View {
-    fn eq(&self, other: &View) -> bool {
-        self.show_titles == other.show_titles
-            && self.prefixes == other.prefixes
-            && self.definition.as_ref().map(|d| &d.0) == other.definition.as_ref().map(|d| &d.0)
-            && self.titles == other.titles
-    }
+    pub definition: Option<Arc<Definition>>,
 }
 
 /// Everything that determines a report, apart from the log.
@@ -44,6 +35,8 @@ pub(super) struct Question {
     pub report: String,
     pub query: Query,
     pub view: View,
+    /// The column of each property that the query uses, by [`sojourn_paths::Property::key`].
+    pub columns: Vec<(String, Column)>,
 }
 
 /// The most recently requested results. Concurrent requests for one key compute it once.
@@ -99,8 +92,14 @@ impl Snapshot {
     pub fn report(&self, question: &Question) -> Result<String, Status> {
         let slot = self.reports.slot(question, limits::CACHED_REPORTS);
         let report = slot.get_or_init(|| {
-            let log = self.view(&question.view, &question.query);
-            let found = report::make(&question.report, &log, &question.query);
+            let Question { report, query, view, columns } = question;
+            let found = match &view.definition {
+                None => report::make(report, &self.view(view, columns), query),
+                Some(definition) => report::make_with_definition(report, definition, query, |needed| {
+                    let definition = Some(Arc::new(needed.clone()));
+                    self.view(&View { definition, ..view.clone() }, columns)
+                }),
+            };
             let text = found.map_err(|wrong| not_made(&wrong))?.to_string();
             if text.len() > limits::REPORT_BYTES {
                 let text = "the report is larger than 15 MiB; request one report instead of all, or fewer variants (`variants_top`)";
@@ -111,17 +110,23 @@ impl Snapshot {
         report.clone()
     }
 
+    /// Finds the index of each named column in the log.
+    pub fn indexes(&self, columns: &[(String, Column)]) -> Vec<(String, usize)> {
+        let index = |(name, column): &(String, Column)| {
+            Some((name.clone(), self.log.variable(&column.key())?))
+        };
+        columns.iter().filter_map(index).collect()
+    }
+
     /// Returns the log as a query sees it. This blocks.
-    pub fn view(&self, view: &View, query: &Query) -> Log {
-        let variables = query.variables.iter();
-        let variables =
-            variables.filter_map(|(name, text)| Some((name.clone(), self.log.variable(text)?)));
+    pub fn view(&self, view: &View, columns: &[(String, Column)]) -> Log {
+        let variables = self.indexes(columns);
         if view.definition.is_none() && view.prefixes.is_empty() {
-            return view.apply(&self.log).with_variables(variables.collect());
+            return view.apply(&self.log).with_variables(variables);
         }
         let slot = self.views.slot(view, limits::CACHED_VIEWS);
         slot.get_or_init(|| view.apply(&self.log))
-            .with_variables(variables.collect())
+            .with_variables(variables)
     }
 }
 
@@ -143,7 +148,7 @@ impl View {
             .unwrap_or(log)
             .with_titles(titles(), self.show_titles);
         match &self.definition {
-            Some(definition) => definition.1.view(&log),
+            Some(definition) => definition.view(&log),
             None => log,
         }
     }

@@ -6,19 +6,23 @@ use std::path::Path;
 #[rustfmt::skip]
 pub fn collect(scrape: &mut Scrape) {
     let status = read("/proc/self/status");
-    let machine = bytes_of(&read("/proc/meminfo"), "MemTotal:");
-    let group = cgroup_limit(&read("/proc/self/cgroup"), Path::new("/sys/fs/cgroup"));
     for (name, help, bytes) in [
         // Prometheus' client libraries use this name, so general dashboards know it.
         ("process_resident_memory_bytes", "Resident memory", bytes_of(&status, "VmRSS:")),
         ("sojourn_memory_peak_bytes", "Highest resident memory since the process started", bytes_of(&status, "VmHWM:")),
-        ("sojourn_memory_limit_bytes", "Memory of the container, service or machine, whichever is least",
-            machine.into_iter().chain(group).min()),
+        ("sojourn_memory_limit_bytes", "Memory of the container, service or machine, whichever is least", memory_limit()),
     ] {
         if let Some(bytes) = bytes {
             scrape.add(&[], &[(name, help, bytes)]);
         }
     }
+}
+
+/// The memory of the container, service or machine, whichever is least.
+pub(crate) fn memory_limit() -> Option<u64> {
+    let machine = bytes_of(&read("/proc/meminfo"), "MemTotal:");
+    let group = cgroup_limit(&read("/proc/self/cgroup"), Path::new("/sys/fs/cgroup"));
+    machine.into_iter().chain(group).min()
 }
 
 fn read(path: impl AsRef<Path>) -> String {

@@ -1,0 +1,183 @@
+//! Provides the logs that a request needs, from as few tables as possible.
+
+use super::PathsService;
+use super::table::{Column, Current, Failure, Fallback, Key, Needs, Source, Wanted, is_lasting};
+use crate::limits;
+use futures::future::try_join_all;
+use sojourn_node_journeys::linking::is_on;
+use sojourn_node_runtime::errors;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_paths::Log;
+use tokio::time::Instant;
+use tonic::{Code, Status};
+
+/// The logs that one table provides.
+struct Group {
+    key: Key,
+    needs: Needs,
+    /// One per source, with the columns of all its reports.
+    wanted: Vec<Wanted>,
+}
+
+/// Returns an up-to-date log for each report.
+pub(super) async fn logs(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    wanted: &[&Wanted],
+) -> Result<Vec<Current>, Status> {
+    // A table covers all shards, whatever the caller's metadata says.
+    let call = &CallContext {
+        shard: None,
+        ..*call
+    };
+    let no_rows_at = *api.cache.no_rows_at.lock();
+    let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::TABLE_RETRY);
+    let mut found = load(api, call, space, wanted, use_traces).await;
+    if let Err(Failure::NoRows) = found {
+        *api.cache.no_rows_at.lock() = Some(Instant::now());
+        found = load(api, call, space, wanted, true).await;
+    }
+    found.map_err(|failure| match failure {
+        Failure::NoRows => super::table::upgrading(),
+        Failure::TooLarge(bytes) => too_large(bytes, api.cache.memory_bytes),
+        Failure::Other(status) => status,
+    })
+}
+
+/// Returns one up-to-date log.
+pub(super) async fn log(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    wanted: &Wanted,
+) -> Result<Current, Status> {
+    let found = logs(api, call, space, &[wanted]).await?.pop();
+    found.ok_or_else(|| Status::internal("reading the paths failed unexpectedly"))
+}
+
+async fn load(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    wanted: &[&Wanted],
+    use_traces: bool,
+) -> Result<Vec<Current>, Failure> {
+    let mut groups: Vec<Group> = Vec::new();
+    let mut places = Vec::new();
+    for &one in wanted {
+        let needs = one.needs();
+        let key = Key {
+            workspace: space.to_owned(),
+            links: is_on(api, space),
+            fallback: use_traces.then(|| Fallback::of(&one.source)),
+        };
+        let at = groups
+            .iter_mut()
+            .position(|group| group.key == key && group.needs.widen(&needs));
+        let at = at.unwrap_or_else(|| {
+            groups.push(Group {
+                key,
+                needs,
+                wanted: Vec::new(),
+            });
+            groups.len() - 1
+        });
+        let sources = &mut groups[at].wanted;
+        let source = sources.iter().position(|other| other.source == one.source);
+        let source = source.unwrap_or_else(|| {
+            sources.push(one.clone());
+            sources.len() - 1
+        });
+        sources[source].columns.extend(one.columns.iter().cloned());
+        places.push((at, source));
+    }
+    let found = try_join_all(groups.into_iter().map(|group| refresh(api, call, group))).await?;
+    Ok(places
+        .iter()
+        .map(|&(group, source)| found[group][source].clone())
+        .collect())
+}
+
+async fn refresh(
+    api: &PathsService,
+    call: &CallContext,
+    group: Group,
+) -> Result<Vec<Current>, Failure> {
+    if let Some(fallback) = &group.key.fallback {
+        // Columns that traces cannot provide must not get into a table that other reports share.
+        fallback.request(&group.needs)?;
+    }
+    let table = api.cache.table(&group.key, &group.needs)?;
+    let found = table.refresh(api, call, group.wanted.clone()).await;
+    let is_refused = match &found {
+        Err(Failure::TooLarge(_)) => true,
+        Err(Failure::Other(status)) => is_lasting(status),
+        Ok(_) | Err(Failure::NoRows) => false,
+    };
+    if !is_refused || table.needs == group.needs {
+        return found;
+    }
+    // It may work without what only other reports need.
+    drop(table);
+    let narrow = api.cache.table(&group.key, &group.needs)?;
+    narrow.refresh(api, call, group.wanted).await
+}
+
+fn too_large(bytes: usize, limit: usize) -> Status {
+    let text = format!(
+        "these reports need about {} MiB of memory, but `reports.memory_bytes` allows {} MiB; raise it, or use fewer properties",
+        bytes.div_ceil(1 << 20),
+        limit >> 20
+    );
+    errors::with_reason(Code::OutOfRange, "too_large", text)
+}
+
+/// Removes erased customers from a workspace's tables in the background. A table that cannot be refreshed is dropped.
+pub(super) fn forget(api: &PathsService, workspace: &str) {
+    let tables = api.cache.of_workspace(workspace).into_iter();
+    for table in tables.filter(|table| table.forget()) {
+        let api = api.clone();
+        tokio::spawn(async move {
+            if !table.scrub(&api, CallContext::internal()).await {
+                api.cache.remove(&table);
+            }
+        });
+    }
+}
+
+/// The customers whom a split counts.
+pub(crate) struct Assigned {
+    /// Each case starts with the assignment and continues with the signals since. Its version is that of the assignment.
+    /// The variables are `group` and the requested expressions.
+    pub log: Log,
+    pub missing_shards: Vec<u32>,
+    pub dropped: u64,
+}
+
+/// Returns the customers whom a split counts, with the values of expressions in their signals.
+pub(crate) async fn assigned(
+    api: &PathsService,
+    call: &CallContext,
+    space: &str,
+    journey: &str,
+    split: &str,
+    expressions: &[String],
+) -> Result<Assigned, Status> {
+    let columns = expressions
+        .iter()
+        .map(|text| (text.clone(), Column::of_expression(text)));
+    let columns: Vec<_> = columns
+        .chain([("group".to_owned(), Column::CountedGroup)])
+        .collect();
+    let wanted = Wanted {
+        source: Source::Assigned(journey.to_owned(), split.to_owned()),
+        columns: columns.iter().map(|(_, column)| column.clone()).collect(),
+    };
+    let Current { snapshot, coverage } = log(api, call, space, &wanted).await?;
+    Ok(Assigned {
+        log: snapshot.log.with_variables(snapshot.indexes(&columns)),
+        missing_shards: coverage.missing_shards,
+        dropped: coverage.dropped,
+    })
+}

@@ -1,0 +1,162 @@
+//! The rows of a workspace's records, as their shards sent them, and which records belong together.
+
+use sojourn_engine::shard::read_table::rows::{Row, Rows};
+use sojourn_proto::v1;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+/// The rows of one hash.
+pub(super) struct Record {
+    bytes: Box<[u8]>,
+    /// The index in [`Records::names`] of each name on its page.
+    names: Arc<[u32]>,
+}
+
+impl Record {
+    pub fn rows(&self) -> Rows<'_> {
+        Rows(&self.bytes)
+    }
+
+    /// Converts a name in these rows to its index in [`Records::names`].
+    pub fn name(&self, number: u32) -> usize {
+        self.names.get(number as usize).map_or(0, |at| *at as usize)
+    }
+
+    fn mappings(&self) -> impl Iterator<Item = Mapping> {
+        let mut current = 0;
+        self.rows().filter_map(move |row| match row {
+            Row::Execution { journey, .. } => {
+                current = self.name(journey);
+                None
+            }
+            Row::Mapped { version, from, to } => Some(Mapping {
+                journey: current,
+                version,
+                from: self.name(from),
+                to: self.name(to),
+            }),
+            _ => None,
+        })
+    }
+}
+
+/// A migration mapped one stage to another. The names are indexes in [`Records::names`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Mapping {
+    pub journey: usize,
+    pub version: u32,
+    pub from: usize,
+    pub to: usize,
+}
+
+/// All records of a table.
+pub(super) struct Records {
+    pub all: HashMap<u64, Record>,
+    /// Signal types, journeys and stages. The first stands for the types that had no number.
+    pub names: Vec<String>,
+    numbers: HashMap<String, u32>,
+    /// Each with the number of rows that have it.
+    pub mappings: BTreeMap<Mapping, usize>,
+    /// Both directions of every link and adoption seen so far. One that no longer holds only causes extra work.
+    connections: BTreeSet<(u64, u64)>,
+    row_bytes: usize,
+}
+
+impl Default for Records {
+    fn default() -> Records {
+        Records {
+            all: HashMap::new(),
+            names: vec!["(other types)".to_owned()],
+            numbers: HashMap::new(),
+            mappings: BTreeMap::new(),
+            connections: BTreeSet::new(),
+            row_bytes: 0,
+        }
+    }
+}
+
+impl Records {
+    /// Estimates the memory that the records occupy.
+    pub fn bytes(&self) -> usize {
+        self.row_bytes
+            + size_of::<(u64, Record)>() * self.all.capacity()
+            + 28 * self.connections.len()
+    }
+
+    pub fn remove(&mut self, hash: u64) {
+        let Some(record) = self.all.remove(&hash) else {
+            return;
+        };
+        self.row_bytes -= record.bytes.len();
+        for mapping in record.mappings() {
+            if self.mappings.get_mut(&mapping).is_some_and(|count| {
+                *count -= 1;
+                *count == 0
+            }) {
+                self.mappings.remove(&mapping);
+            }
+        }
+    }
+
+    /// Adds or replaces the records on a page.
+    pub fn add(&mut self, names: Vec<String>, page: v1::TablePage) {
+        let numbers = names.into_iter().map(|name| self.number(name));
+        let names: Arc<[u32]> = std::iter::once(0).chain(numbers).collect();
+        for (hash, bytes) in page.hashes.into_iter().zip(page.rows) {
+            // The copy frees the page, so that an erased customer's rows don't outlive their record.
+            let record = Record {
+                bytes: bytes[..].into(),
+                names: names.clone(),
+            };
+            self.remove(hash);
+            self.index(hash, &record);
+            self.row_bytes += bytes.len();
+            self.all.insert(hash, record);
+        }
+    }
+
+    fn number(&mut self, name: String) -> u32 {
+        *self.numbers.entry(name).or_insert_with_key(|name| {
+            self.names.push(name.clone());
+            self.names.len() as u32 - 1
+        })
+    }
+
+    fn index(&mut self, hash: u64, record: &Record) {
+        let mut has_mappings = false;
+        for row in record.rows() {
+            has_mappings |= matches!(row, Row::Mapped { .. });
+            let other = match row {
+                Row::Linked(other) => other,
+                Row::Execution { id, .. } => id.customer,
+                _ => continue,
+            };
+            if other != hash {
+                self.connections.extend([(hash, other), (other, hash)]);
+            }
+        }
+        if has_mappings {
+            for mapping in record.mappings() {
+                *self.mappings.entry(mapping).or_default() += 1;
+            }
+        }
+    }
+
+    /// Returns these hashes and all that are connected to them.
+    pub fn connected(&self, mut pending: Vec<u64>) -> BTreeSet<u64> {
+        let mut found = BTreeSet::new();
+        while let Some(hash) = pending.pop() {
+            if found.insert(hash) {
+                let connected = self.connections.range((hash, 0)..=(hash, u64::MAX));
+                pending.extend(connected.map(|(_, other)| *other));
+            }
+        }
+        found
+    }
+
+    /// Drops the connections between records that are gone. Logs that were built earlier can no longer be updated.
+    pub fn prune(&mut self) {
+        let exists = |hash| self.all.contains_key(&hash);
+        self.connections.retain(|&(a, b)| exists(a) || exists(b));
+    }
+}

@@ -1,0 +1,230 @@
+//! Builds the logs that have a case for each customer.
+
+use super::customers::{Customer, Customers};
+use super::messages;
+use super::source::{Column, Signals};
+use super::writer::Writer;
+use prost::Message;
+use sojourn_engine::catalog::WorkspaceView;
+use sojourn_engine::shard::read_table::rows::{Row, Values};
+use sojourn_journey::time::Time;
+use sojourn_paths::{Activity, Step};
+use sojourn_proto::v1;
+use std::borrow::Cow;
+
+/// The first event of each case in a log of assignments.
+const ASSIGNED: &str = "(assigned)";
+
+/// A signal's time, its index among the table's names unless it is omitted, and its values.
+type Signal<'a> = (i64, Option<usize>, Values<'a>);
+
+/// Collects the signals of all of a customer's records, in time order.
+fn collect<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
+    signals.clear();
+    for member in customer.members() {
+        for row in member.rows() {
+            match row {
+                Row::Signal { name, time, values } => {
+                    signals.push((time, Some(member.record.name(name)), values));
+                }
+                Row::Omitted { time, values } => signals.push((time, None, values)),
+                Row::Message(_) | Row::Execution { .. } => break,
+                _ => {}
+            }
+        }
+    }
+    signals.sort_by_key(|(time, ..)| *time);
+}
+
+fn step(activity: Activity, time: i64) -> Step {
+    Step {
+        activity,
+        time,
+        start: time,
+    }
+}
+
+/// Adds a case for each customer who has events.
+pub(super) fn write(
+    writer: &mut Writer<'_>,
+    customers: &Customers<'_>,
+    source: &Signals,
+    workspace: &WorkspaceView,
+) {
+    let naming = Naming::new(source, writer);
+    let is_replaced = |name: &String| source.messages && messages::replaces(name);
+    let replaced: Vec<bool> = writer.names.iter().map(is_replaced).collect();
+    let mut signals = Vec::new();
+    for customer in customers.iter() {
+        collect(customer, &mut signals);
+        let emails = match source.messages {
+            true => emails(customer, workspace),
+            false => Vec::new(),
+        };
+        let mut emails = emails.iter().peekable();
+        writer.start_case();
+        for &(time, name, values) in &signals {
+            while let Some(email) = emails.next_if(|email| email.time < time) {
+                add_email(writer, email);
+            }
+            if name.is_some_and(|name| replaced[name]) {
+                continue;
+            }
+            writer.set(values);
+            if let Some(step) = name.and_then(|name| naming.step(writer, name, time, values)) {
+                writer.rows.add(step);
+            }
+            writer.rows.end_signal();
+        }
+        emails.for_each(|email| add_email(writer, email));
+        writer.finish_case(customer.home(), 1, 0);
+    }
+}
+
+fn emails(customer: Customer<'_, '_>, workspace: &WorkspaceView) -> Vec<messages::Row> {
+    let rows = customer.members().flat_map(|member| member.rows());
+    let events = rows.filter_map(|row| match row {
+        Row::Message(bytes) => v1::MessageEvent::decode(bytes).ok(),
+        _ => None,
+    });
+    messages::rows(events.collect(), workspace)
+}
+
+fn add_email(writer: &mut Writer<'_>, email: &messages::Row) {
+    for (name, text) in &email.fields {
+        let is_it = |column: &&Column| matches!(column, Column::Field(field) if field == name);
+        if let Some(column) = writer.event_columns.iter().position(is_it) {
+            writer.rows.set(column, writer.log.value(text));
+        }
+    }
+    if let Ok(activity) = writer.log.activity(email.activity) {
+        writer.rows.add(step(activity, email.time));
+    }
+    writer.rows.end_signal();
+}
+
+/// Adds a case for each customer whom a split counts. Customers who were merged later count once, where they were first.
+pub(super) fn write_assigned(
+    writer: &mut Writer<'_>,
+    customers: &Customers<'_>,
+    journey: &str,
+    split: &str,
+) {
+    let column = writer
+        .event_columns
+        .iter()
+        .position(|column| **column == Column::CountedGroup);
+    let (Some(column), Ok(assigned)) = (column, writer.log.activity(ASSIGNED)) else {
+        return;
+    };
+    let (names, mut signals) = (writer.names, Vec::new());
+    for customer in customers.iter() {
+        let counted = customer.members().flat_map(|member| {
+            let name = move |number| names[member.record.name(number)].as_str();
+            let mut current = "";
+            member.rows().filter_map(move |row| match row {
+                Row::Execution { journey, .. } => {
+                    current = name(journey);
+                    None
+                }
+                Row::Counted {
+                    split: which,
+                    group,
+                    version,
+                    time,
+                } if current == journey && name(which) == split => {
+                    Some((time, version, name(group)))
+                }
+                _ => None,
+            })
+        });
+        let Some((since, version, group)) = counted.min() else {
+            continue;
+        };
+        collect(customer, &mut signals);
+        writer.start_case();
+        writer.rows.set(column, writer.log.value(group));
+        writer.rows.add(step(assigned, since));
+        writer.rows.end_signal();
+        for &(time, name, values) in signals.iter().filter(|(time, ..)| *time >= since) {
+            if let Some(activity) = name.and_then(|name| writer.activity(name)) {
+                writer.set(values);
+                writer.rows.add(step(activity, time));
+                writer.rows.end_signal();
+            }
+        }
+        writer.finish_case(customer.home(), 1, version);
+    }
+}
+
+/// Names events, using the table's columns at these indexes.
+struct Naming<'a> {
+    source: &'a Signals,
+    start: Option<usize>,
+    transition: Option<usize>,
+    /// By the number of their stage.
+    conditions: Vec<(u32, Option<usize>)>,
+    /// The only transition that counts, in lower case.
+    only: Option<String>,
+    with_transition: bool,
+}
+
+impl<'a> Naming<'a> {
+    fn new(source: &'a Signals, writer: &Writer<'_>) -> Naming<'a> {
+        let index = |column: Column| writer.needs.index(&column);
+        let conditions = source.conditions().into_iter();
+        let keys = source.keys.clone().unwrap_or_default();
+        Naming {
+            source,
+            start: source.start().and_then(index),
+            transition: source.transition().and_then(index),
+            conditions: conditions
+                .map(|(stage, column)| (stage, index(column)))
+                .collect(),
+            only: (!keys.only.is_empty()).then(|| keys.only.to_lowercase()),
+            with_transition: keys.with_transition,
+        }
+    }
+
+    /// Returns `None` if the signal doesn't count.
+    fn step(
+        &self,
+        writer: &mut Writer<'_>,
+        name: usize,
+        time: i64,
+        values: Values<'_>,
+    ) -> Option<Step> {
+        let text = |index: Option<usize>| {
+            let (index, mut values) = (index?, values);
+            values.find_map(|(column, text)| (column == index).then_some(text))
+        };
+        let transition = text(self.transition).unwrap_or_default();
+        if self
+            .only
+            .as_ref()
+            .is_some_and(|only| *only != transition.to_lowercase())
+        {
+            return None;
+        }
+        let names = writer.names;
+        let mut kind = Cow::Borrowed(names[name].as_str());
+        if self.with_transition && !transition.is_empty() {
+            kind = format!("{kind}+{transition}").into();
+        }
+        let holds = |stage: u32| {
+            let mut all = self.conditions.iter();
+            all.any(|&(other, index)| other == stage && text(index) == Some("true"))
+        };
+        let marks = self.source.marks.as_ref();
+        let marked = marks.map_or(Cow::Borrowed(&*kind), |marks| marks.marked(&kind, holds));
+        let activity = match marked.len() == names[name].len() {
+            true => writer.activity(name)?,
+            false => writer.log.activity(&marked).ok()?,
+        };
+        let start = text(self.start).and_then(|text| Time::parse(text).ok());
+        Some(Step {
+            start: start.map_or(time, |start| start.0),
+            ..step(activity, time)
+        })
+    }
+}

@@ -1,0 +1,237 @@
+//! What a report needs from the event table: the source of its log, and the columns of its properties.
+
+use sojourn_engine::catalog::JourneyView;
+use sojourn_journey::marks::field_of;
+use sojourn_paths::{Definition, Property, Query};
+use sojourn_proto::v1::{self, table_column::Kind};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The most columns of each kind that a shard reads in one pass.
+const COLUMNS: usize = 100;
+
+/// A value that the table holds for each signal, execution or customer.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::paths) enum Column {
+    /// A field of the signal's data.
+    Field(String),
+    Expression(String),
+    /// A journey's own variable.
+    Variable(String),
+    Attribute(String),
+    /// A journey and its split.
+    Group(String, String),
+    /// The group of an assignment in [`Source::Assigned`], which is in its row rather than in a column.
+    CountedGroup,
+    /// An expression, and the signal types that it applies to.
+    Condition(String, Vec<String>),
+}
+
+impl Column {
+    pub fn of_expression(text: &str) -> Column {
+        match field_of(text) {
+            Some(field) => Column::Field(field.to_owned()),
+            None => Column::Expression(text.to_owned()),
+        }
+    }
+
+    /// Returns `None` for a variable that neither the query nor the journey declares.
+    pub fn of(property: &Property, query: &Query, journey: Option<&JourneyView>) -> Option<Column> {
+        Some(match property {
+            Property::Event(field) => Column::Field(field.clone()),
+            Property::Customer(attribute) => Column::Attribute(attribute.clone()),
+            Property::Group { journey, split } => Column::Group(journey.clone(), split.clone()),
+            Property::Variable(name) => match query.variables.get(name) {
+                Some(text) => Column::of_expression(text),
+                None => {
+                    let versions = journey?.versions.values();
+                    let compiled = versions.filter_map(|version| version.compiled.as_ref().ok());
+                    let mut variables = compiled.flat_map(|compiled| &compiled.variables);
+                    Column::Variable(variables.find(|v| v.name == *name)?.name.clone())
+                }
+            },
+        })
+    }
+
+    /// Its name in a log, which no other column has.
+    pub fn key(&self) -> String {
+        format!("{self:?}")
+    }
+
+    /// Whether it belongs to the customer rather than to an event.
+    pub fn is_constant(&self) -> bool {
+        matches!(self, Column::Attribute(_) | Column::Group(..))
+    }
+
+    fn to_wire(&self) -> v1::TableColumn {
+        let kind = match self.clone() {
+            Column::CountedGroup => return v1::TableColumn::default(),
+            Column::Field(field) => Kind::Value(format!("event.{field}")),
+            Column::Expression(text) => Kind::Value(text),
+            Column::Variable(name) => Kind::Variable(name),
+            Column::Attribute(name) => Kind::Attribute(name),
+            Column::Group(journey, split) => Kind::Split(v1::TableSplit { journey, split }),
+            Column::Condition(expression, types) => {
+                Kind::Condition(v1::TableCondition { expression, types })
+            }
+        };
+        v1::TableColumn { kind: Some(kind) }
+    }
+}
+
+/// Determines the cases and events of a log.
+#[derive(Clone, PartialEq)]
+pub(in crate::paths) enum Source {
+    /// A case for each customer.
+    Signals(Signals),
+    /// A case for each execution of a journey.
+    Stages(Stages),
+    /// A case for each customer whom a journey's split counts, from their assignment on.
+    Assigned(String, String),
+}
+
+/// How signals become events.
+#[derive(Clone, Default, PartialEq)]
+pub(in crate::paths) struct Signals {
+    /// The fields that give an event's start and lifecycle transition.
+    pub keys: Option<v1::SignalKeys>,
+    /// A definition whose stages have conditions, which become part of the events' names.
+    pub marks: Option<Arc<Definition>>,
+    /// Whether sent emails are events too.
+    pub messages: bool,
+}
+
+/// Which executions become cases.
+#[derive(Clone, PartialEq)]
+pub(in crate::paths) struct Stages {
+    pub journey: String,
+    /// Only those that started in this version, unless it is 0.
+    pub version: u32,
+    pub details: bool,
+    /// The live version, and the stages of every version. They tell a renamed stage from a removed one.
+    pub live: u32,
+    pub names: BTreeMap<u32, BTreeSet<String>>,
+}
+
+impl Stages {
+    pub fn new(journey: &JourneyView, version: u32, details: bool) -> Stages {
+        let names = journey.versions.values().filter_map(|version| {
+            let stages = version.compiled.as_ref().ok()?.stages.iter();
+            Some((version.version, stages.map(|s| s.name.clone()).collect()))
+        });
+        Stages {
+            journey: journey.name.clone(),
+            version,
+            details,
+            live: journey.live,
+            names: names.collect(),
+        }
+    }
+}
+
+impl Signals {
+    pub fn start(&self) -> Option<Column> {
+        let keys = self.keys.as_ref().filter(|keys| !keys.start.is_empty())?;
+        Some(Column::Field(keys.start.clone()))
+    }
+
+    pub fn transition(&self) -> Option<Column> {
+        let keys = self.keys.as_ref()?;
+        (keys.with_transition || !keys.only.is_empty())
+            .then(|| Column::Field(keys.transition.clone()))
+    }
+
+    /// The conditions, each with the number of its stage.
+    pub fn conditions(&self) -> Vec<(u32, Column)> {
+        let each = self.marks.iter().flat_map(|definition| {
+            definition.conditions().map(|(number, _, text)| {
+                let stage = &definition.stages[number as usize];
+                let types = stage.on.iter().chain(&stage.all).chain(&stage.sequence);
+                (
+                    number,
+                    Column::Condition(text.to_owned(), types.cloned().collect()),
+                )
+            })
+        });
+        each.collect()
+    }
+}
+
+/// A log that a report needs.
+#[derive(Clone)]
+pub(in crate::paths) struct Wanted {
+    pub source: Source,
+    pub columns: BTreeSet<Column>,
+}
+
+impl Wanted {
+    pub fn needs(&self) -> Needs {
+        let mut needs = Needs {
+            columns: self.columns.clone(),
+            ..Needs::default()
+        };
+        match &self.source {
+            Source::Signals(signals) => {
+                let conditions = signals.conditions().into_iter().map(|(_, column)| column);
+                let keys = signals.start().into_iter().chain(signals.transition());
+                needs.columns.extend(conditions.chain(keys));
+                needs.messages = signals.messages;
+            }
+            Source::Stages(_) => needs.stages = true,
+            Source::Assigned(..) => {
+                needs.stages = true;
+                needs.columns.remove(&Column::CountedGroup);
+            }
+        }
+        needs
+    }
+}
+
+/// What a table reads from the shards. Rows refer to columns by their position in this order.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(in crate::paths) struct Needs {
+    pub columns: BTreeSet<Column>,
+    pub stages: bool,
+    pub messages: bool,
+}
+
+impl Needs {
+    pub fn covers(&self, other: &Needs) -> bool {
+        self.stages >= other.stages
+            && self.messages >= other.messages
+            && self.columns.is_superset(&other.columns)
+    }
+
+    /// Whether a shard can read all of it in one pass.
+    pub fn fits(&self) -> bool {
+        let all = self.columns.iter();
+        let conditions = all.filter(|c| matches!(c, Column::Condition(..))).count();
+        conditions <= COLUMNS && self.columns.len() - conditions <= COLUMNS
+    }
+
+    /// Adds what another needs, unless that would be too much. Returns whether it did.
+    pub fn widen(&mut self, other: &Needs) -> bool {
+        let both = Needs {
+            columns: &self.columns | &other.columns,
+            stages: self.stages || other.stages,
+            messages: self.messages || other.messages,
+        };
+        let fits = both.fits();
+        if fits {
+            *self = both;
+        }
+        fits
+    }
+
+    pub fn index(&self, column: &Column) -> Option<usize> {
+        self.columns.iter().position(|other| other == column)
+    }
+
+    pub fn to_wire(&self) -> v1::TableRequest {
+        v1::TableRequest {
+            columns: self.columns.iter().map(Column::to_wire).collect(),
+            stages: self.stages,
+            messages: self.messages,
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! Builds the log that has a case for each execution of a journey.
+
+use super::customers::{Customers, Member};
+use super::records::Records;
+use super::source::Stages;
+use super::writer::Writer;
+use sojourn_engine::shard::read_table::rows::{Row, Rows, Values};
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_paths::Step;
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+
+/// The new name of each renamed stage, as indexes among the table's names.
+pub(super) type Renames = BTreeMap<usize, usize>;
+
+/// Finds the stages that migrations have renamed: the old name is gone from the live version, and the new one didn't
+/// exist next to it. Executions that were moved into an existing stage keep their earlier visits as they were.
+pub(super) fn renames(records: &Records, source: &Stages) -> Renames {
+    let has = |version: u32, name: usize| {
+        let stages = source.names.get(&version);
+        stages.is_some_and(|stages| stages.contains(&records.names[name]))
+    };
+    let mut targets: BTreeMap<usize, BTreeSet<usize>> = BTreeMap::new();
+    for mapping in records.mappings.keys() {
+        if records.names[mapping.journey] == source.journey
+            && !has(source.live, mapping.from)
+            && !has(mapping.version, mapping.to)
+        {
+            targets.entry(mapping.from).or_default().insert(mapping.to);
+        }
+    }
+    // A stage may have been renamed several times, and different executions may have taken different steps.
+    let resolve = |from: usize| {
+        let (mut pending, mut seen, mut ends) = (vec![from], BTreeSet::new(), Vec::new());
+        while let Some(name) = pending.pop() {
+            if seen.insert(name) {
+                match targets.get(&name) {
+                    Some(next) => pending.extend(next),
+                    None => ends.push(name),
+                }
+            }
+        }
+        (ends.len() == 1).then(|| (from, ends[0]))
+    };
+    targets.keys().copied().filter_map(resolve).collect()
+}
+
+/// The part of an execution that ran on one record.
+#[derive(Clone, Copy)]
+struct Piece<'a> {
+    member: Member<'a>,
+    id: ExecutionId,
+    /// 0 for a continuation.
+    version: u32,
+    time: i64,
+    /// These continue with the record's next execution.
+    rows: Rows<'a>,
+}
+
+impl<'a> Piece<'a> {
+    fn rows(&self) -> impl Iterator<Item = Row<'a>> + use<'a> {
+        self.rows
+            .take_while(|row| !matches!(row, Row::Execution { .. }))
+    }
+
+    fn first_visit(&self) -> Option<i64> {
+        self.rows().find_map(|row| match row {
+            Row::Visit { time, .. } => Some(time),
+            _ => None,
+        })
+    }
+}
+
+fn pieces(member: Member<'_>, of: usize) -> impl Iterator<Item = Piece<'_>> {
+    let mut rows = member.rows();
+    std::iter::from_fn(move || {
+        loop {
+            if let Row::Execution {
+                journey,
+                id,
+                version,
+                time,
+            } = rows.next()?
+                && member.record.name(journey) == of
+            {
+                return Some(Piece {
+                    member,
+                    id,
+                    version,
+                    time,
+                    rows,
+                });
+            }
+        }
+    })
+}
+
+/// Adds a case for each execution.
+pub(super) fn write(
+    writer: &mut Writer<'_>,
+    customers: &Customers<'_>,
+    source: &Stages,
+    renames: &Renames,
+) {
+    let Some(journey) = writer.names.iter().position(|name| *name == source.journey) else {
+        return;
+    };
+    for (from, to) in renames {
+        writer.rename(*from, *to);
+    }
+    let members = || customers.iter().flat_map(|customer| customer.members());
+    let all = || members().flat_map(|member| pieces(member, journey));
+    // The pieces of the executions that moved to another record in a merge, in order.
+    let mut adopted: HashMap<ExecutionId, Vec<Piece<'_>>> = HashMap::new();
+    for piece in all().filter(|piece| piece.version == 0) {
+        adopted.entry(piece.id).or_default().push(piece);
+    }
+    if !adopted.is_empty() {
+        for piece in all().filter(|piece| piece.version != 0) {
+            adopted.entry(piece.id).and_modify(|all| all.push(piece));
+        }
+        for pieces in adopted.values_mut() {
+            pieces.sort_by_key(|piece| (piece.version == 0, piece.time));
+        }
+    }
+    let mut executions: Vec<Piece<'_>> = Vec::new();
+    for customer in customers.iter() {
+        executions.clear();
+        for piece in customer
+            .members()
+            .flat_map(|member| pieces(member, journey))
+        {
+            match adopted.get(&piece.id).map(Vec::as_slice) {
+                None => executions.push(piece),
+                // It belongs to the customer who has its last piece, even after an unlink. Its start may have expired.
+                Some([first, .., last])
+                    if first.version != 0 && std::ptr::eq(last.rows.0, piece.rows.0) =>
+                {
+                    executions.push(*first);
+                }
+                Some(_) => {}
+            }
+        }
+        if customer.members().len() > 1 {
+            executions.sort_by_key(Piece::first_visit);
+        }
+        for (path, first) in (1..).zip(&executions) {
+            if [0, first.version].contains(&source.version) {
+                let pieces = adopted
+                    .get(&first.id)
+                    .map_or(std::slice::from_ref(first), Vec::as_slice);
+                visits(writer, pieces, source.details);
+                writer.finish_case(customer.home(), path, first.version);
+            }
+        }
+    }
+}
+
+/// Writes the events of one execution.
+fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
+    writer.start_case();
+    let mut waiting: VecDeque<(i64, Values<'_>)> = VecDeque::new();
+    // Details come after all visits of their time.
+    let mut details: VecDeque<Step> = VecDeque::new();
+    // The time of the last visit, and its index among the events.
+    let (mut latest, mut current) = (i64::MIN, None);
+    for piece in pieces {
+        let step = |writer: &mut Writer<'_>, name, time| {
+            let activity = writer.activity(piece.member.record.name(name))?;
+            Some(Step {
+                activity,
+                time,
+                start: time,
+            })
+        };
+        for row in piece.rows() {
+            match row {
+                Row::Input { time, values } => writer.start_signal(time, values),
+                Row::Waiting { time, values } => waiting.push_back((time, values)),
+                Row::Taken { is_refused } => {
+                    let (time, values) = waiting
+                        .pop_front()
+                        .filter(|_| !is_refused)
+                        .unwrap_or_default();
+                    writer.start_signal(time, values);
+                }
+                Row::Variable(values) => writer.set(values),
+                Row::Repeated(column) => writer
+                    .column(column as usize)
+                    .into_iter()
+                    .for_each(|c| writer.rows.repeat(c)),
+                Row::Cleared(column) => writer
+                    .column(column as usize)
+                    .into_iter()
+                    .for_each(|c| writer.rows.clear(c)),
+                Row::Visit {
+                    name,
+                    time,
+                    is_caused,
+                } => {
+                    // Stages keep the order in which they were entered, even if a late signal caused a move.
+                    latest = latest.max(time);
+                    let Some(step) = step(writer, name, latest) else {
+                        continue;
+                    };
+                    while let Some(detail) = details.pop_front_if(|detail| detail.time < latest) {
+                        writer.rows.add_aside(detail);
+                    }
+                    current = Some(writer.rows.steps_mut().len());
+                    match is_caused {
+                        true => writer.rows.add(step),
+                        false => writer.rows.add_aside(step),
+                    }
+                }
+                Row::Detail { name, time } if with_details => {
+                    let earliest = details.back().map_or(latest, |last| last.time);
+                    details.extend(step(writer, name, time.max(earliest)));
+                }
+                Row::Continued(name) => {
+                    if let (Some(at), Some(step)) = (current, step(writer, name, latest)) {
+                        writer.rows.steps_mut()[at].activity = step.activity;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+    writer.rows.end_signal();
+    details
+        .into_iter()
+        .for_each(|detail| writer.rows.add_aside(detail));
+}

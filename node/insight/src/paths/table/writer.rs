@@ -1,0 +1,127 @@
+//! Writes cases to a log, converting the table's names and columns to those of the log.
+
+use super::customers::Member;
+use super::records::Records;
+use super::source::{Column, Needs};
+use sojourn_engine::shard::read_table::rows::Values;
+use sojourn_paths::{Activity, CaseId, CaseRows, LogBuilder};
+use std::collections::BTreeSet;
+
+/// A log's columns in its own order: those of events, and then those of customers.
+pub(super) fn ordered(columns: &BTreeSet<Column>) -> (Vec<&Column>, Vec<&Column>) {
+    columns.iter().partition(|column| !column.is_constant())
+}
+
+pub(super) struct Writer<'a> {
+    pub log: &'a mut LogBuilder,
+    pub needs: &'a Needs,
+    pub names: &'a [String],
+    /// The case that is being written.
+    pub rows: CaseRows,
+    /// The log's columns that belong to events.
+    pub event_columns: Vec<&'a Column>,
+    /// The log's column for each of the table's.
+    columns: Vec<Option<usize>>,
+    /// The log's activity for each of the table's names that has been used.
+    activities: Vec<Option<Activity>>,
+    constants: Vec<u32>,
+    /// The time of the newest value in each of the events' columns.
+    times: Vec<i64>,
+}
+
+impl<'a> Writer<'a> {
+    pub fn new(
+        log: &'a mut LogBuilder,
+        records: &'a Records,
+        needs: &'a Needs,
+        columns: &'a BTreeSet<Column>,
+    ) -> Writer<'a> {
+        let (events, constants) = ordered(columns);
+        let position = |column| events.iter().chain(&constants).position(|c| *c == column);
+        Writer {
+            log,
+            needs,
+            names: &records.names,
+            rows: CaseRows::default(),
+            columns: needs.columns.iter().map(position).collect(),
+            activities: vec![None; records.names.len()],
+            constants: vec![0; constants.len()],
+            times: vec![i64::MIN; events.len()],
+            event_columns: events,
+        }
+    }
+
+    /// Returns the activity of one of the table's names. A reserved name has none, and is left out as in a file.
+    pub fn activity(&mut self, name: usize) -> Option<Activity> {
+        if self.activities[name].is_none() {
+            self.activities[name] = self.log.activity(&self.names[name]).ok();
+        }
+        self.activities[name]
+    }
+
+    /// Shows one of the table's names as another, and lets queries use both.
+    pub fn rename(&mut self, from: usize, to: usize) {
+        self.activities[from] = self.activity(to);
+        if let Some(activity) = self.activities[from] {
+            self.log.also(activity, &self.names[from]);
+        }
+    }
+
+    pub fn start_case(&mut self) {
+        self.rows.start(self.event_columns.len());
+        self.times.fill(i64::MIN);
+    }
+
+    /// Adds values to the current signal.
+    pub fn set(&mut self, values: Values<'_>) {
+        if self.event_columns.is_empty() {
+            return;
+        }
+        for (column, text) in values {
+            if let Some(column) = self.column(column) {
+                self.rows.set(column, self.log.value(text));
+            }
+        }
+    }
+
+    /// Starts a signal that may be older than those before it, whose values then stay the latest.
+    pub fn start_signal(&mut self, time: i64, values: Values<'_>) {
+        self.rows.end_signal();
+        for (column, text) in values {
+            let Some(column) = self.column(column) else {
+                continue;
+            };
+            let value = self.log.value(text);
+            match time < self.times[column] {
+                true => self.rows.set_late(column, value),
+                false => self.rows.set(column, value),
+            }
+            self.times[column] = time.max(self.times[column]);
+        }
+    }
+
+    /// Returns the log's column for one of the table's.
+    pub fn column(&self, column: usize) -> Option<usize> {
+        *self.columns.get(column)?
+    }
+
+    pub fn finish_case(&mut self, home: Member<'_>, path: u32, version: u32) {
+        if !self.constants.is_empty() {
+            self.constants.fill(0);
+            for (column, text) in home.constants() {
+                if let Some(column) = self.column(column) {
+                    self.constants[column - self.event_columns.len()] = self.log.value(text);
+                }
+            }
+        }
+        let (identifier, name) = home.key();
+        let whose = CaseId {
+            identifier,
+            name,
+            key: home.hash,
+            version,
+            values: &self.constants,
+        };
+        self.log.add_rows(whose, path, &self.rows);
+    }
+}
