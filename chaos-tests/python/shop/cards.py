@@ -65,6 +65,7 @@ SIGNALS: dict[str, Json] = {
     "funnel by variable": {**CHECKOUT, **VARIABLES, "split": "vars.source", "window": "7d"},
     "funnel by last source": {**CHECKOUT, **VARIABLES, "split": "vars.source", "split_at": "last"},
     "funnel by second step": {**CHECKOUT, "split": "event.item.sku", "split_at": 2, "step_windows": ["10d", "24h"]},
+    "funnel with step windows": {**CHECKOUT, "split": "event.source", "step_windows": ["10d", "24h"], "window": "8d"},
     "strict funnel": {**CHECKOUT, "steps": ["web.login", "shop.placed", "shop.paid"], "strict": True, "by": "month"},
     "funnel with conditions": {
         "type": "funnel",
@@ -106,6 +107,8 @@ DEFINITION: dict[str, Json] = {
         "amounts at visits": {"type": "bar", **AMOUNT, "activities": ["visit", "advert"], "by": "activity"},
         "conversion of paths": {"type": "bar", "metric": "conversion", **MARCH, **COMPARED, "by": "first"},
         "duration of paths": {"type": "bar", "metric": "duration", "by": "customer.country"},
+        "waits in paths": {"type": "bar", "metric": "wait", "by": "activity"},
+        "strict funnel of paths": {"type": "funnel", "steps": ["advert", "web.login", "paid"], "strict": True},
         "funnel of paths": {"type": "funnel", "steps": [["advert", "visit"], "web.login", "paid"], "split": "first"},
         "second large payment": {"type": "funnel", "steps": ["paid", {"is": "paid", "where": LARGE}], "window": "20d"},
         "time to pay": {"type": "time_to_convert", "steps": ["web.login", "paid"], "window": "14d"},

@@ -164,6 +164,8 @@ def run(binary: Path, folder: Path, seed: int, people: int, sample: int) -> Chec
     with server:
         shop.check("after a restart", {})
         shop.check("with a filter", {"customer.country": ["NL", "JP", ""]})
+        revenue = {title: card for title, card in cards.SIGNALS.items() if "revenue" in title}
+        checker.dashboard("with two filters", revenue, {"event.currency": ["EUR", "USD"], "group.welcome.offer": ["control"]})
 
         mailing.send_newsletters(server, ledger, relay, seed)
         checker.dashboard("after two newsletters", mailing.CARDS, {}, mailing.emails)

@@ -99,6 +99,9 @@ class Checker:
             before = compute(self.ledger, card | {"period": earlier(card["period"])}, filters) if "compare" in card else None
             if not filters and not any(cell.value for cell in table.cells.values()):
                 self.differences.append(f"{place}: the shop is too small to give this card a number")
+            for pattern in table.warnings:
+                if not any(re.search(pattern, warning) for warning in result["warnings"]):
+                    self.equal(f"{place}: warnings", result["warnings"], pattern)
             found = self.card(place, card, result, table, before)
             links += self.random.sample(found, min(self.sample, len(found)))
         self.open(links)
@@ -115,7 +118,7 @@ class Checker:
                 records = found.get(name, {"count": 0})
                 self.equal(f"{place}: the number of {name}", int(records.get("count", len(paths))), len(paths))
                 if "condition" in records:
-                    query = json.loads(config)
+                    query = json.loads(records.get("config") or config)
                     query |= {"filter": [*query.get("filter", []), json.loads(records["condition"])], "cases_top": 100_000}
                     links.append(Link(f"{place}: {name}", {**source, "report": "cases", "config": json.dumps(query)}, paths))
             for term, cell in zip(result["terms"] if wanted.terms else [], found["terms"], strict=True):

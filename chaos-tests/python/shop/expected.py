@@ -37,6 +37,8 @@ class Table:
 
     cells: dict[tuple[str, str], Cell]
     empty: Callable[[str], Cell] = lambda column: Cell(0)
+    # Patterns that the warnings must match: a sum says how many events have no amount, and how many have other text.
+    warnings: list[str] = field(default_factory=list)
 
 
 def count(records: list[str] | None) -> Cell:
@@ -144,7 +146,7 @@ def pivot(ledger: Ledger, card: Json, where: list[Json]) -> Table:
     counts_events = metric == "events" or (metric in ("sum", "mean") and is_of_events)
     variables = "then" if counts_events else "newest"
     counted = one_of("activity", card.get("activities"))
-    table = table_of(card, counts_events)
+    table = table_of(card, repeats=metric not in ("wait", "duration"))
     if counts_events:
         rows, once = amounts(table, variable, counted), "true"
     else:
@@ -161,17 +163,25 @@ def pivot(ledger: Ledger, card: Json, where: list[Json]) -> Table:
         "sum": (f"coalesce(sum(amount) filter ({once}), 0)", "amount is not null"),
         "mean": (f"avg(amount) filter ({once})", "amount is not null"),
     }[metric]
+    selected = f"{counted} and {holds(where, variables)} and {within('t' if 'period_of' in card else 'began', card)}"
     found = ledger.rows(f"""
-        with counted as (
-            select *, id in (select id from {table} where {goals(card)}) as converted from {rows}
-            where {counted} and {holds(where, variables)} and {within("t" if "period_of" in card else "began", card)}),
+        with counted as (select *, id in (select id from {table} where {goals(card)}) as converted from {rows} where {selected}),
         placed as (
             select *, row_number() over (partition by r, c, id) = 1 as is_first from counted,
                 unnest([{axis(by, variables)}, 'All']) as down(r), unnest([{axis(split, variables)}, 'All']) as across(c))
         select r, c, {value}, list(distinct id) filter ({behind}), list(distinct id) from placed
         where r <> '' and c <> '' group by r, c""")
     cells = {(r, c): Cell(value, records, base if metric == "conversion" else None) for r, c, value, records, base in found}
-    return Table(cells, lambda _: Cell(None if metric in ("conversion", "wait", "duration", "mean") else 0))
+    result = Table(cells, lambda _: Cell(None if metric in ("conversion", "wait", "duration", "mean") else 0))
+    if variable.startswith("event."):
+        own = column(variable)
+        [numbers] = ledger.rows(
+            f"select count(*) - count({own}), count({own}) - count(number({own})) from {table} where {selected}"
+        )
+        result.warnings = [
+            rf"^{n} events? .*{words}" for n, words in zip(numbers, ("no value", "not a number"), strict=True) if n
+        ]
+    return result
 
 
 def formula(ledger: Ledger, card: Json, where: list[Json]) -> Table:
@@ -189,8 +199,7 @@ def formula(ledger: Ledger, card: Json, where: list[Json]) -> Table:
 def attempts(card: Json, where: list[Json]) -> str:
     """Tries every way to take a funnel's steps, and keeps for each path the earliest of those that get furthest."""
     steps, split = card["steps"], card.get("split", "")
-    conditions = [*where, *(step.get("where", {}) for step in steps if isinstance(step, dict))]
-    table = table_of(card, any(name.startswith(("event.", "vars.")) for condition in conditions for name in condition))
+    table = table_of(card, repeats=not card.get("strict"))
     value = column(split) if "." in split else "null"
     limits = [None, *card.get("step_windows", [None] * len(steps))]
     joins = f"(select *, {value} as value from {table} where {matches(steps[0])} and {holds(where)}) s0"
@@ -257,7 +266,7 @@ def time_to_convert(ledger: Ledger, card: Json, where: list[Json]) -> Table:
             (values {bins}, ('All', 0, 1e12)) as bins(r, low, high) group by r"""):
         cells[row, "Converted"] = count(inside)
         cells[row, "Share"] = share(inside, everybody)
-        cells[row, "Cumulative"] = share(so_far, everybody)
+        cells[row, "Cumulative"] = Cell(None) if row == "All" else share(so_far, everybody)
         cells[row, "Median time"] = Cell(median, everybody) if row == "All" else Cell(None)
     return Table(cells)
 
@@ -265,7 +274,7 @@ def time_to_convert(ledger: Ledger, card: Json, where: list[Json]) -> Table:
 def cohort(ledger: Ledger, card: Json, where: list[Json]) -> Table:
     """Columns are labelled `Size`, and then by their numbers."""
     unit = card.get("by", "week")
-    table = "of_endless_paths" if "paths" in card and card.get("of") != "paths" else table_of(card, True)
+    table = "of_endless_paths" if "paths" in card and card.get("of") != "paths" else table_of(card, repeats=True)
     if card.get("metric") == "conversion":
         returns = f"e.n >= m.n and {goals(card)} qualify row_number() over (partition by e.id order by e.n) = 1"
     else:
@@ -293,7 +302,7 @@ def cohort(ledger: Ledger, card: Json, where: list[Json]) -> Table:
 
 def attribution(ledger: Ledger, card: Json, where: list[Json]) -> Table:
     """Columns are labelled by their numbers: 0 for conversions, and 1 for their value."""
-    table = table_of(card, "channel" in card)
+    table = table_of(card, repeats=True)
     channel = column(card["channel"], "event") if "channel" in card else "activity"
     cells: dict[tuple[str, str], Cell] = {}
     for row, conversions, value, records, with_value in ledger.rows(f"""
