@@ -9,7 +9,7 @@ import tempfile
 from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 from unittest.mock import patch
 
 from support import URLS, Case, Received, Reply, forward
@@ -71,12 +71,19 @@ class Sending(Case):
         self.assertEqual([type(result) for result in batch.exception.results], [Receipt, RefusedError, RefusedError, Receipt])
         self.assertEqual(self.recorded(self.customer), [0, 3])
 
+        malformed = Signal("counter.step", customer={"id": "malformed"}, traceparent=cast(str, 123))
+        with self.assertRaises(BatchError) as batch:
+            self.client.send_batch([Signal("noted", customer={"id": 1}), malformed, Signal("noted", customer={"id": 2})])
+        self.assertEqual([type(result) for result in batch.exception.results], [Receipt, RefusedError, Receipt])
+
     async def test_a_large_batch_is_split_and_listed_in_pages_in_its_own_workspace(self) -> None:
         signals = [Signal("counter.step", customer={"id": n}, data={"n": n}) for n in range(1010)]
         async with AsyncSojourn(source="tests", workspace="other") as client:
             receipts = await client.send_batch(signals)
             listed = [execution.variables["n"] async for execution in client.executions("counter", where="vars.n >= 800")]
             self.assertIsNotNone(await client.execution("counter", customer={"id": 7}))
+            with self.assertRaisesRegex(ValueError, "workspace"):
+                await client.request("journeys/list", {})
         self.assertEqual([receipt.signal_id for receipt in receipts], [signal.id for signal in signals])
         self.assertEqual(sorted(listed), list(range(800, 1010)))
         self.assertEqual(len(list(self.connect(URLS, workspace="other").executions(where="vars.n < 250"))), 250)

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import socket
 import threading
 
 from support import PATIENCE, URLS, Case, Received, Reply, api_error, closed_port, forward, until
@@ -108,8 +109,23 @@ class Failures(Case):
             await asyncio.wait([second])
             third = await start(2)
             release.set()
-            await first
+            await asyncio.gather(first, third)
+            self.assertEqual(self.recorded(self.customer), [0, 2])
+
+            # Cancelling a running send leaves its outcome unknown, so the one behind it must not be sent.
+            release.clear()
+            running, waiting = await start(3), await start(4)
+            await asyncio.to_thread(until, lambda: len(received) == 3)
+            running.cancel()
             with self.assertRaises(UnavailableError) as skipped:
-                await third
-            await (await start(3))
-        self.assertEqual((skipped.exception.reason, self.recorded(self.customer)), ("not_sent", [0, 3]))
+                await waiting
+            release.set()
+            await asyncio.to_thread(until, lambda: len(self.recorded(self.customer)) == 3)
+        self.assertEqual((skipped.exception.reason, self.recorded(self.customer)), ("not_sent", [0, 2, 3]))
+
+    async def test_requests_that_queue_behind_a_silent_node_time_out_unsent(self) -> None:
+        with socket.create_server(("127.0.0.1", 0), backlog=200) as silent:
+            async with AsyncSojourn(f"http://127.0.0.1:{silent.getsockname()[1]}", source="tests", timeout=0.5) as client:
+                sends = (client.send("noted", customer={"id": n}) for n in range(100))
+                errors = await asyncio.gather(*sends, return_exceptions=True)
+        self.assertEqual((type(errors[0]), type(errors[-1])), (UnknownOutcomeError, UnavailableError))

@@ -1,6 +1,8 @@
 """Workers and webhooks."""
 
 import asyncio
+import base64
+import hmac
 import json
 import os
 import signal
@@ -83,9 +85,16 @@ class Workers(Case):
             calls.append(call)
             match call.data["task"]:
                 case "slow":
-                    until(lambda: sum(b"extend_ms" in request.body for request in received) >= 4)
+                    until(lambda: sum(b"extend_ms" in request.body for request in received) >= 5)
                 case "flaky" if call.attempt == 1:
                     raise OSError("try again")
+                case "lost":
+                    # Settling the call behind the worker's back ends its lease.
+                    number = call.key.split(".")[1]
+                    self.client.request(
+                        "workers/settle", {"result": {"id": f"{call.execution}.{number}.1", "done": {"points": 700}}}
+                    )
+                    call.lease_lost.wait(PATIENCE)
                 case "hopeless":
                     raise PermanentError("no such account")
                 case "huge":
@@ -95,6 +104,7 @@ class Workers(Case):
             return {"points": 700}
 
         expected = {"slow": "scored", "flaky": "scored", "hopeless": "failed", "huge": "failed", "unserialisable": "failed"}
+        expected["lost"] = "scored"
         customers = {task: self.ask(task) for task in expected}
         with self.assertLogs("sojourn"), ThreadPoolExecutor() as executor:
             working = executor.submit(client.run_workers, stop)
@@ -104,6 +114,7 @@ class Workers(Case):
                 stop.set()
             working.result()
         self.assertCountEqual([call.data["task"] for call in calls], [*expected, "flaky"])
+        self.assertEqual([call.data["task"] for call in calls if call.lease_lost.is_set()], ["lost"])
         first, second = (call for call in calls if call.data["task"] == "flaky")
         self.assertEqual((second.key, second.attempt, second.customer), (first.key, 2, customers["flaky"]))
 
@@ -134,6 +145,11 @@ class Webhooks(Case):
             (body, {}, secret),
             (body, headers, "whsec_b2xk"),
         ]
+        for part, whole in [("#", f"# current\n{secret}"), ("-----BEGIN KEY-----", "-----BEGIN KEY-----\nc2VjcmV0")]:
+            digest = hmac.digest(part.encode(), f"{webhook.id}.{headers['webhook-timestamp']}.".encode() + body, "sha256")
+            signed = {**headers, "webhook-signature": f"v1,{base64.b64encode(digest).decode()}"}
+            self.assertEqual(webhooks.verify(body, signed, part), webhook)
+            forgeries.append((body, signed, whole))
         for forgery in forgeries:
             with self.subTest(forgery), self.assertRaises(WebhookError):
                 webhooks.verify(*forgery)

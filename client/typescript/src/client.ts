@@ -90,13 +90,15 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
    * @throws {BatchError} Some signals have no receipt. Its `results` say which, and why.
    */
   async sendBatch(signals: Iterable<Signal<Signals>>, { signal }: RequestOptions = {}): Promise<Receipt[]> {
-    const encoded = Array.from(signals, (one) => encodeSignal(one as Signal, this.#source));
+    const batch = [...signals] as Signal[];
+    const encoded = batch.map((one) => encodeSignal(one, this.#source));
     const results = await this.#sender.send(encoded, signal);
     const errors = results.filter((result) => result instanceof SojournError);
     const first = errors.find((error) => error.reason !== "not_sent") ?? errors[0];
     if (!first) return results as Receipt[];
     const message = `${errors.length} of ${results.length} signals have no receipt; ${first.signalId}: ${first.message}`;
-    throw new BatchError(message, results, first);
+    const identified = batch.map((one, index) => ({ ...one, id: encoded[index]!.id }));
+    throw new BatchError(message, identified, results, first);
   }
 
   /** Returns a customer's latest execution of a journey, or null if there is none. */
@@ -139,6 +141,11 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
     body: object,
     { signal }: RequestOptions = {},
   ): Promise<Response> {
+    if (this.workspace !== "default" && !namesWorkspace(body)) {
+      throw new TypeError(
+        "the body must name its workspace; for an operation on the cluster, use a client for `default`",
+      );
+    }
     const policy = { timeoutMs: this.#timeoutMs, signal, changes: true, repeatable: false };
     return this.#transport.request(operation, toJson(body), policy);
   }
@@ -169,4 +176,11 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
       throw error;
     }
   }
+}
+
+/** Whether a request, or the request or execution inside it, has a workspace. */
+function namesWorkspace(body: unknown): boolean {
+  if (typeof body !== "object" || body === null) return false;
+  const { workspace, command, execution, preview } = body as Record<string, unknown>;
+  return Boolean(workspace) || [command, execution, preview].some(namesWorkspace);
 }

@@ -50,14 +50,17 @@ export class UnknownOutcomeError extends SojournError {
   override name = "UnknownOutcomeError";
 }
 
-/** Some signals of a batch have no receipt. Sending the batch again is safe if each signal has its result's `signalId`. */
-export class BatchError extends SojournError {
+/** Some signals of a batch have no receipt. Sending `error.signals` again is safe. */
+export class BatchError<Sent = unknown> extends SojournError {
   override name = "BatchError";
+  /** The batch, with the ID that each signal was given. */
+  readonly signals: Sent[];
   /** A receipt or an error for each signal, in the order of the batch. */
   readonly results: (Receipt | SojournError)[];
 
-  constructor(message: string, results: (Receipt | SojournError)[], cause: SojournError) {
+  constructor(message: string, signals: Sent[], results: (Receipt | SojournError)[], cause: SojournError) {
     super(message, { cause });
+    this.signals = signals;
     this.results = results;
   }
 }

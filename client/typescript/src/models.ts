@@ -95,6 +95,8 @@ export interface Call<Data = Record<string, unknown>> {
   journey: string;
   /** The execution's ID. */
   execution: string;
+  /** Aborted if the server refuses to renew the lease, in which case another worker may be handling the call. */
+  signal: AbortSignal;
 }
 
 const toDate = (microseconds: wire.Int64) => new Date(Math.floor(Number(microseconds) / 1000));
@@ -147,6 +149,7 @@ export function toExplanation(why: wire.WhyResponse): Explanation {
   return { execution: toExecution(why.execution), summary: why.summary, waitingFor, raw: { ...why } };
 }
 
-export function toCall<Data>({ name, data, key, attempt, customer, journey, execution }: wire.Call): Call<Data> {
-  return { name, data: (data ?? {}) as Data, key, attempt, customer: toCustomer(customer), journey, execution };
+export function toCall<Data>(call: wire.Call, signal: AbortSignal): Call<Data> {
+  const { name, data, key, attempt, customer, journey, execution } = call;
+  return { name, data: (data ?? {}) as Data, key, attempt, customer: toCustomer(customer), journey, execution, signal };
 }

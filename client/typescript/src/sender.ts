@@ -3,6 +3,7 @@
 // The server can refuse one signal of a request and accept the next, so a retry could overtake. A request therefore holds
 // at most one signal for each customer, and is retried to its end before the next one starts.
 
+import { setMaxListeners } from "node:events";
 import { UnavailableError, UnknownOutcomeError } from "./errors.js";
 import type { SojournError } from "./errors.js";
 import { Failure } from "./failure.js";
@@ -14,7 +15,8 @@ import type { Transport } from "./transport.js";
 import type * as wire from "./wire.js";
 
 const REQUEST_SIGNALS = 500;
-const REQUEST_BYTES = 1 << 20;
+/** Leaves room below 1 MiB, a common limit in proxies. */
+const REQUEST_BYTES = 900_000;
 /** Further sends wait, so that a burst does not open a connection for each. */
 const MAX_CONCURRENT_SENDS = 64;
 
@@ -83,15 +85,26 @@ export class Sender {
 
   /** Returns a result for each signal, after the earlier sends for the same customers. */
   async send(entries: Entry[], signal: AbortSignal | undefined): Promise<Result[]> {
+    // Many sends may share one signal, which Node would report as a leak.
+    if (signal) setMaxListeners(Infinity, signal);
     const lanes = new Set(entries.flatMap((entry) => entry.lanes));
     const earlier = Promise.all(new Set([...lanes].flatMap((lane) => this.#turns.get(lane) ?? [])));
     let started = false;
     let error: unknown;
     const turn: Promise<string[]> = (async () => {
-      if (!(await earlier).flat().some((lane) => lanes.has(lane))) {
+      const blocked = (await earlier).flat().filter((lane) => lanes.has(lane));
+      // The caller has withdrawn this send, so only its predecessors can hold up the later ones.
+      if (signal?.aborted) return blocked;
+      if (blocked.length === 0) {
+        const queuedAt = performance.now();
         await this.#acquire();
         started = true;
-        await this.#deliverAll(entries, signal).catch((thrown: unknown) => (error = thrown));
+        if (performance.now() - queuedAt < this.timeoutMs) {
+          await this.#deliverAll(plan(entries), signal).catch((thrown: unknown) => (error = thrown));
+        } else {
+          const failure = new Failure("the request timed out behind the client's other requests", "UNAVAILABLE");
+          for (const entry of entries) entry.result = failure.toError(false, entry.id);
+        }
         this.#release();
       }
       return entries.filter((entry) => needsResending(entry.result)).flatMap((entry) => entry.lanes);
@@ -118,8 +131,9 @@ export class Sender {
     else this.#running--;
   }
 
-  async #deliverAll(entries: Entry[], signal: AbortSignal | undefined): Promise<void> {
-    for (const request of plan(entries)) if (!(await this.#deliver(request, signal))) return;
+  async #deliverAll(requests: Entry[][], signal: AbortSignal | undefined): Promise<boolean> {
+    for (const request of requests) if (!(await this.#deliver(request, signal))) return false;
+    return true;
   }
 
   /** Gives each entry a result, and returns whether later signals may follow. */
@@ -135,10 +149,13 @@ export class Sender {
         retries.attemptMs,
         signal,
       );
-      // The refusal of a whole request says nothing about its signals, unless the only one is invalid.
-      if (response instanceof Failure && !response.retryable) {
-        mayContinue &&= pending.length === 1 && response.code === "INVALID_ARGUMENT";
+      if (response instanceof Failure && response.code === "INVALID_ARGUMENT" && pending.length > 1) {
+        // The request is too large, or one malformed signal has made all of it unreadable.
+        const halves = [pending.slice(0, pending.length >> 1), pending.slice(pending.length >> 1)];
+        return (await this.#deliverAll(halves, signal)) && mayContinue;
       }
+      // Any other refusal of a whole request would apply to the later ones too.
+      if (response instanceof Failure) mayContinue &&= response.retryable || response.code === "INVALID_ARGUMENT";
       const again = new Map<Entry, Failure>();
       for (const [index, entry] of pending.entries()) {
         const outcome = response instanceof Failure ? response : toOutcome(response.results[index]!);

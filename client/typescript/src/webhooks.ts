@@ -20,7 +20,7 @@ export type WebhookHeaders =
  * Checks a webhook's signature and age, and returns its contents.
  *
  * @param body The request's body, exactly as it arrived.
- * @param secret The endpoint's signing secret. During a rotation, give each secret on its own line.
+ * @param secret The endpoint's signing secret. During a rotation, give each `whsec_` secret on its own line.
  * @param options.toleranceMs How far the webhook's timestamp may be from this machine's clock. The default is 5 minutes.
  * @throws {WebhookError} The signature is missing, wrong or too old.
  */
@@ -72,9 +72,9 @@ function header(headers: WebhookHeaders, name: string): string | undefined {
 
 function toKeys(secret: string): Buffer[] {
   const text = (secret ?? "").trim();
-  const isStandard = /(^|\s)whsec_/.test(text);
-  // A secret of many lines, such as a PEM file, is signed as a whole.
-  const secrets = isStandard ? text.split(/\s+/) : [...text.split(/\s*\n\s*/), text];
+  const standard = text.split(/\s+/).filter((word) => word.startsWith("whsec_"));
+  // Any other text is one key. A part of it, such as a PEM file's first line, may be public.
+  const secrets = standard.length > 0 ? standard : [text];
   return secrets.map((one) => {
     const encoded = one.startsWith("whsec_") ? one.slice("whsec_".length) : undefined;
     if (encoded && !/^[A-Za-z0-9+/]+=*$/.test(encoded)) {

@@ -64,7 +64,12 @@ export async function work<Data>(
   }
 
   /** Reports to the server, and returns the problem if the result is invalid. */
-  async function settle({ id }: wire.Call, result: object, withinMs = timeoutMs): Promise<string | undefined> {
+  async function settle(
+    { id }: wire.Call,
+    result: object,
+    withinMs = timeoutMs,
+    lease?: AbortController,
+  ): Promise<string | undefined> {
     let response: { accepted: boolean; why: string };
     try {
       const body = toJson({ workspace, worker: `${hostname()}:${process.pid}`, result: { id, ...result } });
@@ -77,21 +82,25 @@ export async function work<Data>(
       onError(error);
       return error instanceof SojournError && error.code !== "INVALID_ARGUMENT" ? undefined : messageOf(error);
     }
-    if (!response.accepted) onError(new Error(`the server ignored a report on call ${id}: ${response.why}`));
+    if (!response.accepted) {
+      const error = new Error(`the server ignored a report on call ${id}: ${response.why}`);
+      lease?.abort(error);
+      onError(error);
+    }
     return undefined;
   }
 
-  async function renew(call: wire.Call, finished: AbortSignal): Promise<void> {
+  async function renew(call: wire.Call, finished: AbortSignal, lease: AbortController): Promise<void> {
     const interval = leaseMs / 3;
     await pause(interval, finished);
-    while (!finished.aborted) {
-      await Promise.all([settle(call, { extend_ms: leaseMs }, interval), pause(interval, finished)]);
+    while (!finished.aborted && !lease.signal.aborted) {
+      await Promise.all([settle(call, { extend_ms: leaseMs }, interval, lease), pause(interval, finished)]);
     }
   }
 
-  async function run(call: wire.Call, finished: AbortController): Promise<object> {
+  async function run(call: wire.Call, finished: AbortController, lease: AbortSignal): Promise<object> {
     try {
-      return { done: (await handler(toCall(call))) ?? null };
+      return { done: (await handler(toCall(call, lease))) ?? null };
     } catch (error) {
       onError(error);
       return failed(String(error), error instanceof PermanentError);
@@ -101,8 +110,8 @@ export async function work<Data>(
   }
 
   async function handle(call: wire.Call): Promise<void> {
-    const finished = new AbortController();
-    const [, result] = await Promise.all([renew(call, finished.signal), run(call, finished)]);
+    const [finished, lease] = [new AbortController(), new AbortController()];
+    const [, result] = await Promise.all([renew(call, finished.signal, lease), run(call, finished, lease.signal)]);
     const problem = await settle(call, result);
     // A retry would repeat the handler's side effects, only to return the same result.
     if (problem) await settle(call, failed(`the handler's result is invalid: ${problem}`, true));

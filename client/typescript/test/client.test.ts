@@ -70,6 +70,13 @@ test("an invalid signal fails alone", async (t) => {
   const outcomes = results.map((result) => (result instanceof SojournError ? result.name : "receipt"));
   assert.deepEqual(outcomes, ["receipt", "RefusedError", "RefusedError", "receipt"]);
   assert.deepEqual(await recorded(customer), [0, 3]);
+
+  const unreadable = ["a", "😀".slice(0, 1), "b"].map((id) => ({ type: "noted", customer: { id } }));
+  const split = await rejection(sojourn.sendBatch(unreadable), BatchError);
+  assert.deepEqual(
+    split.results.map((result) => result instanceof SojournError),
+    [false, true, false],
+  );
 });
 
 test("a large batch is split, and listed in pages in its own workspace", async () => {
@@ -85,6 +92,7 @@ test("a large batch is split, and listed in pages in its own workspace", async (
     listed.map((one) => Number(one.variables.n)).toSorted((a, b) => a - b),
     range(250),
   );
+  await rejection(other.request("journeys/list", {}), TypeError);
   assert.notEqual(await other.execution("counter", { customer: { id: 7 } }), null);
   assert.equal(await sojourn.execution("counter", { customer: { id: 7 } }), null);
 });

@@ -95,10 +95,14 @@ test("a batch stops at an unknown outcome, and can be sent again", async (t) => 
   const customer = { id: t.name };
   const { url } = await serve(t, (request, number) => (number ? apiError(500, "INTERNAL") : forward(request)));
   const signals = range(3).map((n) => ({ type: "counter.step", customer, data: { n } }));
-  const { results } = await rejection(connect(url).sendBatch(signals), BatchError);
+  const error: unknown = await connect(url)
+    .sendBatch(signals)
+    .catch((thrown: unknown) => thrown);
+  assert(error instanceof BatchError);
+  const { results } = error;
   const outcomes = results.map((result) => (result instanceof SojournError ? result.name : "receipt"));
   assert.deepEqual(outcomes, ["receipt", "UnknownOutcomeError", "UnavailableError"]);
-  const receipts = await sojourn.sendBatch(signals.map((signal, i) => ({ ...signal, id: results[i]?.signalId })));
+  const receipts = await sojourn.sendBatch(error.signals);
   assert.deepEqual(
     receipts.map((receipt) => receipt.duplicate),
     [true, false, false],
@@ -123,4 +127,12 @@ test("an aborted send gives its outcome, and the sends behind it do not overtake
   await assert.rejects(client.execution("counter", { customer, signal: AbortSignal.timeout(50) }), {
     name: "TimeoutError",
   });
+});
+
+test("sends that queue behind a silent node time out unsent", async (t) => {
+  const client = connect((await serve(t, () => new Promise(() => {}))).url, { timeoutMs: 500 });
+  const errors = await Promise.all(
+    range(100).map((id) => client.send("noted", { customer: { id } }).catch((e: unknown) => e)),
+  );
+  assert(errors[0] instanceof UnknownOutcomeError && errors.at(-1) instanceof UnavailableError);
 });

@@ -1,6 +1,7 @@
 // Workers and webhooks.
 
 import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -44,13 +45,26 @@ test("leases are renewed, and failures are retried unless they are permanent", a
   async function score(call: Call<{ task: string }>) {
     calls.push(call);
     const { task } = call.data;
-    if (task === "slow") await until(() => received.filter(({ body }) => body.includes("extend_ms")).length >= 4);
+    if (task === "slow") await until(() => received.filter(({ body }) => body.includes("extend_ms")).length >= 5);
     if (task === "flaky" && call.attempt === 1) throw new Error("try again");
+    if (task === "lost") {
+      // Settling the call behind the worker's back ends its lease.
+      const id = `${call.execution}.${call.key.split(".")[1]}.1`;
+      await sojourn.request("workers/settle", { result: { id, done: { points: 700 } } });
+      await until(() => call.signal.aborted);
+    }
     if (task === "hopeless") throw new PermanentError("no such account");
     if (task === "huge") return "x".repeat(5000);
     return { points: task === "unserialisable" ? NaN : 700 };
   }
-  const expected = { slow: "scored", flaky: "scored", hopeless: "failed", huge: "failed", unserialisable: "failed" };
+  const expected = {
+    slow: "scored",
+    lost: "scored",
+    flaky: "scored",
+    hopeless: "failed",
+    huge: "failed",
+    unserialisable: "failed",
+  };
   const tasks = Object.keys(expected);
   await ask(tasks);
   const onError = (error: unknown) => errors.push(error);
@@ -59,6 +73,10 @@ test("leases are renewed, and failures are retried unless they are permanent", a
   shutdown.abort();
   await working;
   assert.deepEqual(calls.map((call) => call.data.task).toSorted(), [...tasks, "flaky"].toSorted());
+  assert.deepEqual(
+    calls.filter((call) => call.signal.aborted).map((call) => call.data.task),
+    ["lost"],
+  );
   const [first, second] = calls.filter((call) => call.data.task === "flaky");
   assert.deepEqual([second?.key, second?.attempt, second?.customer], [first?.key, 2, { id: "flaky" }]);
   assert(errors.some((error) => error instanceof PermanentError));
@@ -94,6 +112,13 @@ test("only the server's own recent webhook is accepted", async (t) => {
     [body, {}, secret],
     [body, headers, "whsec_b2xk"],
   ];
+  for (const whole of [`#\n${secret}`, "-----BEGIN KEY-----\nc2VjcmV0"]) {
+    const part = whole.split("\n")[0]!;
+    const digest = createHmac("sha256", part).update(`${webhook.id}.${webhook.sentAt.getTime() / 1000}.${body}`);
+    const signed = { ...headers, "webhook-signature": `v1,${digest.digest("base64")}` };
+    assert.deepEqual(webhooks.verify(body, signed, part), webhook);
+    forgeries.push([body, signed, whole]);
+  }
   for (const forgery of forgeries) assert.throws(() => webhooks.verify(...forgery), WebhookError);
   for (const empty of ["", "whsec_"]) assert.throws(() => webhooks.verify(body, headers, empty), /empty/);
   assert.throws(() => webhooks.verify(JSON.parse(body), headers, secret), TypeError);

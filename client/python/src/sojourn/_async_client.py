@@ -8,11 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from datetime import datetime
 from functools import cached_property
+from time import monotonic
 from typing import Any, Self, TypeVar
 from uuid import UUID
 
 from . import _sending
 from ._base import BaseClient
+from ._errors import UnavailableError
 from ._models import Call, Execution, Explanation, Receipt, Status
 from ._signal import Customer, Signal, encode_signal, new_id
 from ._transport import Steps
@@ -50,11 +52,19 @@ class AsyncSojourn(BaseClient):
         return {}
 
     async def _run(self, steps: Steps[T]) -> T:
-        while True:
-            step = await asyncio.get_running_loop().run_in_executor(self._executor, lambda: _advance(steps))
-            if isinstance(step, tuple):
-                return step[0]
+        expires = monotonic() + self._timeout
+
+        def begin() -> float | tuple[T]:
+            if monotonic() >= expires:
+                raise UnavailableError("the request timed out behind the client's other requests", code="UNAVAILABLE")
+            return _advance(steps)
+
+        loop = asyncio.get_running_loop()
+        step = await loop.run_in_executor(self._executor, begin)
+        while not isinstance(step, tuple):
             await asyncio.sleep(step)
+            step = await loop.run_in_executor(self._executor, lambda: _advance(steps))
+        return step[0]
 
     async def send(
         self,
@@ -88,10 +98,10 @@ class AsyncSojourn(BaseClient):
         earlier = {self._turns[lane] for lane in lanes if lane in self._turns}
         turn: asyncio.Future[set[str]] = asyncio.get_running_loop().create_future()
         self._turns.update(dict.fromkeys(lanes, turn))
-        unresolved = lanes
+        unresolved: set[str] = set()
 
         def release(_: object = None) -> None:
-            turn.set_result(unresolved)
+            turn.set_result(unresolved.union(*(other.result() & lanes for other in earlier)))
             for lane in lanes:
                 if self._turns.get(lane) is turn:
                     del self._turns[lane]
@@ -99,6 +109,7 @@ class AsyncSojourn(BaseClient):
         try:
             if earlier:
                 await asyncio.wait(earlier)
+            unresolved = lanes
             if any(other.result() & lanes for other in earlier):
                 return [_sending.not_sent(signal) for signal in encoded]
             results = await self._run(_sending.send(self._transport, self._workspace, encoded, self._timeout))

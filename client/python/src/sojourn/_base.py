@@ -14,6 +14,13 @@ from ._worker import Start, Worker
 DEFAULT_URL = "http://127.0.0.1:7411"
 
 
+def _names_workspace(body: object) -> bool:
+    """Whether a request, or the request or execution inside it, has a workspace."""
+    if not isinstance(body, Mapping):
+        return False
+    return bool(body.get("workspace")) or any(_names_workspace(body.get(key)) for key in ("command", "execution", "preview"))
+
+
 class BaseClient:
     webhooks = webhooks
 
@@ -62,6 +69,8 @@ class BaseClient:
         self._workers.append(Worker(self._transport, self._workspace, self._timeout, name, start, capacity, lease))
 
     def _request(self, operation: str, body: Mapping[str, Any]) -> Steps[Json]:
+        if self._workspace != "default" and not _names_workspace(body):
+            raise ValueError("the body must name its workspace; for an operation on the cluster, use a client for `default`")
         return self._transport.request(operation, to_json(body), self._timeout, changes=True, repeatable=False)
 
     def _read(self, operation: str, body: Json) -> Steps[Json]:

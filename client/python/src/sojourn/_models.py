@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from threading import Event
 from typing import Any, Literal, Self
 
 Json = dict[str, Any]
@@ -172,6 +173,8 @@ class Call:
     journey: str
     execution: str
     """The execution's ID."""
+    lease_lost: Event = field(default_factory=Event, repr=False, compare=False)
+    """Set if the server refuses to renew the lease, in which case another worker may be handling the call."""
 
     @classmethod
     def _parse(cls, call: Json) -> Self:

@@ -14,7 +14,8 @@ from ._signal import EncodedSignal, to_json
 from ._transport import Retries, Steps, Transport
 
 REQUEST_SIGNALS = 500
-REQUEST_BYTES = 1 << 20
+# Leaves room below 1 MiB, a common limit in proxies.
+REQUEST_BYTES = 900_000
 
 Result = Receipt | SojournError
 
@@ -100,9 +101,15 @@ def _deliver(transport: Transport, workspace: str, pending: list[_Entry], timeou
             results = transport.attempt("signals/send-batch", body, retries.attempt_seconds())["results"]
             outcomes = [Receipt._parse(r["receipt"]) if "receipt" in r else Failure.of_item(r["error"]) for r in results]
         except Failure as failure:
+            if failure.code == "INVALID_ARGUMENT" and len(pending) > 1:
+                # The request is too large, or one malformed signal has made all of it unreadable.
+                for half in (pending[: len(pending) // 2], pending[len(pending) // 2 :]):
+                    if not (yield from _deliver(transport, workspace, half, timeout)):
+                        return False
+                return may_continue
             outcomes = [failure] * len(pending)
-            # The refusal of a whole request says nothing about its signals, unless the only one is invalid.
-            may_continue &= failure.retryable or (len(pending) == 1 and failure.code == "INVALID_ARGUMENT")
+            # Any other refusal of a whole request would apply to the later ones too.
+            may_continue &= failure.retryable or failure.code == "INVALID_ARGUMENT"
         again: list[tuple[_Entry, Failure]] = []
         for entry, outcome in zip(pending, outcomes, strict=True):
             if isinstance(outcome, Receipt):

@@ -79,9 +79,16 @@ def run_workers(workers: Sequence["Worker"], stop: threading.Event) -> None:
         raise ValueError("there are no workers; register a handler with @client.worker(NAME) first")
     failed = threading.Event()
     running = [in_thread(worker.run, stop, failed) for worker in workers]
-    for error in [future.exception() for future in running]:
-        if error:
-            raise error
+    try:
+        wait(running)
+    except KeyboardInterrupt:
+        # A second interrupt abandons the running calls.
+        if not stop.is_set():
+            failed.set()
+            wait(running)
+        raise
+    for future in running:
+        future.result()
 
 
 @dataclass(frozen=True)
@@ -131,14 +138,16 @@ class Worker:
         return calls
 
     def _handle(self, call: Json) -> None:
-        future = self.start(Call._parse(call))
+        parsed = Call._parse(call)
+        future = self.start(parsed)
         # Unlike `wait`, a callback also notices that the event loop has cancelled the handler.
         done = threading.Event()
         future.add_done_callback(lambda _: done.set())
         interval, renewed = self.lease / 3, time.monotonic()
-        while not done.wait(renewed + interval - time.monotonic()):
+        while not parsed.lease_lost.is_set() and not done.wait(renewed + interval - time.monotonic()):
             renewed = time.monotonic()
-            self._settle(call, {"extend_ms": round(self.lease * 1000)}, interval)
+            self._settle(call, {"extend_ms": round(self.lease * 1000)}, interval, parsed.lease_lost)
+        done.wait()
         try:
             result = future.result()
         except BaseException as error:
@@ -149,7 +158,7 @@ class Worker:
             # A retry would repeat the handler's side effects, only to return the same result.
             self._settle(call, _failed(f"the handler's result is invalid: {problem}", True), self.timeout)
 
-    def _settle(self, call: Json, result: Json, timeout: float) -> str | None:
+    def _settle(self, call: Json, result: Json, timeout: float, lost: threading.Event | None = None) -> str | None:
         """Reports to the server, and returns the problem if the result is invalid."""
         worker = f"{socket.gethostname()}:{os.getpid()}"
         try:
@@ -160,6 +169,8 @@ class Worker:
             return None if isinstance(error, SojournError) and error.code != "INVALID_ARGUMENT" else str(error)
         if not response["accepted"]:
             log.warning("the server ignored a report on call %s to %s: %s", call["id"], self.name, response["why"])
+            if lost:
+                lost.set()
         return None
 
 

@@ -36,7 +36,7 @@ def verify(body: bytes | str, headers: Headers, secret: str, *, tolerance: float
     Args:
         body: The request's body, exactly as it arrived.
         headers: The request's headers, with names in any letter case.
-        secret: The endpoint's signing secret. During a rotation, give each secret on its own line.
+        secret: The endpoint's signing secret. During a rotation, give each `whsec_` secret on its own line.
         tolerance: How many seconds the webhook's timestamp may differ from this machine's clock.
 
     Raises:
@@ -64,10 +64,9 @@ def verify(body: bytes | str, headers: Headers, secret: str, *, tolerance: float
 
 
 def _keys(secret: str) -> list[bytes]:
-    is_standard = any(word.startswith("whsec_") for word in secret.split())
-    secrets = secret.split() if is_standard else [line.strip() for line in secret.split("\n") if line.strip()]
-    # A secret of many lines, such as a PEM file, is signed as a whole.
-    keys = [_key(one) for one in secrets] + ([] if is_standard else [secret.strip().encode()])
+    # Any other text is one key. A part of it, such as a PEM file's first line, may be public.
+    secrets = [word for word in secret.split() if word.startswith("whsec_")] or [secret.strip()]
+    keys = [_key(one) for one in secrets]
     if not all(keys):
         raise ValueError("the signing secret is empty")
     return keys
