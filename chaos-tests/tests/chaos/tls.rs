@@ -171,6 +171,51 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     Ok(())
 }
 
+/// A worker sets `SOJOURN_KEY` to the idempotency key, which its program's commands must not take for a private key file.
+async fn commands_work_inside_a_worker(
+    server: &Server,
+    ca: &Authority,
+    clients: &Authority,
+) -> Result<()> {
+    const CALLING: &str = "journey: calling\nentry: [{ on: asked }]\nstages:\n\
+        - { stage: new, enter: [{ call: { to: ask } }], transitions: [{ to: done, on: paid }] }\n\
+        - { stage: done, end: paid }\n";
+    // The first command uses the worker's certificate, and the second has none.
+    const PROGRAM: &str = r#"{
+        "$0" whoami
+        SOJOURN_CERT= SOJOURN_KEY_FILE= "$0" journey list
+        [ -n "$SOJOURN_KEY" ] && [ "$SOJOURN_KEY" = "$SOJOURN_IDEMPOTENCY_KEY" ] && echo same keys
+    } >"$1.tmp" 2>&1; mv "$1.tmp" "$1""#;
+
+    let name = "scorer.example.org";
+    let create = ["account", "create", "scorer", "--profile", "admin"];
+    let create = [&create[..], &["--certificate-name", name]].concat();
+    admin(server).ends(0, &create).await?;
+    let files = clients.issue(name)?;
+    let client = Client::builder(https(server))
+        .ca_file(ca.pem())
+        .client_certificate(files.cert.clone(), files.key.clone())
+        .deadline(Duration::from_secs(20))
+        .connect_lazy()?;
+    publish(&client, CALLING).await?;
+    send(&client, signal("asked", &customer("ada"), "1")).await?;
+
+    let directory = tempfile::tempdir()?;
+    let report = directory.path().join("report");
+    let mut worker = Cli::of(https(server)).command(["worker", "ask", "--", "sh", "-c"])?;
+    worker.arg(PROGRAM).arg(binary::sojourn()?).arg(&report);
+    worker.env("SOJOURN_SERVER", https(server));
+    worker.env("SOJOURN_CA", ca.pem());
+    worker.envs([("SOJOURN_CERT", files.cert), ("SOJOURN_KEY", files.key)]);
+    let _worker = (tokio::process::Command::from(worker).kill_on_drop(true)).spawn()?;
+    let read = async || Ok(std::fs::read_to_string(&report).ok());
+    let printed = until("the worker's program has run", WITHIN, read).await?;
+    says(&printed, "scorer")?;
+    says(&printed, "same keys")?;
+    ensure!(!printed.contains("needs both"), "{printed}");
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_client_certificate_identifies_a_service_account() -> Result<()> {
     let (ca, clients) = (Authority::new("servers")?, Authority::new("clients")?);
@@ -190,6 +235,8 @@ async fn a_client_certificate_identifies_a_service_account() -> Result<()> {
         whoami.envs([("SOJOURN_CERT", files.cert), ("SOJOURN_KEY", files.key)]);
         says(&exits(0, whoami).await?, account)?;
     }
+
+    commands_work_inside_a_worker(&server, &ca, &clients).await?;
 
     let anonymous = connect(&server, &ca).await?.journeys().await.err();
     assert!(anonymous.is_some_and(|error| error.is_unauthenticated()));

@@ -3,6 +3,7 @@
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, args};
 use serde_json::Value;
+use sojourn_sdk::internal::private_key_file;
 use sojourn_sdk::wire::Call;
 use std::process::Stdio;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
-/// Characters of what a program says of its failure.
+/// The maximum number of characters of a failed program's stderr to report.
 const ERROR_MOST: usize = 500;
 
 /// `sojourn worker NAME… -- PROGRAM`.
@@ -58,7 +59,10 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
     let mut child = Command::new(name)
         .args(arguments)
         .env("SOJOURN_CALL", &call.name)
+        .env("SOJOURN_IDEMPOTENCY_KEY", &call.key)
+        // Existing programs read the idempotency key here, so the worker's own private key moves to another variable.
         .env("SOJOURN_KEY", &call.key)
+        .envs(private_key_file().map(|file| ("SOJOURN_KEY_FILE", file)))
         .env("SOJOURN_JOURNEY", &call.journey)
         .env("SOJOURN_EXECUTION", &call.execution)
         .env(

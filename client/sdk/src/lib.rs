@@ -84,6 +84,6 @@ pub mod internal {
     pub use crate::toml_errors::no_break_space;
     pub use crate::topology::place;
     pub use crate::transport::socket::SocketPath;
-    pub use crate::transport::{Authorizer, Channel, Transport};
+    pub use crate::transport::{Authorizer, Channel, Transport, private_key_file};
     pub use crate::upgrade::listed;
 }

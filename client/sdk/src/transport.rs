@@ -5,6 +5,7 @@ mod tls;
 mod token;
 
 pub(crate) use tls::TlsFiles;
+pub use tls::private_key_file;
 pub(crate) use token::TokenSetting;
 
 use crate::error::{Code, Error, root_cause};

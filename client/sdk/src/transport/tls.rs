@@ -35,7 +35,7 @@ impl TlsFiles {
         TlsFiles {
             ca: or(&self.ca, "SOJOURN_CA"),
             cert: or(&self.cert, "SOJOURN_CERT"),
-            key: or(&self.key, "SOJOURN_KEY"),
+            key: self.key.clone().or_else(private_key_file),
         }
     }
 
@@ -83,6 +83,17 @@ impl TlsFiles {
         let connected = connector.connect(name, stream).await;
         Ok(connected.map_err(|error| Advice(explain(&error)))?)
     }
+}
+
+/// Returns the private key file that the environment names.
+///
+/// For the program that it runs, `sojourn worker` sets `SOJOURN_KEY` to the call's idempotency key, which is not a file.
+pub fn private_key_file() -> Option<PathBuf> {
+    let idempotency_key = variable("SOJOURN_IDEMPOTENCY_KEY");
+    variable("SOJOURN_KEY")
+        .filter(|key| Some(key) != idempotency_key.as_ref())
+        .or_else(|| variable("SOJOURN_KEY_FILE"))
+        .map(PathBuf::from)
 }
 
 fn certificates(what: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
