@@ -132,7 +132,8 @@ async fn a_mistake_is_refused_with_the_field_that_caused_it() -> Result<()> {
 }
 
 #[tokio::test]
-async fn every_documented_operation_needs_the_permission_that_the_document_names() -> Result<()> {
+async fn the_document_gives_each_operations_permission_description_and_required_fields()
+-> Result<()> {
     let mut api = Api::start(ORDER, "sender").await?;
     let (status, document) = api.guarded.server().http("/api/v1/openapi.json").await?;
     assert_eq!(status, 200);
@@ -156,6 +157,47 @@ async fn every_documented_operation_needs_the_permission_that_the_document_names
     for permission in ["signals.send", "executions.read", "cluster.change"] {
         ensure!(permissions.contains(permission), "{permissions:?}");
     }
+    api.token = api.guarded.token("default", "admin").await?;
+    check_descriptions_and_required_fields(&api, &document).await
+}
+
+/// Checks that every operation is described, and that one without required fields accepts an empty request.
+async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> Result<()> {
+    // These need one of several fields, or some data to work on.
+    const EXCEPTIONS: &[&str] = &[
+        "dashboards/run",
+        "paths/draft",
+        "people/end-session",
+        "suppressions/set-topics",
+        "templates/preview",
+    ];
+    let bearer = format!("Bearer {}", api.token);
+    let mut problems = Vec::new();
+    for (path, item) in document["paths"].as_object().context("no paths")? {
+        let (post, operation) = (&item["post"], path.trim_start_matches("/api/v1/"));
+        if post["description"] == "" {
+            problems.push(format!("{operation}: add a comment to its RPC"));
+        }
+        if post["requestBody"]["required"] == true || EXCEPTIONS.contains(&operation) {
+            continue;
+        }
+        let url = format!("{}{path}", api.url());
+        let response = http::post(&url, &[("authorization", &bearer)], "{}").await?;
+        if matches!(response.status, 400 | 404) {
+            let error = response.body;
+            problems.push(format!("{operation}: add it to required.rs: {error}"));
+        }
+    }
+    ensure!(problems.is_empty(), "{problems:#?}");
+
+    let required = |name: &str| &document["components"]["schemas"][name]["required"];
+    let signal = json!(["id", "source", "type", "identifiers"]);
+    assert_eq!(required("Signal"), &signal);
+    assert_eq!(required("SendResponse"), &json!(["receipt"]));
+    let settled = json!(["id", "accepted", "why"]);
+    assert_eq!(required("SettleCallResponse"), &settled);
+    assert_eq!(required("ListExecutionsRequest"), &Value::Null);
+    assert_eq!(required("ItemResult"), &Value::Null);
     Ok(())
 }
 

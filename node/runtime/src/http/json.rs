@@ -6,6 +6,7 @@
 mod error;
 mod openapi;
 mod request;
+mod required;
 mod response;
 mod schema;
 

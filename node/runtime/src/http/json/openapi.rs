@@ -1,5 +1,6 @@
 //! Generates the OpenAPI 3.1 document from the protos, their comments and the table of RPCs.
 
+use super::required;
 use super::schema::{self, Operation, Operations};
 use crate::access::Rule;
 use crate::limits;
@@ -13,6 +14,11 @@ const DESCRIPTION: &str = "Every operation is a POST with a JSON body. Times are
 /// Generates the document.
 pub fn document(operations: &Operations) -> Value {
     let mut schemas = Schemas::default();
+    // Requests come first, because a message that is also used in responses must not require more of a caller.
+    for operation in operations.all() {
+        schemas.message(&operation.method.input());
+    }
+    schemas.in_responses = true;
     let mut paths = Map::new();
     let mut tags = BTreeMap::new();
     for operation in operations.all() {
@@ -30,7 +36,7 @@ pub fn document(operations: &Operations) -> Value {
         "tags": tags.into_values().collect::<Vec<_>>(),
         "paths": paths,
         "components": {
-            "schemas": schemas.0,
+            "schemas": schemas.by_name,
             "securitySchemes": { "token": { "type": "http", "scheme": "bearer" } },
             "responses": { "Error": { "description": "The request failed.", "content": content(error_schema()) } },
             "parameters": { "timeout": {
@@ -56,6 +62,8 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
         Rule::AnyIdentity | Rule::NodesOnly => json!([{ "token": [] }]),
         Rule::Needs(permission) => json!([{ "token": [permission.name()] }]),
     };
+    let input = method.input();
+    let needs_body = input.fields().any(|field| required::is_listed(&field));
     json!({
         "operationId": format!("{}{}", service.name(), method.name()),
         "tags": [service.name()],
@@ -63,7 +71,7 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
         "description": comment(&method.parent_file(), method.path()),
         "security": security,
         "parameters": [{ "$ref": "#/components/parameters/timeout" }],
-        "requestBody": { "content": content(schemas.message(&method.input())) },
+        "requestBody": { "required": needs_body, "content": content(schemas.message(&input)) },
         "responses": {
             "200": { "description": "The request succeeded.", "content": content(schemas.message(&method.output())) },
             "default": { "$ref": "#/components/responses/Error" },
@@ -86,15 +94,20 @@ fn error_schema() -> Value {
             "reason": text("A more specific cause for programs, or an empty string."),
             "fields": { "type": "array", "items": {
                 "type": "object",
+                "required": ["field", "problem"],
                 "properties": { "field": text("The path of an invalid field."), "problem": text("What is wrong with it.") },
             } },
         },
     })
 }
 
-/// The schemas of the messages that the operations use, by name.
+/// The schemas of the messages that the operations use.
 #[derive(Default)]
-struct Schemas(Map<String, Value>);
+struct Schemas {
+    by_name: Map<String, Value>,
+    /// Whether the messages that are added from now on appear only in responses.
+    in_responses: bool,
+}
 
 impl Schemas {
     /// Adds a message's schema and returns a reference to it.
@@ -103,16 +116,29 @@ impl Schemas {
             return json!({});
         }
         let name = message.full_name().trim_start_matches("sojourn.v1.");
-        if !self.0.contains_key(name) {
+        if !self.by_name.contains_key(name) {
             // The placeholder ends the recursion of a message that contains itself.
-            self.0.insert(name.to_owned(), Value::Null);
+            self.by_name.insert(name.to_owned(), Value::Null);
             let properties: Map<_, _> = (message.fields())
                 .map(|field| (field.name().to_owned(), self.field(&field)))
                 .collect();
-            let object = json!({ "type": "object", "properties": properties });
-            self.0[name] = described(object, comment(&message.parent_file(), message.path()));
+            let required: Vec<_> = (message.fields())
+                .filter(|field| self.is_required(field))
+                .map(|field| field.name().to_owned())
+                .collect();
+            let mut object = json!({ "type": "object", "properties": properties });
+            if !required.is_empty() {
+                object["required"] = required.into();
+            }
+            let description = comment(&message.parent_file(), message.path());
+            self.by_name[name] = described(object, description);
         }
         json!({ "$ref": format!("#/components/schemas/{name}") })
+    }
+
+    /// A response includes zeros and empty lists, so it can omit only the fields that have presence.
+    fn is_required(&self, field: &FieldDescriptor) -> bool {
+        required::is_listed(field) || (self.in_responses && !field.supports_presence())
     }
 
     fn field(&mut self, field: &FieldDescriptor) -> Value {
