@@ -8,6 +8,7 @@ mod evaluate;
 mod form;
 mod opt_out;
 mod pointers;
+pub mod preview;
 mod request;
 pub mod segment;
 

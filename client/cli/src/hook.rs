@@ -1,17 +1,18 @@
 //! `hook`: manages incoming webhooks.
 
 mod put;
+mod sample;
 
 pub use put::PutArgs;
+pub use sample::TryArgs;
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
-use sojourn_formats::hook::{Definition, hook_signal, segment};
-use sojourn_sdk::Client;
-use sojourn_sdk::wire::{Delivery, GetHookResponse, Hook, HookCount, PreviewHookRequest};
-use std::path::{Path, PathBuf};
+use sojourn_formats::hook::{Definition, segment};
+use sojourn_sdk::wire::{Delivery, GetHookResponse, Hook, HookCount};
+use std::path::Path;
 
 /// `sojourn hook …`.
 #[derive(Debug, clap::Subcommand)]
@@ -41,31 +42,6 @@ pub struct NameArgs {
     document: bool,
 }
 
-/// `sojourn hook try NAME FILE`.
-#[derive(Debug, clap::Args)]
-pub struct TryArgs {
-    /// Hook name
-    #[arg(value_name = "NAME")]
-    name: String,
-    /// File containing a sample payload
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
-    /// Header of the sample request
-    #[arg(long, value_name = "NAME: VALUE", value_parser = header)]
-    header: Vec<(String, String)>,
-    /// Path and query below the hook's URL, such as /orders?shop=eu
-    #[arg(long, value_name = "PATH")]
-    path: Option<String>,
-    /// Try this hook document instead of the saved hook
-    #[arg(long, value_name = "FILE")]
-    document: Option<PathBuf>,
-}
-
-fn header(text: &str) -> Result<(String, String), String> {
-    let (name, value) = text.split_once(':').ok_or("expected NAME: VALUE")?;
-    Ok((name.trim().to_owned(), value.trim().to_owned()))
-}
-
 fn read_file(path: &Path) -> Result<String, CliError> {
     sojourn_formats::read_text(path).map_err(|e| CliError::no(format!("{}: {e}", path.display())))
 }
@@ -75,67 +51,6 @@ fn read_document(path: &Path) -> Result<String, CliError> {
     match Definition::parse(&text) {
         Ok(_) => Ok(text),
         Err(why) => Err(CliError::no(format!("{}: {why}", path.display()))),
-    }
-}
-
-async fn preview(args: &TryArgs, client: &Client, output: &mut Output) -> Result<Exit, CliError> {
-    let hook = match &args.document {
-        Some(path) => Hook {
-            name: args.name.clone(),
-            document: read_document(path)?,
-            ..Hook::default()
-        },
-        None => {
-            let found = client.hook(&args.name).await.map_err(CliError::reading)?;
-            found.hook.unwrap_or_default()
-        }
-    };
-    let wrong = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
-    let body = read_file(&args.file)?;
-    let is_single = hook.document.is_empty() && hook.write_key.is_none() && hook.each.is_none();
-    if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
-        // This also works with a server of an earlier release.
-        let signal = hook_signal(&hook, body.as_bytes(), "(its own)");
-        output.value(&json::signal(&signal.map_err(|e| wrong(&e.in_body()))?));
-        return Ok(Exit::Done);
-    }
-    let sample = PreviewHookRequest {
-        hook: Some(hook),
-        body,
-        headers: args.header.iter().cloned().collect(),
-        path: args.path.clone().unwrap_or_default(),
-        ..PreviewHookRequest::default()
-    };
-    let events = client.preview_hook(sample).await?;
-    let mut failed = 0;
-    for (index, event) in events.iter().enumerate() {
-        if let Some(signal) = &event.signal {
-            match output.json() {
-                true => output.line(&json::signal(signal)),
-                false => output.value(&json::signal(signal)),
-            }
-        } else if event.outcome != "ignored" {
-            failed += 1;
-        }
-        if !event.message.is_empty() {
-            output.talk(format_args!(
-                "event {index}: {}: {}",
-                event.outcome, event.message
-            ));
-        }
-        // A server of an earlier release reports only the address.
-        let address =
-            Some(&event.suppresses).filter(|a| !a.is_empty() && event.opt_outs.is_empty());
-        for opt_out in event.opt_outs.iter().chain(address) {
-            output.talk(format_args!("event {index}: suppresses {opt_out}"));
-        }
-    }
-    match failed {
-        0 => Ok(Exit::Done),
-        _ => Err(wrong(&format!(
-            "{failed} of {} events would be rejected",
-            events.len()
-        ))),
     }
 }
 
@@ -167,6 +82,9 @@ pub(super) async fn run(
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Exit, CliError> {
+    if let HookCommand::Try(args) = &command {
+        return sample::run(args, global, output).await;
+    }
     let client = global.client().await?;
     match command {
         HookCommand::Put(args) => put::run(&args, &client, output).await?,
@@ -213,7 +131,7 @@ pub(super) async fn run(
                 Some(hook) => output.data(hook.document.trim_end()),
             }
         }
-        HookCommand::Try(args) => return preview(&args, &client, output).await,
+        HookCommand::Try(_) => unreachable!("it may run without a server"),
         HookCommand::Renew(args) => {
             let renewed = client.renew_hook(&args.name, args.now, args.actor.name());
             let renewed = renewed.await?;

@@ -1,0 +1,72 @@
+//! Shows the signals that a sample request would produce. The server and the offline `hook try` share this.
+
+use super::{Algorithm, Definition, Item, Items, Request, Scope, Skip, Unreadable};
+use sojourn_proto::v1;
+
+/// Stands for an ID that the server would derive from the request.
+pub const DERIVED_ID: &str = "(its own)";
+
+/// The HTTP request that a sample describes.
+pub fn request(sample: &v1::PreviewHookRequest) -> Request {
+    let (path, query) = sample.path.split_once('?').unwrap_or((&sample.path, ""));
+    let headers = sample.headers.iter();
+    let headers = headers.map(|(name, value)| (name.to_ascii_lowercase(), value.clone()));
+    let mut request = Request {
+        method: "POST".to_owned(),
+        url: sample.path.clone(),
+        path: path.trim_start_matches('/').to_owned(),
+        query: query.to_owned(),
+        headers: headers.collect(),
+        body: sample.body.clone().into_bytes(),
+    };
+    // As with curl, a sample without a content type is JSON or a form.
+    let content_type = request.headers.entry("content-type".to_owned());
+    content_type.or_insert_with(|| "application/x-www-form-urlencoded".to_owned());
+    request
+}
+
+/// Maps a request with a hook's document, without checking its signature.
+///
+/// # Errors
+/// The request as a whole cannot be read.
+pub fn document_items(
+    hook: &str,
+    definition: &Definition,
+    request: &Request,
+) -> Result<Items, Unreadable> {
+    let mut scope = Scope::of(request)?;
+    let verify = definition.verify.as_ref();
+    if let Some(verify) = verify.filter(|verify| verify.by == Algorithm::Equals)
+        && let Ok(proof) = verify.proof(&scope)
+    {
+        scope.hide(&proof.given);
+    }
+    definition.items(hook, &scope, DERIVED_ID)
+}
+
+/// Describes an event. `check` returns its signal as it would be sent, or the reason that it would be refused.
+pub fn event(
+    item: Item,
+    check: impl FnOnce(v1::Signal) -> Result<v1::Signal, String>,
+) -> v1::PreviewedEvent {
+    let checked = item.event.and_then(|mut event| {
+        let consents = event.consents.iter();
+        let notes = consents.map(|one| format!("lifts older opt-outs of {}", one.address));
+        event.notes.extend(notes);
+        Ok((check(event.signal).map_err(Skip::Invalid)?, event.notes))
+    });
+    let (signal, outcome, message) = match checked {
+        Ok((signal, notes)) => (Some(signal), "accepted", notes.join("; ")),
+        Err(Skip::Ignored(why)) => (None, "ignored", why),
+        Err(Skip::NoCustomer(why)) => (None, "no_customer", why),
+        Err(Skip::Invalid(why)) => (None, "invalid", why),
+    };
+    let address = item.opt_outs.iter().find_map(|one| one.address.clone());
+    v1::PreviewedEvent {
+        signal,
+        outcome: outcome.to_owned(),
+        message,
+        suppresses: address.unwrap_or_default(),
+        opt_outs: item.opt_outs.iter().map(ToString::to_string).collect(),
+    }
+}
