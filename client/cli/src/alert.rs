@@ -133,12 +133,12 @@ pub struct RecipientArgs {
     actor: ActorArgs,
 }
 
-fn seconds(text: &str) -> Result<u32, String> {
+pub(super) fn seconds(text: &str) -> Result<u32, String> {
     let span = sojourn_journey::wait::exact(text)?;
     u32::try_from(span.0 / 1_000_000).map_err(|_| format!("{text:?} is negative or too long"))
 }
 
-fn period(text: &str) -> Result<u32, String> {
+pub(super) fn period(text: &str) -> Result<u32, String> {
     match seconds(text)? {
         0 => Err("the period must be at least 1s".to_owned()),
         seconds => Ok(seconds),

@@ -416,7 +416,7 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
     Ok(exit)
 }
 
-fn count_of(count: usize, what: &str) -> String {
+pub(super) fn count_of(count: usize, what: &str) -> String {
     match count {
         0 => format!("no {what}s"),
         1 => format!("1 {what}"),

@@ -20,6 +20,7 @@
 
 mod access;
 mod alert;
+mod apply;
 mod args;
 mod audience;
 mod audit;
@@ -69,6 +70,8 @@ mod view;
 mod worker;
 mod workspace;
 
+#[doc(hidden)]
+pub use apply::apply_files;
 #[doc(hidden)]
 pub use cluster::restored::restored_consent;
 pub use exit::Exit;
@@ -153,6 +156,15 @@ pub enum Command {
     /// See docs/language.md for how to write journeys and their tests.
     #[command(subcommand)]
     Journey(journey::JourneyCommand),
+    /// Bring the workspace to the state in a directory
+    ///
+    /// Checks every file and runs the journey tests before it changes anything. Exits with code 1 if there is an error, and
+    /// with code 3 if it stops partway. See docs/apply.md.
+    Apply(apply::ApplyArgs),
+    /// Write the workspace's definitions to a directory that `apply` can read
+    ///
+    /// Secrets appear only by their location. See docs/apply.md.
+    Pull(apply::pull::PullArgs),
     /// Connect applications such as Stripe, HubSpot and Slack
     ///
     /// See docs/integrations.md for the presets and how to write your own.
@@ -311,8 +323,11 @@ pub async fn run(
     output: &mut Output,
 ) -> Exit {
     output.for_programs(global.json);
-    // An import handles Ctrl-C itself, to report its progress.
-    let own_interrupt = matches!(&command, Command::Signal(signal::SignalCommand::Import(_)));
+    // These commands handle Ctrl-C themselves, to report their progress.
+    let own_interrupt = matches!(
+        &command,
+        Command::Signal(signal::SignalCommand::Import(_)) | Command::Apply(_)
+    );
     let work = boxed(command, global, root, output);
     let done = if own_interrupt {
         work.await
@@ -349,6 +364,8 @@ async fn dispatch(
 ) -> Result<Exit, CliError> {
     match command {
         Command::Journey(command) => journey::run(command, global, output).await,
+        Command::Apply(args) => apply::run(&args, global, output).await,
+        Command::Pull(args) => apply::pull::run(&args, global, output).await,
         Command::Customer(command) => customer::run(command, global, output).await,
         Command::Audience(command) => audience::run(command, global, output).await,
         Command::Broadcast(command) => broadcast::run(command, global, output).await,

@@ -1,6 +1,6 @@
 //! Registers the RPCs for workspaces, and the job that erases deleted ones.
 
-use super::rehearse::{METHODS, RehearsalService};
+use super::rehearse::{CONCURRENCY, METHODS, RehearsalService};
 use super::{WorkspacesService, upkeep};
 use crate::privacy::service::PrivacyService;
 use sojourn_node_runtime::jobs::Job;
@@ -19,7 +19,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
     });
     // This feature is registered last, so the others have added their RPCs.
     let (api, rehearser) = (registry.api.clone(), registry.rehearser(METHODS));
-    rpcs!(registry, RehearsalService { api, rehearser } => workspaces {
+    let turns = std::sync::Arc::new(tokio::sync::Semaphore::new(CONCURRENCY));
+    rpcs!(registry, RehearsalService { api, rehearser, turns } => workspaces {
         Rehearse => RehearsalService::rehearse, CatalogOwner, JourneysRead;
     });
     registry.add_job(Job::restartable("workspace_upkeep", privacy, upkeep::run));

@@ -1,11 +1,20 @@
 //! `Workspaces.Rehearse`, with which `sojourn apply` checks a directory before it changes anything.
 
 use sojourn_node_runtime::dispatch::Rehearser;
+use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::rpc::{self, Rpc as _};
 use sojourn_proto::v1;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
 use tonic::Status;
+
+/// The most rehearsals at once. Each may compile all of a workspace's journeys, on the catalog's owner.
+pub(super) const CONCURRENCY: usize = 2;
+/// When a caller that got no turn should try again.
+const RETRY: Duration = Duration::from_secs(1);
 
 /// The RPCs that can be rehearsed. Their handlers must change nothing but the catalog, and only from their own task.
 pub(super) const METHODS: &[&str] = &[
@@ -39,6 +48,8 @@ pub(super) const METHODS: &[&str] = &[
 service!(RehearsalService {
     /// Runs the handlers of [`METHODS`].
     rehearser: Rehearser,
+    /// Limits the rehearsals that run at once.
+    turns: Arc<Semaphore>,
 });
 
 impl RehearsalService {
@@ -47,6 +58,8 @@ impl RehearsalService {
         call: &CallContext,
         request: &v1::RehearseRequest,
     ) -> Result<v1::RehearseResponse, Status> {
+        let turn = tokio::time::timeout_at(call.until, self.turns.acquire()).await;
+        let _turn = turn.map_err(|_| errors::overloaded("overloaded_trials", RETRY))?;
         self.rehearser.run(&self.api, call, request).await
     }
 }

@@ -1,7 +1,8 @@
 //! Creates or updates an integration.
 //!
-//! This takes up to three catalog changes. Everything is validated before the first, and the record comes first, so a
-//! request that fails halfway can be repeated or the integration removed.
+//! This takes several catalog changes, and everything is validated before the first. A request that fails halfway can be
+//! repeated: the record claims its parts before they are saved, but gets a new preset and settings only afterwards, so
+//! that a part that is still old is not mistaken for an edited one.
 
 use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
 use sojourn_engine::actions::endpoints::read_credential;
@@ -306,7 +307,15 @@ impl IntegrationsService {
             before.outgoing && !record.outgoing,
         );
         self.delete_parts(call, (space, name), by, dropped).await?;
-        self.store(call, (space, name), by, Some(&record)).await?;
+        let is_new = before.preset.is_empty();
+        if (before.incoming, before.outgoing) != (record.incoming, record.outgoing) {
+            let claim = Record {
+                incoming: record.incoming,
+                outgoing: record.outgoing,
+                ..if is_new { record.clone() } else { before }
+            };
+            self.store(call, (space, name), by, Some(&claim)).await?;
+        }
         let mut response = v1::PutIntegrationResponse::default();
         if record.outgoing {
             let journeys = JourneysService::from(self.api.clone());
@@ -316,6 +325,9 @@ impl IntegrationsService {
             let saved = hooks.save(call, &put_hook).await?;
             response.hook_url = saved.address;
             response.warnings.extend(saved.warnings);
+        }
+        if !is_new {
+            self.store(call, (space, name), by, Some(&record)).await?;
         }
         let saved = self.saved(space, name).unwrap_or_default();
         let integration = self.describe(&saved).await?;

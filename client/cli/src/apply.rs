@@ -1,0 +1,292 @@
+//! `apply` and `pull`: keep a workspace's definitions in a directory.
+//!
+//! `apply` compares the directory with the workspace and builds the requests that the single commands would send. The server
+//! rehearses all of them against a copy of its catalog, and they are sent only if none fails.
+
+mod cautions;
+mod connections;
+mod diff;
+mod directory;
+mod local;
+mod object;
+mod plan;
+pub(crate) mod pull;
+mod remote;
+mod report;
+mod secrets;
+mod settings;
+mod step;
+mod yaml;
+
+use crate::exit::{CliError, Exit};
+use crate::journey::count_of;
+use crate::{ActorArgs, GlobalOpts, Output};
+use futures_util::future::BoxFuture;
+use local::Objects;
+use object::{File, Kind, Problem};
+use plan::{Action, Change, Plan};
+use report::Status;
+use sojourn_sdk::{Client, Code, DEADLINE_MAX, Error};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use step::Steps;
+
+/// `sojourn apply DIR`.
+#[derive(Debug, clap::Args)]
+pub struct ApplyArgs {
+    /// Directory with the definitions
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// Check everything and show a diff, but change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Also delete the journeys, templates and other objects that have no file
+    #[arg(long)]
+    prune: bool,
+    /// Allow changes to disabled endpoints, which enables them and sends their waiting webhooks
+    #[arg(long)]
+    enable_endpoints: bool,
+    /// Note to store with new versions of journeys and path definitions, such as a commit ID
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+    #[command(flatten)]
+    by: ActorArgs,
+}
+
+pub(super) async fn run(
+    args: &ApplyArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let root = args.directory.as_path();
+    let mut interrupt: BoxFuture<'static, ()> = Box::pin(async {
+        if tokio::signal::ctrl_c().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+    });
+    let (client, mut plan) = tokio::select! {
+        checked = check_directory(args, global) => checked?,
+        () = &mut interrupt => return Err(CliError::new(Exit::Interrupted, "interrupted; nothing was changed")),
+    };
+    report::problems(root, &plan.problems, output);
+    let errors = plan.problems.iter().filter(|p| p.is_error()).count();
+    let (mut statuses, mut failure) = (Vec::new(), None);
+    if errors > 0 {
+        let text = format!(
+            "nothing was changed because of {}",
+            count_of(errors, "error")
+        );
+        failure = Some(CliError::no(text));
+    } else if let Some(client) = client.filter(|_| !args.dry_run) {
+        let told = plan.problems.len();
+        (statuses, failure) = execute(&client, &mut plan, interrupt).await;
+        report::problems(root, &plan.problems[told..], output);
+    }
+    if output.json() {
+        output.value(&report::to_json(root, &plan, &statuses, args.dry_run));
+    } else if args.dry_run && errors == 0 {
+        report::preview(&plan.changes, output);
+    } else {
+        report::results(&plan.changes, &statuses, output);
+    }
+    if let Some(failure) = failure {
+        return Err(failure);
+    }
+    report::unlisted(&plan, output);
+    let changes = count_of(plan.changes.len(), "change");
+    output.talk(match (plan.changes.is_empty(), args.dry_run) {
+        (true, _) => changes,
+        (false, true) => format!("{changes} would be applied; nothing was changed"),
+        (false, false) => format!("{changes} applied"),
+    });
+    Ok(Exit::Done)
+}
+
+/// Plans the changes. If a file cannot be read, the plan has only problems, and no server is called.
+async fn check_directory(
+    args: &ApplyArgs,
+    global: &GlobalOpts,
+) -> Result<(Option<Client>, Plan), CliError> {
+    let mut unread = Plan::default();
+    let files = directory::read(&args.directory, &mut unread.problems)?;
+    let objects = local::parse(&files, &mut unread.problems);
+    if objects.is_empty() && !unread.problems.iter().any(Problem::is_error) {
+        // With --prune, the wrong directory would otherwise empty the workspace.
+        let why = "there are no definitions in this directory; `sojourn pull DIR` writes one to start from";
+        unread.problems.push(Problem::error("", why));
+    }
+    if unread.problems.iter().any(Problem::is_error) {
+        return Ok((None, unread));
+    }
+    let client = global.client().await?;
+    let steps = Steps {
+        workspace: client.workspace(),
+        actor: args.by.name(),
+        note: args.note.as_deref().unwrap_or_default(),
+    };
+    let checked = check(&client, &objects, &steps, args).await;
+    let mut plan = checked.map_err(|error| match error.code() {
+        Code::Unsupported => CliError::no("the server runs a release without `apply`; upgrade it"),
+        _ => CliError::reading(error),
+    })?;
+    if plan
+        .changes
+        .iter()
+        .any(|c| c.action == Some(Action::Delete))
+    {
+        // What would be deleted may be defined in a file that was skipped.
+        for skipped in &mut unread.problems {
+            skipped.detail.warning = false;
+            skipped.detail.help =
+                "before --prune deletes anything, correct this name or start it with `_`"
+                    .to_owned();
+        }
+    }
+    plan.problems.splice(..0, unread.problems);
+    Ok((Some(client), plan))
+}
+
+fn kinds(objects: &Objects) -> BTreeSet<Kind> {
+    objects.keys().map(|(kind, _)| *kind).collect()
+}
+
+/// Works out and rehearses the changes, without making any.
+async fn check(
+    client: &Client,
+    objects: &Objects,
+    steps: &Steps<'_>,
+    args: &ApplyArgs,
+) -> Result<Plan, Error> {
+    let mut kinds = kinds(objects);
+    if args.prune {
+        kinds.extend(Kind::ALL.into_iter().filter(|kind| kind.folder().is_some()));
+    }
+    let remote = remote::read(client, &kinds).await?;
+    let mut plan = plan::compare(objects, &remote, steps, args.prune);
+    plan.rehearse(client, &remote).await?;
+    let cautions = cautions::find(&plan, objects, &remote, args.enable_endpoints);
+    plan.problems.extend(cautions);
+    Ok(plan)
+}
+
+/// Makes the changes in order, and stops at the first that fails. Returns the status of each, and why it stopped.
+async fn execute(
+    client: &Client,
+    plan: &mut Plan,
+    mut interrupt: BoxFuture<'static, ()>,
+) -> (Vec<Status>, Option<CliError>) {
+    let (mut statuses, mut failure) = (Vec::new(), None);
+    for change in &plan.changes {
+        let sent = tokio::select! {
+            sent = send(client, change) => sent.map_err(CliError::from),
+            () = &mut interrupt => Err(CliError::new(Exit::Interrupted, "interrupted")),
+        };
+        match sent {
+            Ok(warnings) => {
+                statuses.push(Status::Applied);
+                let is_told = |new: &Problem| {
+                    let mut told = plan.problems.iter();
+                    told.any(|old| old.path == new.path && old.detail == new.detail)
+                };
+                let news = Vec::from_iter(warnings.into_iter().filter(|new| !is_told(new)));
+                plan.problems.extend(news);
+            }
+            Err(error) => {
+                plan.problems.push(change.failure(&error.text));
+                // Saving an integration takes several changes, of which only the last may have failed.
+                let exit = match error.exit {
+                    Exit::No if change.kind == Kind::Integration.word() => Exit::Unknown,
+                    exit => exit,
+                };
+                failure = Some(stopped(exit, statuses.len(), plan.changes.len()));
+                statuses.push(match exit {
+                    Exit::Unknown | Exit::Interrupted => Status::Unknown,
+                    _ => Status::Failed,
+                });
+                break;
+            }
+        }
+    }
+    statuses.resize(plan.changes.len(), Status::NotApplied);
+    for (change, pair) in plan.changes.iter().skip(1).zip(statuses.windows(2)) {
+        let may_be_active =
+            matches!(pair[0], Status::Applied | Status::Unknown) && pair[1] != Status::Applied;
+        if change.action == Some(Action::Deactivate) && may_be_active {
+            let name = &change.name;
+            let why = format!("it may be active now; run `sojourn path deactivate {name}`");
+            plan.problems.push(Problem::warning(&change.path, why));
+        }
+    }
+    (statuses, failure)
+}
+
+/// Sends one change, and returns its warnings.
+async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
+    let client = match change.action {
+        // The server first searches for anything that still needs the object.
+        Some(Action::Delete) => client.with_deadline(DEADLINE_MAX),
+        _ => client.clone(),
+    };
+    let step = &change.step;
+    let response = client
+        .call_encoded(step.method, step.request.clone())
+        .await?;
+    let problems = change.problems((step.read)(response).map_err(Error::unknown)?);
+    match problems.iter().find(|problem| problem.is_error()) {
+        Some(error) => Err(Error::new(Code::Conflict, &error.detail.message)),
+        None => Ok(problems),
+    }
+}
+
+/// The error after a change has failed. Only exit codes 3 and 130 leave the workspace partly changed.
+fn stopped(exit: Exit, applied: usize, all: usize) -> CliError {
+    let exit = match exit {
+        Exit::Interrupted => exit,
+        _ if applied > 0 => Exit::Unknown,
+        _ => exit,
+    };
+    let all = count_of(all, "change");
+    let text = format!(
+        "stopped after applying {applied} of {all}; run the command again to apply the rest"
+    );
+    CliError::new(exit, text)
+}
+
+/// Applies files that a program has built in, given as their paths in a directory and their texts. The program's own tests
+/// have checked them, so this saves time by skipping the rehearsal and the journey tests.
+///
+/// # Errors
+/// A file has an error, or a request fails.
+#[doc(hidden)]
+pub fn apply_files<'a>(
+    client: &'a Client,
+    files: Vec<(String, String)>,
+    actor: &'a str,
+    note: &'a str,
+) -> BoxFuture<'a, Result<(), Error>> {
+    let first_error = |problems: &[Problem]| match problems.iter().find(|p| p.is_error()) {
+        Some(Problem { path, detail }) => {
+            let message = format!("{path}:{}: {}", detail.line, detail.message);
+            Err(Error::new(Code::Invalid, message))
+        }
+        None => Ok(()),
+    };
+    Box::pin(async move {
+        let files = Vec::from_iter(files.into_iter().map(|(path, text)| File { path, text }));
+        let mut problems = Vec::new();
+        let objects = local::parse(&files, &mut problems);
+        first_error(&problems)?;
+        let workspace = client.workspace();
+        let steps = Steps {
+            workspace,
+            actor,
+            note,
+        };
+        let remote = remote::read(client, &kinds(&objects)).await?;
+        let mut plan = plan::compare(&objects, &remote, &steps, false);
+        plan.changes.retain(|change| change.action.is_some());
+        first_error(&plan.problems)?;
+        execute(client, &mut plan, Box::pin(std::future::pending())).await;
+        first_error(&plan.problems)
+    })
+}

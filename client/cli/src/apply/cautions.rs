@@ -1,0 +1,62 @@
+//! Points out what a valid plan would do that its author may not expect.
+
+use super::local::Objects;
+use super::object::{Kind, Problem};
+use super::plan::{Action, Plan};
+use super::remote::Remote;
+
+/// The warnings about a rehearsed plan. Enabling an endpoint is an error unless it is allowed.
+pub(super) fn find(
+    plan: &Plan,
+    local: &Objects,
+    remote: &Remote,
+    may_enable: bool,
+) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for change in plan.changes.iter().filter(|change| change.is_off) {
+        let sends = [Kind::Endpoint, Kind::Integration]
+            .map(Kind::word)
+            .contains(&change.kind);
+        let enables = "the endpoint is disabled, and saving this would enable it and send the webhooks that are waiting; add \
+                       --enable-endpoints to allow that";
+        match (sends, may_enable) {
+            (true, true) => {}
+            (true, false) => found.push(Problem::error(&change.path, enables)),
+            (false, _) => {
+                let why = format!("{} is deactivated, and stays so", change.label());
+                found.push(Problem::warning(&change.path, why));
+            }
+        }
+    }
+    let is_changed = |kind: Kind, name: &str| {
+        let mut all = plan.changes.iter();
+        all.any(|change| change.kind == kind.word() && change.name == name)
+    };
+    let mut creations = plan
+        .changes
+        .iter()
+        .filter(|change| change.action == Some(Action::Create));
+    let adds_journey = creations.any(|change| change.kind == Kind::Journey.word());
+    for (key, (object, state)) in &remote.objects {
+        let name = &object.name;
+        match local.get(key) {
+            _ if is_changed(object.kind, name) => {}
+            Some(own) if state.is_outdated => {
+                let why = format!(
+                    "the integration uses an older preset, which may miss opt-outs; update it with \
+                     `sojourn integration add {name}`"
+                );
+                found.push(Problem::warning(&own.path, why));
+            }
+            None if adds_journey && object.kind == Kind::Journey && !state.is_off => {
+                let why = format!(
+                    "journey {name} has no file but stays active; if you have renamed it, customers will enter both until \
+                     you run `sojourn journey deactivate {name} --mode drain`"
+                );
+                found.push(Problem::warning("", why));
+            }
+            _ => {}
+        }
+    }
+    found
+}

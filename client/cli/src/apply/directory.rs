@@ -1,0 +1,166 @@
+//! Finds the files of a directory, and decides from its path what each one is.
+
+use super::object::{File, Kind, Problem, normalize};
+use crate::exit::CliError;
+use std::path::Path;
+
+/// The most files that are read.
+const FILES: usize = 5_000;
+/// How deeply folders may nest, which also ends a loop of links.
+const DEPTH: usize = 8;
+/// The most bytes in a file: the largest definition, saved as UTF-16.
+const FILE_BYTES: u64 = 4 << 20;
+
+const YAML: [&str; 3] = ["yaml", "yml", "json"];
+const TEMPLATES: [&str; 4] = ["md", "markdown", "html", "htm"];
+
+/// A file's name without its folders and extension, and its extension in lower case.
+pub(super) fn split_name(path: &str) -> (&str, String) {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let (stem, extension) = name.rsplit_once('.').unwrap_or((name, ""));
+    (stem, extension.to_lowercase())
+}
+
+fn kind_of_folder(name: &str) -> Option<Kind> {
+    let name = name.to_lowercase();
+    let mut kinds = Kind::ALL.into_iter();
+    kinds.find(|kind| kind.folder() == Some(name.as_str()))
+}
+
+/// The kind of object that a path holds, if it holds any.
+pub(super) fn kind_of(path: &str) -> Option<Kind> {
+    let (stem, extension) = split_name(path);
+    let kind = match path.split_once('/') {
+        Some((folder, _)) => kind_of_folder(folder)?,
+        None => Kind::ALL
+            .into_iter()
+            .find(|kind| kind.folder().is_none() && stem.eq_ignore_ascii_case(kind.word()))?,
+    };
+    let extensions: &[&str] = match kind {
+        Kind::Template => &TEMPLATES,
+        _ => &YAML,
+    };
+    extensions.contains(&extension.as_str()).then_some(kind)
+}
+
+/// Whether a name belongs to an editor, the operating system or the repository, and needs no warning.
+fn is_clutter(name: &str) -> bool {
+    let names = ["thumbs.db", "desktop.ini"];
+    // A template may be called `readme`, but its name is never in capitals.
+    name.starts_with(['.', '_', '~', '#'])
+        || name.ends_with('~')
+        || ["README", "Readme", "LICENSE", "LICENCE"].contains(&split_name(name).0)
+        || names.iter().any(|known| name.eq_ignore_ascii_case(known))
+}
+
+struct Scan<'a> {
+    root: &'a Path,
+    files: Vec<File>,
+    problems: &'a mut Vec<Problem>,
+}
+
+/// Reads the files that hold definitions, sorted by path. Those that are skipped or cannot be read become problems.
+pub(super) fn read(root: &Path, problems: &mut Vec<Problem>) -> Result<Vec<File>, CliError> {
+    let mut scan = Scan {
+        root,
+        files: Vec::new(),
+        problems,
+    };
+    scan.folder("")?;
+    Ok(scan.files)
+}
+
+impl Scan<'_> {
+    /// Visits a folder, whose path is empty or ends with a slash.
+    fn folder(&mut self, folder: &str) -> Result<(), CliError> {
+        let place = self.root.join(folder);
+        let failed = |why: String| CliError::no(format!("{}: {why}", place.display()));
+        if folder.matches('/').count() > DEPTH {
+            return Err(failed(format!("folders nest deeper than {DEPTH} levels")));
+        }
+        let entries = std::fs::read_dir(&place).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+        let mut entries = entries.map_err(|e| failed(format!("cannot read the directory: {e}")))?;
+        entries.sort_by_key(std::fs::DirEntry::file_name);
+        for entry in entries {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let path = format!("{folder}{name}");
+            if is_clutter(&name) {
+                continue;
+            }
+            if self.files.len() >= FILES {
+                return Err(failed(format!("there are more than {FILES} files")));
+            }
+            let is_read = !folder.is_empty() || kind_of_folder(&name).or(kind_of(&name)).is_some();
+            if is_read && self.leads_outside(&entry.path()) {
+                let message = "this link leads outside the directory; replace it with a copy";
+                self.problems.push(Problem::error(&path, message));
+            } else if !entry.path().is_dir() {
+                self.file(path, &entry.path());
+            } else if !folder.is_empty() || kind_of_folder(&name).is_some() {
+                self.folder(&format!("{path}/"))?;
+            } else if kind_of_folder(&format!("{name}s")).is_some() {
+                // With --prune, skipping this folder would delete everything in it.
+                let message = format!("rename this folder to `{}s`", name.to_lowercase());
+                self.problems.push(Problem::error(&path, message));
+            } else {
+                let folders = Vec::from_iter(Kind::ALL.into_iter().filter_map(Kind::folder));
+                let message = format!("skipped; the folders are {}", folders.join(", "));
+                self.problems.push(Problem::warning(&path, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whoever can add a link must not get other files sent to the server, printed or overwritten.
+    fn leads_outside(&self, place: &Path) -> bool {
+        let is_inside = || {
+            Some(
+                place
+                    .canonicalize()
+                    .ok()?
+                    .starts_with(self.root.canonicalize().ok()?),
+            )
+        };
+        place.is_symlink() && is_inside() != Some(true)
+    }
+
+    fn file(&mut self, path: String, place: &Path) {
+        if kind_of(&path).is_none() {
+            self.problems.extend(skipped(&path));
+            return;
+        }
+        let text = std::fs::metadata(place).and_then(|meta| match meta.len() {
+            _ if !meta.is_file() => Err(std::io::Error::other("it is not a regular file")),
+            0..=FILE_BYTES => sojourn_formats::read_text(place),
+            _ => Err(std::io::Error::other("it is too large")),
+        });
+        match text {
+            Ok(text) => {
+                let text = normalize(&text);
+                self.files.push(File { path, text });
+            }
+            Err(why) => {
+                let message = format!("cannot read the file: {why}");
+                self.problems.push(Problem::error(&path, message));
+            }
+        }
+    }
+}
+
+/// A warning about a file that is not read, if its author may have expected it to be.
+fn skipped(path: &str) -> Option<Problem> {
+    let message = match path.split_once('/') {
+        Some((folder, _)) if kind_of_folder(folder) == Some(Kind::Template) => {
+            "skipped; a template's name ends with .md or .html"
+        }
+        Some(_) => "skipped; a definition's name ends with .yaml, .yml or .json",
+        None if path
+            .split('.')
+            .any(|part| YAML.contains(&&*part.to_lowercase())) =>
+        {
+            "skipped; only workspace, identity, contact, alerts, titles and views.yaml are read outside the folders"
+        }
+        None => return None,
+    };
+    Some(Problem::warning(path, message))
+}

@@ -1,0 +1,190 @@
+//! Turns the files of a directory into objects.
+
+use super::directory::{kind_of, split_name};
+use super::object::{Content, File, Key, Kind, Object, Problem, label};
+use super::yaml::{self, Parsed, error_at};
+use super::{connections, settings};
+use sojourn_journey::document::{self, Node};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) type Objects = BTreeMap<Key, Object>;
+
+/// Parses every file. Definitions that the server parses are only checked for their names.
+pub(super) fn parse(files: &[File], problems: &mut Vec<Problem>) -> Objects {
+    let (tests, others): (Vec<&File>, Vec<&File>) = files.iter().partition(|f| is_test(f));
+    let mut versions = BTreeSet::new();
+    let mut by_journey: BTreeMap<&str, Vec<File>> = BTreeMap::new();
+    for test in tests {
+        let Some(journey) = tested(test, &others) else {
+            let message = "there is no journey for this file; X.test.yaml tests X.yaml or journey.yaml in the same folder";
+            problems.push(Problem::error(&test.path, message));
+            continue;
+        };
+        let test = with_versions(test, &others, &mut versions);
+        by_journey.entry(&journey.path).or_default().push(test);
+    }
+    let mut objects = Objects::new();
+    for file in others {
+        let tests = by_journey.remove(file.path.as_str()).unwrap_or_default();
+        // An earlier version that a test migrates from must not be published.
+        let is_other_version = tests.is_empty() && versions.contains(&file.path);
+        let Some(kind) = kind_of(&file.path).filter(|_| !is_other_version) else {
+            continue;
+        };
+        let path = file.path.clone();
+        let (name, content) = match definition(kind, file) {
+            Ok(defined) => defined,
+            Err(detail) => {
+                problems.push(Problem { path, detail });
+                continue;
+            }
+        };
+        let object = Object {
+            kind,
+            name,
+            path,
+            content,
+            tests,
+        };
+        if let Some(first) = objects.insert(object.key(), object) {
+            let what = label(kind.word(), &first.name);
+            let message = format!("{} also defines {what}; remove one of them", first.path);
+            problems.push(Problem::error(&file.path, message));
+        }
+    }
+    objects
+}
+
+fn definition(kind: Kind, file: &File) -> Parsed<(String, Content)> {
+    if file.text.trim().is_empty() {
+        return Err(error_at(0, 0, "the file is empty"));
+    }
+    let text = || Content::Text(file.text.clone());
+    let root = || yaml::parse(&file.text);
+    let single = |content| (String::new(), content);
+    Ok(match kind {
+        Kind::Template => (split_name(&file.path).0.to_owned(), text()),
+        Kind::Journey | Kind::Audience | Kind::Paths | Kind::Dashboard => {
+            (name(kind, &file.text)?, text())
+        }
+        Kind::Contact => single(text()),
+        Kind::Titles | Kind::Views => single(Content::Map(settings::read_map(root()?)?)),
+        Kind::Identity => single(Content::Identity(settings::read_identity(root()?)?)),
+        Kind::Alerts => single(Content::Alerts(settings::read_alerts(root()?)?)),
+        Kind::Workspace => single(Content::Workspace(
+            settings::read_workspace(root()?)?.into(),
+        )),
+        Kind::Endpoint => {
+            let endpoint = connections::read_endpoint(root()?)?;
+            (endpoint.name.clone(), Content::Endpoint(endpoint.into()))
+        }
+        Kind::Hook => {
+            let hook = connections::read_hook(root()?)?;
+            (hook.name.clone(), Content::Hook(hook.into()))
+        }
+        Kind::Integration => {
+            let request = connections::read_integration(root()?)?;
+            (request.name.clone(), Content::Integration(request.into()))
+        }
+    })
+}
+
+fn entry(map: Node, key: &str) -> Option<Node> {
+    let document::Kind::Map(entries) = map.kind else {
+        return None;
+    };
+    let found = entries.into_iter().find(|(k, _)| k.name == key);
+    found.map(|(_, value)| value)
+}
+
+/// The name in a definition, such as `welcome` in `journey: welcome`.
+fn name(kind: Kind, text: &str) -> Parsed<String> {
+    let key = kind.word();
+    // Path definitions and dashboards may use more of YAML than this reader knows, such as anchors.
+    let line = text.lines().find(|l| l.starts_with(&format!("{key}:")));
+    let root = yaml::parse(text).or_else(|error| match (kind, line) {
+        (Kind::Paths | Kind::Dashboard, Some(line)) => yaml::parse(line),
+        _ => Err(error),
+    })?;
+    let missing = || {
+        error_at(
+            1,
+            1,
+            format!("expected `{key}: NAME` in this folder's files"),
+        )
+    };
+    yaml::text(entry(root, key).ok_or_else(missing)?)
+}
+
+fn is_test(file: &File) -> bool {
+    let stem = split_name(&file.path).0.to_lowercase();
+    kind_of(&file.path) == Some(Kind::Journey) && stem.ends_with(".test")
+}
+
+/// The folder of a path, with its last slash.
+fn folder(path: &str) -> &str {
+    &path[..path.rfind('/').map_or(0, |slash| slash + 1)]
+}
+
+/// The journey that a test file tests, by the same rule as in `journey test`.
+fn tested<'a>(test: &File, files: &[&'a File]) -> Option<&'a File> {
+    let own = split_name(split_name(&test.path).0).0;
+    let named = |stem: &str| {
+        files.iter().copied().find(|file| {
+            folder(&file.path) == folder(&test.path)
+                && split_name(&file.path).0.eq_ignore_ascii_case(stem)
+        })
+    };
+    named(own).or_else(|| named("journey"))
+}
+
+/// Resolves a path that is relative to a file.
+fn resolve(from: &str, relative: &str) -> String {
+    let mut parts: Vec<&str> = folder(from).split_terminator('/').collect();
+    for part in relative.split(['/', '\\']) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()),
+            _ => parts.push(part),
+        }
+    }
+    parts.join("/")
+}
+
+/// Replaces each path under a test file's `versions` with that file's text, because the server cannot read files. Line numbers
+/// stay the same. The paths are added to `used`.
+fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
+    let root = yaml::parse(&test.text).ok();
+    let versions = root.and_then(|root| entry(root, "versions"));
+    let Some(document::Kind::Map(versions)) = versions.map(|node| node.kind) else {
+        return test.clone();
+    };
+    let mut lines: Vec<String> = test.text.split('\n').map(str::to_owned).collect();
+    // Later values go first, so that the columns of earlier ones on the same line stay valid.
+    for (_, node) in versions.iter().rev() {
+        let document::Kind::Text(written) = &node.kind else {
+            continue;
+        };
+        let path = resolve(&test.path, written);
+        let file = files.iter().find(|file| file.path == path);
+        let line = lines.get_mut((node.line as usize).saturating_sub(1));
+        let (Some(file), Some(line)) = (file, line) else {
+            continue;
+        };
+        let before = line.chars().take((node.column as usize).saturating_sub(1));
+        let start: usize = before.map(char::len_utf8).sum();
+        let forms = [
+            yaml::quoted(written),
+            format!("'{written}'"),
+            written.clone(),
+        ];
+        if let Some(form) = forms.iter().find(|form| line[start..].starts_with(*form)) {
+            line.replace_range(start..start + form.len(), &yaml::quoted(&file.text));
+            used.insert(path);
+        }
+    }
+    File {
+        path: test.path.clone(),
+        text: lines.join("\n"),
+    }
+}

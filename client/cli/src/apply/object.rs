@@ -1,0 +1,219 @@
+//! The things that a directory describes, in a form that is the same for files and for the server.
+
+use super::{connections, settings};
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+
+/// The kinds of object, in the order in which they are saved: each depends only on earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Workspace,
+    Identity,
+    Endpoint,
+    Integration,
+    Contact,
+    Template,
+    Audience,
+    Paths,
+    Journey,
+    Hook,
+    Titles,
+    Dashboard,
+    Views,
+    Alerts,
+}
+
+impl Kind {
+    pub const ALL: [Kind; 14] = [
+        Kind::Workspace,
+        Kind::Identity,
+        Kind::Endpoint,
+        Kind::Integration,
+        Kind::Contact,
+        Kind::Template,
+        Kind::Audience,
+        Kind::Paths,
+        Kind::Journey,
+        Kind::Hook,
+        Kind::Titles,
+        Kind::Dashboard,
+        Kind::Views,
+        Kind::Alerts,
+    ];
+
+    /// The kind's name in output. It is also the key that names an object in its file, or the name of a kind's only file.
+    pub fn word(self) -> &'static str {
+        match self {
+            Kind::Workspace => "workspace",
+            Kind::Identity => "identity",
+            Kind::Endpoint => "endpoint",
+            Kind::Integration => "integration",
+            Kind::Contact => "contact",
+            Kind::Template => "template",
+            Kind::Audience => "audience",
+            Kind::Paths => "paths",
+            Kind::Journey => "journey",
+            Kind::Hook => "hook",
+            Kind::Titles => "titles",
+            Kind::Dashboard => "dashboard",
+            Kind::Views => "views",
+            Kind::Alerts => "alerts",
+        }
+    }
+
+    /// The folder that has a file for each object; `None` if the kind has a single file.
+    pub fn folder(self) -> Option<&'static str> {
+        match self {
+            Kind::Endpoint => Some("endpoints"),
+            Kind::Integration => Some("integrations"),
+            Kind::Template => Some("templates"),
+            Kind::Audience => Some("audiences"),
+            Kind::Paths => Some("paths"),
+            Kind::Journey => Some("journeys"),
+            Kind::Hook => Some("hooks"),
+            Kind::Dashboard => Some("dashboards"),
+            Kind::Workspace
+            | Kind::Identity
+            | Kind::Contact
+            | Kind::Titles
+            | Kind::Views
+            | Kind::Alerts => None,
+        }
+    }
+}
+
+/// An object's definition.
+#[derive(Clone, Debug)]
+pub(super) enum Content {
+    /// A file that the server stores as it is.
+    Text(String),
+    /// Titles by signal type, or addresses by the name of their view.
+    Map(BTreeMap<String, String>),
+    Workspace(Box<v1::WorkspaceSettings>),
+    Identity(v1::IdentitySettings),
+    Endpoint(Box<v1::Endpoint>),
+    Integration(Box<v1::PutIntegrationRequest>),
+    Hook(Box<v1::Hook>),
+    Alerts(v1::AlertSettings),
+}
+
+impl Content {
+    /// The file that `pull` writes. Two definitions are equal if these texts are.
+    pub fn render(&self) -> String {
+        let yaml = match self {
+            Content::Text(text) => return text.clone(),
+            Content::Map(map) => settings::write_map(map),
+            Content::Workspace(workspace) => settings::write_workspace(workspace),
+            Content::Identity(identity) => settings::write_identity(identity),
+            Content::Alerts(alerts) => settings::write_alerts(alerts),
+            Content::Endpoint(endpoint) => connections::write_endpoint(endpoint),
+            Content::Integration(integration) => connections::write_integration(integration),
+            Content::Hook(hook) => connections::write_hook(hook),
+        };
+        yaml.to_text()
+    }
+}
+
+/// A file's path inside the directory, with `/` between its parts, and its text.
+#[derive(Clone, Debug)]
+pub(super) struct File {
+    pub path: String,
+    pub text: String,
+}
+
+/// One journey, template or other object.
+#[derive(Clone, Debug)]
+pub(super) struct Object {
+    pub kind: Kind,
+    /// Empty if the kind has a single file.
+    pub name: String,
+    /// The file that defines it or, for an object on the server, the file that `pull` would create.
+    pub path: String,
+    pub content: Content,
+    /// A journey's test files. The first is stored with the version.
+    pub tests: Vec<File>,
+}
+
+/// Identifies an object, and sorts objects by kind.
+pub(super) type Key = (Kind, String);
+
+impl Object {
+    pub fn key(&self) -> Key {
+        // The server accepts a template's language in any letter case, and with either separator.
+        let name = match (self.kind, self.name.split_once('.')) {
+            (Kind::Template, Some((name, tag))) => {
+                format!("{name}.{}", tag.to_lowercase().replace('_', "-"))
+            }
+            _ => self.name.clone(),
+        };
+        (self.kind, name)
+    }
+
+    /// Whether this is a template without a subject, which other templates are wrapped in.
+    pub fn is_layout(&self) -> bool {
+        let (Kind::Template, Content::Text(text)) = (self.kind, &self.content) else {
+            return false;
+        };
+        let lines = text.trim_start().lines();
+        let headers = lines.take_while(|line| !line.trim().is_empty());
+        let mut names = headers.filter_map(|line| line.split_once(':'));
+        !names.any(|(name, _)| name.trim().eq_ignore_ascii_case("subject"))
+    }
+
+    /// This object from a file, with the settings that it leaves to the current one.
+    pub fn completed(&self, current: Option<&Object>) -> Object {
+        let mut object = self.clone();
+        let current = current.map(|current| &current.content);
+        if let (Content::Workspace(new), Some(Content::Workspace(old))) =
+            (&mut object.content, current)
+        {
+            settings::complete_workspace(new, old);
+        }
+        object
+    }
+
+    /// The text of the test file that is stored with a journey.
+    pub fn stored_tests(&self) -> Option<&str> {
+        self.tests.first().map(|tests| tests.text.as_str())
+    }
+}
+
+/// A kind and a name as output shows them, such as `journey welcome` or `identity`.
+pub(super) fn label(kind: &str, name: &str) -> String {
+    format!("{kind} {name}").trim_end().to_owned()
+}
+
+/// Removes the differences that editors and Git introduce, so that a checkout on Windows changes nothing.
+pub(super) fn normalize(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+}
+
+/// An error or warning about a file.
+#[derive(Clone, Debug)]
+pub(super) struct Problem {
+    /// Empty if the problem concerns an object that has no file.
+    pub path: String,
+    pub detail: v1::Problem,
+}
+
+impl Problem {
+    pub fn error(path: &str, message: impl Into<String>) -> Problem {
+        Problem {
+            path: path.to_owned(),
+            detail: v1::Problem {
+                message: message.into(),
+                ..Default::default()
+            },
+        }
+    }
+
+    pub fn warning(path: &str, message: impl Into<String>) -> Problem {
+        let mut problem = Problem::error(path, message);
+        problem.detail.warning = true;
+        problem
+    }
+
+    pub fn is_error(&self) -> bool {
+        !self.detail.warning
+    }
+}

@@ -1,0 +1,329 @@
+//! Compares a directory with a workspace, and has the server rehearse the changes.
+
+use super::local::Objects;
+use super::object::{Content, Kind, Object, Problem, label};
+use super::remote::{Remote, State};
+use super::secrets;
+use super::step::{Reply, Step, Steps};
+use sojourn_proto::v1::DefinitionChange;
+use sojourn_sdk::{Client, DEADLINE_MAX, Error};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Create,
+    Update,
+    /// Publishing activates a path definition, so one that was inactive is deactivated again.
+    Deactivate,
+    Delete,
+}
+
+/// A request about one object.
+pub(super) struct Change {
+    /// `None` for a check, which is only rehearsed.
+    pub action: Option<Action>,
+    pub kind: &'static str,
+    pub name: String,
+    /// The object's file; empty for a deletion.
+    pub path: String,
+    /// The test file that a check runs.
+    tests: String,
+    pub before: String,
+    pub after: String,
+    /// The object is deactivated, or its endpoint is disabled.
+    pub is_off: bool,
+    pub step: Step,
+}
+
+impl Change {
+    fn new(action: Option<Action>, object: &Object, step: Step) -> Change {
+        Change {
+            action,
+            kind: object.kind.word(),
+            name: object.name.clone(),
+            path: object.path.clone(),
+            tests: String::new(),
+            before: String::new(),
+            after: String::new(),
+            is_off: false,
+            step,
+        }
+    }
+
+    pub fn label(&self) -> String {
+        label(self.kind, &self.name)
+    }
+
+    /// The problems in a response, each with its file.
+    pub fn problems(&self, reply: Reply) -> Vec<Problem> {
+        let own = reply.problems.into_iter().map(|one| (&self.path, one));
+        let of_tests = reply
+            .test_problems
+            .into_iter()
+            .map(|one| (&self.tests, one));
+        let located = own.chain(of_tests).map(|(path, detail)| Problem {
+            path: path.clone(),
+            detail,
+        });
+        located.collect()
+    }
+
+    pub fn failure(&self, why: impl std::fmt::Display) -> Problem {
+        let verb = match self.action {
+            None => "check",
+            Some(Action::Delete) => "delete",
+            Some(Action::Deactivate) => "deactivate",
+            Some(Action::Create | Action::Update) => "save",
+        };
+        Problem::error(&self.path, format!("cannot {verb} {}: {why}", self.label()))
+    }
+}
+
+/// What `apply` will do.
+#[derive(Default)]
+pub(super) struct Plan {
+    /// In the order in which they must be made.
+    pub changes: Vec<Change>,
+    pub problems: Vec<Problem>,
+    /// The kinds and names of the objects that only `--prune` would delete.
+    pub unlisted: Vec<(&'static str, String)>,
+}
+
+/// A definition as the diff shows it.
+fn shown(object: &Object, with_tests: bool) -> String {
+    let text = object.content.render();
+    match object.stored_tests().filter(|_| with_tests) {
+        Some(tests) => format!("{text}\n--- tests\n{tests}"),
+        None => text,
+    }
+}
+
+struct Planner<'a> {
+    steps: &'a Steps<'a>,
+    remote: &'a Remote,
+    prune: bool,
+    plan: Plan,
+}
+
+/// Lists the requests that would make the workspace match the directory, and the checks of its journeys.
+pub(super) fn compare(local: &Objects, remote: &Remote, steps: &Steps<'_>, prune: bool) -> Plan {
+    let mut planner = Planner {
+        steps,
+        remote,
+        prune,
+        plan: Plan::default(),
+    };
+    let mut objects = Vec::from_iter(local.values());
+    objects.sort_by_key(|object| (object.kind, !object.is_layout()));
+    for object in objects {
+        planner.save(object);
+    }
+    planner.delete_others(local);
+    // Journeys are tested last, with the templates and audiences that they will really have.
+    for journey in local.values().filter(|object| object.kind == Kind::Journey) {
+        planner.check(journey);
+    }
+    planner.plan
+}
+
+impl Planner<'_> {
+    fn save(&mut self, object: &Object) {
+        let found = self.remote.objects.get(&object.key());
+        let (current, state) = (found.map(|f| &f.0), found.map(|f| f.1.clone()));
+        let (content, state) = (current.map(|c| &c.content), state.unwrap_or_default());
+        let object = &object.completed(current);
+        if let (Content::Map(new), Some(Content::Map(old))) = (&object.content, content) {
+            return match object.kind {
+                Kind::Views => self.save_views(object, new, old),
+                _ => self.save_titles(object, new, old),
+            };
+        }
+        if let Some(why) = self.refusal(object, current, &state) {
+            return self.plan.problems.push(Problem::error(&object.path, why));
+        }
+        // A version's tests cannot be removed, so a journey without a test file keeps them.
+        let with_tests = !object.tests.is_empty();
+        let before = current.map(|current| shown(current, with_tests));
+        let after = shown(object, with_tests);
+        if before.as_ref() == Some(&after) {
+            return;
+        }
+        if object.kind == Kind::Journey {
+            let check = self.steps.validate(object, true);
+            self.plan.changes.push(Change::new(None, object, check));
+        }
+        let action = before.as_ref().map_or(Action::Create, |_| Action::Update);
+        let step = self.steps.save(object, content, &state);
+        self.plan.changes.push(Change {
+            before: before.unwrap_or_default(),
+            after,
+            is_off: state.is_off,
+            ..Change::new(Some(action), object, step)
+        });
+        if object.kind == Kind::Paths && state.is_off {
+            let step = (self.steps).change_paths(&object.name, DefinitionChange::Deactivate);
+            let again = Change::new(Some(Action::Deactivate), object, step);
+            self.plan.changes.push(again);
+        }
+    }
+
+    /// Explains why an object must not be saved, although the server would accept it.
+    fn refusal(&self, object: &Object, current: Option<&Object>, state: &State) -> Option<String> {
+        let (kind, name) = (object.kind.word(), &object.name);
+        if self.remote.owned.contains(&object.key()) {
+            return Some(format!(
+                "{kind} {name} belongs to the integration {name}; change it under `overrides` in that integration's file"
+            ));
+        }
+        match (&object.content, &current?.content, state.rollout) {
+            (Content::Text(new), Content::Text(live), Some(rollout)) if new != live => {
+                Some(format!(
+                    "version {} is being rolled out to {}% of entering customers, and this file differs from it; update the file with \
+                 `sojourn pull`, or end the rollout with `sojourn journey publish`",
+                    state.revision, rollout.share
+                ))
+            }
+            (Content::Integration(new), Content::Integration(old), _) => {
+                let drops_files = new.files.is_none() && old.files.is_some();
+                let why = "the integration has its own preset, which this file lacks; add it under `files`";
+                drops_files.then(|| why.to_owned())
+            }
+            _ => None,
+        }
+    }
+
+    fn save_titles(
+        &mut self,
+        object: &Object,
+        new: &BTreeMap<String, String>,
+        old: &BTreeMap<String, String>,
+    ) {
+        let mut changed = new.clone();
+        if self.prune {
+            for kind in old.keys() {
+                changed.entry(kind.clone()).or_default();
+            }
+        }
+        changed.retain(|kind, title| old.get(kind).map_or("", String::as_str) != title.as_str());
+        if changed.is_empty() {
+            return;
+        }
+        let mut after = old.clone();
+        after.extend(changed.clone());
+        after.retain(|_, title| !title.is_empty());
+        let step = self.steps.save_titles(changed);
+        self.plan.changes.push(Change {
+            before: Content::Map(old.clone()).render(),
+            after: Content::Map(after).render(),
+            ..Change::new(Some(Action::Update), object, step)
+        });
+    }
+
+    fn save_views(
+        &mut self,
+        object: &Object,
+        new: &BTreeMap<String, String>,
+        old: &BTreeMap<String, String>,
+    ) {
+        let view = |action, name: &String, step| Change {
+            kind: "view",
+            name: name.clone(),
+            before: old.get(name).cloned().unwrap_or_default(),
+            after: new.get(name).cloned().unwrap_or_default(),
+            ..Change::new(Some(action), object, step)
+        };
+        for name in old.keys().filter(|name| !new.contains_key(*name)) {
+            match self.steps.delete(Kind::Views, name).filter(|_| self.prune) {
+                Some(step) => self.plan.changes.push(view(Action::Delete, name, step)),
+                None => self.plan.unlisted.push(("view", name.clone())),
+            }
+        }
+        for (name, address) in new.iter().filter(|(name, to)| old.get(*name) != Some(*to)) {
+            let revision = self.remote.views.get(name).copied();
+            let action = revision.map_or(Action::Create, |_| Action::Update);
+            let step = (self.steps).save_view(name, address, revision.unwrap_or_default());
+            self.plan.changes.push(view(action, name, step));
+        }
+    }
+
+    fn delete_others(&mut self, local: &Objects) {
+        let all = self.remote.objects.iter();
+        let others = all.filter(|(key, _)| key.0.folder().is_some() && !local.contains_key(*key));
+        let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
+        // An object goes before those that it uses, and a language variant before its default.
+        others.sort_by_key(|one| (Reverse(one.kind), one.is_layout(), !one.name.contains('.')));
+        for object in others {
+            let step = self.steps.delete(object.kind, &object.name);
+            match step.filter(|_| self.prune) {
+                Some(step) => self.plan.changes.push(Change {
+                    path: String::new(),
+                    before: shown(object, false),
+                    ..Change::new(Some(Action::Delete), object, step)
+                }),
+                None => (self.plan.unlisted).push((object.kind.word(), object.name.clone())),
+            }
+        }
+    }
+
+    fn check(&mut self, journey: &Object) {
+        if journey.tests.is_empty() {
+            let step = self.steps.validate(journey, false);
+            self.plan.changes.push(Change::new(None, journey, step));
+        }
+        for tests in &journey.tests {
+            self.plan.changes.push(Change {
+                tests: tests.path.clone(),
+                ..Change::new(None, journey, self.steps.test(journey, tests))
+            });
+        }
+    }
+}
+
+impl Plan {
+    /// Has the server try every request. Afterwards, the plan has its problems, and only the changes that have an effect.
+    pub async fn rehearse(&mut self, client: &Client, remote: &Remote) -> Result<(), Error> {
+        let steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
+        let patient = client.with_deadline(DEADLINE_MAX);
+        let mut results = patient
+            .rehearse(client.workspace(), steps)
+            .await?
+            .into_iter();
+        let mut invalid = BTreeSet::new();
+        for mut change in std::mem::take(&mut self.changes) {
+            let missing = || Error::new(sojourn_sdk::Code::Internal, "the server skipped a check");
+            let result = results.next().ok_or_else(missing)?;
+            // An invalid journey would also fail to be published and tested.
+            if invalid.contains(&change.label()) {
+                continue;
+            }
+            let problems = match result.error.as_ref().map(Error::of_item) {
+                Some(error) if error.is_retryable() => return Err(error),
+                Some(error) => vec![change.failure(error)],
+                None => {
+                    let mut reply = (change.step.read)(result.response)?;
+                    if let Some(saved) = &mut reply.saved {
+                        secrets::make_relative(saved, remote.home.as_deref());
+                        change.after = saved.render();
+                        // The file only spells the same thing differently, as with the order of alert rules.
+                        if change.action == Some(Action::Update) && change.after == change.before {
+                            continue;
+                        }
+                    }
+                    change.problems(reply)
+                }
+            };
+            if problems
+                .iter()
+                .any(|p| p.is_error() && p.path == change.path)
+            {
+                invalid.insert(change.label());
+            }
+            self.problems.extend(problems);
+            if change.action.is_some() {
+                self.changes.push(change);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,168 @@
+//! `pull`: writes a workspace to a directory that `apply` can read.
+
+use super::directory::{self, kind_of};
+use super::local::{self, Objects};
+use super::object::{Content, File, Kind, Object, Problem};
+use super::remote::{self, State};
+use super::{report, secrets};
+use crate::exit::{CliError, Exit};
+use crate::journey::count_of;
+use crate::{GlobalOpts, Output};
+use serde_json::json;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+/// `sojourn pull DIR`.
+#[derive(Debug, clap::Args)]
+pub struct PullArgs {
+    /// Directory to write; it is created if necessary
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+    /// Overwrite the files that differ from the workspace
+    #[arg(long)]
+    force: bool,
+}
+
+pub(crate) async fn run(
+    args: &PullArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let (root, mut problems) = (args.directory.as_path(), Vec::new());
+    let mut local = Objects::new();
+    if root.exists() {
+        let files = directory::read(root, &mut problems)?;
+        local = local::parse(&files, &mut problems);
+    }
+    let client = global.client().await?;
+    let remote = remote::read(&client, &Kind::ALL.into()).await;
+    let remote = remote.map_err(CliError::reading)?;
+
+    let mut files = Vec::new();
+    for (key, (object, state)) in &remote.objects {
+        let existing = local.remove(key).map(|own| own.completed(Some(object)));
+        let path = &existing.as_ref().unwrap_or(object).path;
+        let warnings = omission(object, state).into_iter().chain(exposures(object));
+        problems.extend(warnings.map(|why| Problem::warning(path, why)));
+        for (file, replaces) in changed_files(object, existing.as_ref()) {
+            let refusal = match (replaces, root.join(&file.path).exists()) {
+                (true, _) if args.force => None,
+                (true, _) => Some("it differs from the workspace; add --force to overwrite it"),
+                (false, true) => Some("this file defines something else; rename it"),
+                (false, false) if is_safe(&file.path) => None,
+                (false, false) => Some("this is not a valid file name"),
+            };
+            problems.extend(refusal.map(|why| Problem::error(&file.path, why)));
+            files.push(file);
+        }
+    }
+    let stale = "the workspace does not have this; delete the file unless you mean to apply it";
+    problems.extend(local.values().map(|one| Problem::warning(&one.path, stale)));
+    report::problems(root, &problems, output);
+
+    let is_refused = problems.iter().any(Problem::is_error);
+    let mut written = Vec::new();
+    for file in files.iter().filter(|_| !is_refused) {
+        let place = root.join(&file.path);
+        write(&place, &file.text)?;
+        if !output.json() {
+            output.data(place.display());
+        }
+        written.push(place.display().to_string());
+    }
+    if output.json() {
+        let problems = report::problems_json(root, &problems);
+        output.value(&json!({ "written": written, "problems": problems }));
+    }
+    if is_refused {
+        return Err(CliError::no(
+            "nothing was written because of the errors above",
+        ));
+    }
+    output.talk(format_args!("wrote {}", count_of(written.len(), "file")));
+    Ok(Exit::Done)
+}
+
+/// The files to write for an object, each with whether it replaces the object's existing file.
+fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)> {
+    let mut files = Vec::new();
+    let text = saved.content.render();
+    let is_blank = !matches!(saved.content, Content::Text(_)) && text == "{}\n";
+    let path = existing.unwrap_or(saved).path.clone();
+    if let Some(tests) = saved.tests.first() {
+        let own = existing.and_then(|journey| journey.tests.first());
+        let stem = path.rsplit_once('.').map_or(&*path, |(stem, _)| stem);
+        let file = File {
+            path: own.map_or_else(|| format!("{stem}.test.yaml"), |own| own.path.clone()),
+            text: tests.text.clone(),
+        };
+        if own.is_none_or(|own| own.text != tests.text) {
+            files.push((file, own.is_some()));
+        }
+    }
+    // A file that means the same is left alone, with its comments.
+    if existing.map_or(!is_blank, |existing| existing.content.render() != text) {
+        files.insert(0, (File { path, text }, existing.is_some()));
+    }
+    files
+}
+
+/// Warns of state that would make the files behave differently in another workspace.
+fn omission(object: &Object, state: &State) -> Option<String> {
+    let (kind, name) = (object.kind.word(), &object.name);
+    let unrecorded = "but files don't record that, so in a new workspace `apply` will";
+    match (state.is_off, state.rollout) {
+        (true, _) => Some(format!(
+            "{kind} {name} is not active, {unrecorded} activate it"
+        )),
+        (false, Some(rollout)) => Some(format!(
+            "only {}% of entering customers get this version, {unrecorded} give it to everyone",
+            rollout.share
+        )),
+        (false, None) => None,
+    }
+}
+
+/// Warns of what should not be committed, or used in another workspace.
+fn exposures(object: &Object) -> Vec<String> {
+    let (mut content, mut found) = (object.content.clone(), Vec::new());
+    let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);
+    if has_url
+        && content
+            .render()
+            .lines()
+            .any(|line| secrets::masked(line).is_some())
+    {
+        found.push("a URL here may contain a secret; if so, store it as the credential `url` before you commit this".to_owned());
+    }
+    if secrets::files(&mut content)
+        .iter()
+        .any(|file| file.starts_with('/'))
+    {
+        found.push("a secret's path is absolute, so every workspace that gets this file uses that same secret".to_owned());
+    }
+    found
+}
+
+/// Whether a new file stays inside the directory, and will be read back.
+fn is_safe(path: &str) -> bool {
+    let is_name = |part: &str| {
+        !part.starts_with('.')
+            && !part.contains(|c: char| c.is_control() || matches!(c, '\\' | ':'))
+    };
+    kind_of(path).is_some() && path.split('/').all(is_name)
+}
+
+/// Replaces a file in one step, so that a failure cannot leave half of a definition.
+fn write(place: &Path, text: &str) -> Result<(), CliError> {
+    let folder = place.parent().unwrap_or(place);
+    let temporary = folder.join(format!(".pull-{}", std::process::id()));
+    let written = std::fs::create_dir_all(folder)
+        .and_then(|()| std::fs::File::create_new(&temporary))
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+        .and_then(|()| std::fs::rename(&temporary, place));
+    written.map_err(|error| {
+        let _ = std::fs::remove_file(&temporary);
+        CliError::no(format!("cannot write {}: {error}", place.display()))
+    })
+}

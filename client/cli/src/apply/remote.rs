@@ -1,0 +1,194 @@
+//! Reads a workspace's objects from the server.
+
+use super::object::{Content, File, Key, Kind, Object, normalize};
+use super::{connections, secrets, settings};
+use sojourn_proto::v1;
+use sojourn_sdk::{Client, Error};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What the server knows about an object besides its definition. Files don't express this, and `apply` keeps it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct State {
+    /// The revision, or a journey's live version.
+    pub revision: u64,
+    pub rollout: Option<v1::Rollout>,
+    /// A journey or path definition is deactivated, or the endpoint, even an integration's, is disabled.
+    pub is_off: bool,
+    /// An integration's built-in preset has changed.
+    pub is_outdated: bool,
+}
+
+/// A workspace as it is now.
+#[derive(Default)]
+pub(super) struct Remote {
+    pub objects: BTreeMap<Key, (Object, State)>,
+    /// The revisions of the saved views.
+    pub views: BTreeMap<String, u64>,
+    /// The hooks and endpoints that belong to integrations, which are not among the objects.
+    pub owned: BTreeSet<Key>,
+    /// The workspace's directory of secrets, to which the objects' paths are relative.
+    pub home: Option<String>,
+}
+
+/// Reads the objects of these kinds. Drafts are left out.
+pub(super) async fn read(client: &Client, kinds: &BTreeSet<Kind>) -> Result<Remote, Error> {
+    let mut remote = Remote::default();
+    let has_parts = [Kind::Integration, Kind::Endpoint, Kind::Hook];
+    if has_parts.iter().any(|kind| kinds.contains(kind)) {
+        remote.home = secrets::home(client).await;
+        remote.read_kind(client, Kind::Integration).await?;
+    }
+    for kind in kinds.iter().filter(|kind| **kind != Kind::Integration) {
+        remote.read_kind(client, *kind).await?;
+    }
+    Ok(remote)
+}
+
+fn text(text: &str) -> Content {
+    Content::Text(normalize(text))
+}
+
+fn is_html(content: &Content) -> bool {
+    let text = content.render().to_lowercase();
+    let starts = |line: &str| line.starts_with("<!doctype") || line.starts_with("<html");
+    text.lines().any(starts)
+}
+
+impl Remote {
+    fn add(&mut self, kind: Kind, name: &str, mut content: Content) -> &mut (Object, State) {
+        secrets::make_relative(&mut content, self.home.as_deref());
+        let path = match kind.folder() {
+            None => format!("{}.yaml", kind.word()),
+            Some(folder) if kind != Kind::Template => format!("{folder}/{name}.yaml"),
+            Some(folder) if is_html(&content) => format!("{folder}/{name}.html"),
+            Some(folder) => format!("{folder}/{name}.md"),
+        };
+        let object = Object {
+            kind,
+            name: name.to_owned(),
+            path,
+            content,
+            tests: Vec::new(),
+        };
+        let entry = self.objects.entry(object.key());
+        entry.or_insert((object, State::default()))
+    }
+
+    async fn read_kind(&mut self, client: &Client, kind: Kind) -> Result<(), Error> {
+        match kind {
+            Kind::Workspace => {
+                let found = client.get_workspace(client.workspace()).await?;
+                let settings = settings::workspace_settings(found.workspace.unwrap_or_default());
+                self.add(kind, "", Content::Workspace(settings.into()));
+            }
+            Kind::Identity => {
+                if let Some(settings) = client.identity().await?.settings {
+                    self.add(kind, "", Content::Identity(settings));
+                }
+            }
+            Kind::Contact => {
+                if let Some(policy) = client.contact_policy().await? {
+                    self.add(kind, "", text(&policy.text));
+                }
+            }
+            Kind::Alerts => {
+                let settings = client.alert_settings().await?.settings.unwrap_or_default();
+                let revision = settings.revision;
+                self.add(kind, "", Content::Alerts(settings)).1.revision = revision;
+            }
+            Kind::Titles => {
+                let titles = client.titles().await?.into_iter();
+                let titles = titles.map(|one| (one.r#type, one.title)).collect();
+                self.add(kind, "", Content::Map(titles));
+            }
+            Kind::Views => {
+                let mut addresses = BTreeMap::new();
+                for view in client.views().await? {
+                    self.views.insert(view.name.clone(), view.revision);
+                    addresses.insert(view.name, view.address);
+                }
+                self.add(kind, "", Content::Map(addresses));
+            }
+            Kind::Integration => {
+                let mut disabled = client.endpoints().await?;
+                disabled.retain(|endpoint| endpoint.disabled.is_some());
+                for saved in client.integrations().await? {
+                    let is_off = saved.outgoing && disabled.iter().any(|e| e.name == saved.name);
+                    let (name, is_outdated) = (saved.name.clone(), saved.outdated);
+                    let parts = [
+                        (Kind::Hook, saved.incoming),
+                        (Kind::Endpoint, saved.outgoing),
+                    ];
+                    let parts = parts.into_iter().filter(|(_, exists)| *exists);
+                    self.owned
+                        .extend(parts.map(|(part, _)| (part, name.clone())));
+                    let request = connections::integration_request(saved);
+                    let (_, state) = self.add(kind, &name, Content::Integration(request.into()));
+                    (state.is_outdated, state.is_off) = (is_outdated, is_off);
+                }
+            }
+            Kind::Endpoint => {
+                for endpoint in client.endpoints().await? {
+                    let (name, is_off) = (endpoint.name.clone(), endpoint.disabled.is_some());
+                    if !self.owned.contains(&(kind, name.clone())) {
+                        let (_, state) = self.add(kind, &name, Content::Endpoint(endpoint.into()));
+                        state.is_off = is_off;
+                    }
+                }
+            }
+            Kind::Hook => {
+                for hook in client.hooks().await? {
+                    let name = hook.name.clone();
+                    if !self.owned.contains(&(kind, name.clone())) {
+                        self.add(kind, &name, Content::Hook(hook.into()));
+                    }
+                }
+            }
+            Kind::Template => {
+                for listed in client.templates().await? {
+                    if let Some(saved) = client.template(&listed.name).await? {
+                        self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                    }
+                }
+            }
+            Kind::Audience => {
+                for listed in client.audiences().await?.audiences {
+                    if let Some(saved) = client.audience(&listed.name).await?.audience {
+                        self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                    }
+                }
+            }
+            Kind::Dashboard => {
+                for saved in client.dashboards().await? {
+                    self.add(kind, &saved.name, text(&saved.text)).1.revision = saved.revision;
+                }
+            }
+            Kind::Paths => {
+                for listed in client.path_definitions().await? {
+                    let saved = client.path_definition(&listed.name).await?;
+                    self.add(kind, &saved.name, text(&saved.text)).1.is_off = !saved.active;
+                }
+            }
+            Kind::Journey => {
+                for listed in client.journeys().await? {
+                    self.add_journey(&listed.name, client.journey(&listed.name, None).await?);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add_journey(&mut self, name: &str, live: v1::GetJourneyResponse) {
+        let info = live.journey.unwrap_or_default();
+        let (object, state) = self.add(Kind::Journey, name, text(&live.text));
+        state.revision = live.version.into();
+        state.rollout = info.rollout;
+        state.is_off = info.state() != v1::JourneyState::Active;
+        if !live.tests.trim().is_empty() {
+            object.tests.push(File {
+                path: format!("journeys/{name}.test.yaml"),
+                text: normalize(&live.tests),
+            });
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Prints what `apply` has found and done.
+
+use super::object::{Problem, label};
+use super::plan::{Action, Change, Plan};
+use super::{diff, secrets};
+use crate::journey::{count_of, tell_wire};
+use crate::{Output, json};
+use serde_json::{Value, json};
+use std::path::Path;
+
+/// How many of the objects that are not in the directory are named.
+const NAMED: usize = 5;
+
+/// What became of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status {
+    Applied,
+    /// The server refused it, or never received it.
+    Failed,
+    /// It was sent, but no response arrived.
+    Unknown,
+    NotApplied,
+}
+
+impl Status {
+    fn word(self) -> &'static str {
+        match self {
+            Status::Applied => "applied",
+            Status::Failed => "failed",
+            Status::Unknown => "unknown",
+            Status::NotApplied => "not_applied",
+        }
+    }
+}
+
+fn verb(change: &Change) -> &'static str {
+    match change.action {
+        Some(Action::Create) => "create",
+        Some(Action::Update) => "update",
+        Some(Action::Deactivate) => "deactivate",
+        Some(Action::Delete) => "delete",
+        None => "check",
+    }
+}
+
+/// Other people wrote what is on the server, so it must not control the terminal.
+fn plain(text: &str) -> String {
+    text.replace(|c: char| c.is_control() && c != '\t', " ")
+}
+
+/// The diff of a change, without the secrets that a URL may contain.
+fn lines(change: &Change) -> Vec<String> {
+    let lines = diff::diff(&change.before, &change.after).into_iter();
+    let has_url = matches!(change.kind, "endpoint" | "integration");
+    let mask = |line: String| secrets::masked(&line).filter(|_| has_url).unwrap_or(line);
+    lines.map(mask).collect()
+}
+
+fn file(root: &Path, path: &str) -> String {
+    match path {
+        "" => root.display().to_string(),
+        path => root.join(path).display().to_string(),
+    }
+}
+
+pub(super) fn problems(root: &Path, problems: &[Problem], output: &mut Output) {
+    for problem in problems {
+        let detail = std::slice::from_ref(&problem.detail);
+        tell_wire(&file(root, &problem.path), detail, output);
+    }
+}
+
+pub(super) fn problems_json(root: &Path, problems: &[Problem]) -> Value {
+    let each = problems.iter().map(|problem| {
+        let mut value = json::problem(&problem.detail);
+        value["file"] = file(root, &problem.path).into();
+        value
+    });
+    each.collect()
+}
+
+/// Prints the changes of a dry run, with a diff of each update.
+pub(super) fn preview(changes: &[Change], output: &mut Output) {
+    for change in changes {
+        output.data(plain(&format!("{} {}", verb(change), change.label())));
+        if change.action == Some(Action::Update) {
+            for line in lines(change) {
+                output.data(format_args!("    {}", plain(&line).trim_end()));
+            }
+        }
+    }
+}
+
+pub(super) fn results(changes: &[Change], statuses: &[Status], output: &mut Output) {
+    for (change, status) in changes.iter().zip(statuses) {
+        let (verb, label) = (verb(change), plain(&change.label()));
+        output.data(match status {
+            Status::Applied => format!("{verb}d {label}"),
+            Status::Failed => format!("failed: {verb} {label}"),
+            Status::Unknown => format!("outcome unknown: {verb} {label}"),
+            Status::NotApplied => format!("not applied: {verb} {label}"),
+        });
+    }
+    for (change, status) in changes.iter().zip(statuses) {
+        // A hook's URL is a secret, which does not belong in the log of a deployment.
+        let is_new = change.action == Some(Action::Create) && *status == Status::Applied;
+        if is_new && change.kind == "hook" {
+            let name = &change.name;
+            output.talk(format_args!(
+                "`sojourn hook show {name}` prints the URL of hook {name}"
+            ));
+        }
+    }
+}
+
+pub(super) fn unlisted(plan: &Plan, output: &mut Output) {
+    let (count, all) = (plan.unlisted.len(), plan.unlisted.iter());
+    let mut names = Vec::from_iter(all.take(NAMED).map(|(kind, name)| label(kind, name)));
+    if count > NAMED {
+        names.push(format!("and {} more", count - NAMED));
+    }
+    if count > 0 {
+        output.talk(format_args!(
+            "kept {} without a file, which --prune would delete: {}",
+            count_of(count, "object"),
+            plain(&names.join(", "))
+        ));
+    }
+}
+
+pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[Status], dry_run: bool) -> Value {
+    let changes = plan.changes.iter().enumerate().map(|(index, change)| {
+        let status = statuses.get(index).copied().unwrap_or(Status::NotApplied);
+        let path = Some(&change.path).filter(|path| !path.is_empty());
+        json!({
+            "action": verb(change), "kind": change.kind, "name": change.name, "file": path.map(|path| file(root, path)),
+            "status": status.word(), "diff": lines(change),
+        })
+    });
+    let unlisted = plan.unlisted.iter();
+    let unlisted = unlisted.map(|(kind, name)| json!({ "kind": kind, "name": name }));
+    json!({
+        "dry_run": dry_run, "changes": changes.collect::<Value>(), "unlisted": unlisted.collect::<Value>(),
+        "problems": problems_json(root, &plan.problems),
+    })
+}

@@ -1,0 +1,394 @@
+//! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed and then sent.
+
+use super::object::{Content, File, Kind, Object};
+use super::remote::State;
+use super::yaml::error_at;
+use super::{connections, settings};
+use bytes::Bytes;
+use sojourn_proto::rpc::{self, Rpc};
+use sojourn_proto::v1::{self, DefinitionChange};
+use sojourn_sdk::Error;
+use std::collections::BTreeMap;
+
+/// What matters in a response.
+#[derive(Default)]
+pub(super) struct Reply {
+    pub problems: Vec<v1::Problem>,
+    /// The problems of a journey's test file.
+    pub test_problems: Vec<v1::Problem>,
+    /// The definition as it is stored, if the server may complete or normalise it.
+    pub saved: Option<Content>,
+}
+
+impl Reply {
+    fn problems(problems: Vec<v1::Problem>) -> Reply {
+        Reply {
+            problems,
+            ..Reply::default()
+        }
+    }
+
+    fn warnings(warnings: Vec<String>) -> Reply {
+        let warning = |message| v1::Problem {
+            message,
+            warning: true,
+            ..Default::default()
+        };
+        Reply::problems(warnings.into_iter().map(warning).collect())
+    }
+
+    /// For a request that names the revision that it replaces.
+    fn unless_conflict(saved: bool, warnings: Vec<String>) -> Reply {
+        let conflict = || error_at(0, 0, "someone else has just changed it; try again");
+        match saved {
+            true => Reply::warnings(warnings),
+            false => Reply::problems(vec![conflict()]),
+        }
+    }
+
+    fn saved(saved: Option<Content>, warnings: Vec<String>) -> Reply {
+        Reply {
+            saved,
+            ..Reply::warnings(warnings)
+        }
+    }
+}
+
+fn ignore<T>(_: T) -> Reply {
+    Reply::default()
+}
+
+fn lag_warning(lagging: &[v1::ShardLag]) -> Option<String> {
+    let lag = lagging.first()?;
+    Some(format!(
+        "saved, but shard {} is not using it yet: {}",
+        lag.shard, lag.why
+    ))
+}
+
+type ReadReply = Box<dyn Fn(Bytes) -> Result<Reply, Error> + Send + Sync>;
+
+/// An encoded request, and how to read its response.
+pub(super) struct Step {
+    pub method: &'static str,
+    pub request: Bytes,
+    pub read: ReadReply,
+}
+
+impl Step {
+    pub fn to_proto(&self) -> v1::RehearsalStep {
+        v1::RehearsalStep {
+            method: self.method.to_owned(),
+            request: self.request.clone(),
+        }
+    }
+}
+
+fn step<R: Rpc>(_: R, request: R::Request, read: fn(R::Response) -> Reply) -> Step {
+    Step {
+        method: R::PATH,
+        request: R::encode_request(&request),
+        read: Box::new(move |response| {
+            let response = R::decode_response(response);
+            response.map(read).map_err(|s| Error::of_status(&s))
+        }),
+    }
+}
+
+/// Builds the requests of one run.
+pub(super) struct Steps<'a> {
+    pub workspace: &'a str,
+    pub actor: &'a str,
+    /// Stored with new versions of journeys and path definitions.
+    pub note: &'a str,
+}
+
+/// Builds a request with the run's workspace and actor.
+macro_rules! request {
+    ($steps:expr, $request:ident { $($fields:tt)* }) => {{
+        // Most requests have no further fields today, but they may gain some.
+        #[allow(clippy::needless_update)]
+        let request = v1::$request {
+            workspace: $steps.workspace.to_owned(),
+            actor: $steps.actor.to_owned(),
+            $($fields)*,
+            ..Default::default()
+        };
+        request
+    }};
+}
+
+impl Steps<'_> {
+    /// Saves an object over `current`. Titles and views have their own methods.
+    pub fn save(&self, object: &Object, current: Option<&Content>, state: &State) -> Step {
+        match object.content.clone() {
+            Content::Text(text) => self.save_text(object, text, state),
+            Content::Map(titles) => self.save_titles(titles),
+            Content::Workspace(settings) => step(
+                rpc::workspaces::Update,
+                request!(
+                    self,
+                    UpdateWorkspaceRequest {
+                        settings: Some(*settings)
+                    }
+                ),
+                |saved| {
+                    let settings = settings::workspace_settings(saved);
+                    Reply::saved(Some(Content::Workspace(settings.into())), Vec::new())
+                },
+            ),
+            Content::Identity(settings) => step(
+                rpc::linking::PutSettings,
+                request!(
+                    self,
+                    PutIdentitySettingsRequest {
+                        settings: Some(settings)
+                    }
+                ),
+                |mut saved| {
+                    saved.warnings.extend(lag_warning(&saved.lagging));
+                    Reply::saved(saved.settings.map(Content::Identity), saved.warnings)
+                },
+            ),
+            Content::Alerts(mut settings) => {
+                settings.revision = state.revision;
+                step(
+                    rpc::alerts::PutSettings,
+                    request!(
+                        self,
+                        PutAlertSettingsRequest {
+                            settings: Some(settings)
+                        }
+                    ),
+                    |saved| Reply::saved(saved.settings.map(Content::Alerts), Vec::new()),
+                )
+            }
+            Content::Endpoint(mut endpoint) => {
+                // An empty definition would keep the stored one.
+                if endpoint.definition.is_empty() {
+                    endpoint.definition.push_str("{}");
+                }
+                step(
+                    rpc::journeys::PutEndpoint,
+                    request!(
+                        self,
+                        PutEndpointRequest {
+                            endpoint: Some(*endpoint)
+                        }
+                    ),
+                    |saved| {
+                        let endpoint = saved.endpoint.map(Box::new).map(Content::Endpoint);
+                        Reply::saved(endpoint, saved.warnings)
+                    },
+                )
+            }
+            Content::Hook(hook) => self.save_hook(*hook),
+            Content::Integration(request) => self.save_integration(*request, current),
+        }
+    }
+
+    pub fn save_hook(&self, hook: v1::Hook) -> Step {
+        let request = request!(self, PutHookRequest { hook: Some(hook) });
+        step(rpc::hooks::Put, request, |saved| {
+            Reply::saved(saved.hook.map(Box::new).map(Content::Hook), saved.warnings)
+        })
+    }
+
+    fn save_integration(&self, mut new: v1::PutIntegrationRequest, old: Option<&Content>) -> Step {
+        // The request keeps what it leaves out, so what the file no longer has must be cleared.
+        if let Some(Content::Integration(old)) = old {
+            for setting in old.settings.keys() {
+                new.settings.entry(setting.clone()).or_default();
+            }
+            if old.rate.is_some() && new.parts() != v1::IntegrationParts::Outgoing {
+                new.rate.get_or_insert(0.0);
+            }
+        }
+        (new.workspace, new.actor) = (self.workspace.to_owned(), self.actor.to_owned());
+        step(rpc::integrations::Put, new, |saved| {
+            let request = saved.integration.map(connections::integration_request);
+            let content = request.map(Box::new).map(Content::Integration);
+            Reply::saved(content, saved.warnings)
+        })
+    }
+
+    fn save_text(&self, object: &Object, text: String, state: &State) -> Step {
+        let (name, note) = (object.name.clone(), self.note.to_owned());
+        let expected_revision = Some(state.revision);
+        match object.kind {
+            Kind::Journey => self.publish(object, text, state),
+            Kind::Template => step(
+                rpc::templates::Put,
+                request!(
+                    self,
+                    PutTemplateRequest {
+                        name,
+                        text,
+                        expected_revision
+                    }
+                ),
+                |put| Reply::unless_conflict(put.saved, put.warnings),
+            ),
+            Kind::Audience => step(
+                rpc::audiences::Put,
+                request!(
+                    self,
+                    PutAudienceRequest {
+                        text,
+                        expected_revision
+                    }
+                ),
+                |put| Reply::problems(put.problems),
+            ),
+            Kind::Dashboard => step(
+                rpc::dashboards::Put,
+                request!(
+                    self,
+                    PutDashboardRequest {
+                        text,
+                        expected_revision
+                    }
+                ),
+                |put| Reply::unless_conflict(put.saved, put.warnings),
+            ),
+            Kind::Paths => step(
+                rpc::paths::PublishDefinition,
+                request!(self, PublishDefinitionRequest { text, note }),
+                ignore,
+            ),
+            // The contact policy is the only other text.
+            _ => step(
+                rpc::templates::PutContactPolicy,
+                request!(self, PutContactPolicyRequest { text }),
+                |put| Reply::warnings(put.warnings),
+            ),
+        }
+    }
+
+    fn publish(&self, journey: &Object, text: String, state: &State) -> Step {
+        let request = request!(
+            self,
+            PublishRequest {
+                text,
+                tests: journey.stored_tests().unwrap_or_default().to_owned(),
+                note: self.note.to_owned(),
+                // A journey that was deleted still has a live version, so a new one cannot expect none.
+                expected_live: u32::try_from(state.revision).ok().filter(|live| *live > 0),
+                // Without its share, saving new tests would end a rollout.
+                share: state.rollout.map(|rollout| rollout.share)
+            }
+        );
+        step(rpc::journeys::Publish, request, |published| {
+            Reply::warnings(Vec::from_iter(lag_warning(&published.lagging)))
+        })
+    }
+
+    /// Sets titles; an empty one is removed.
+    pub fn save_titles(&self, titles: BTreeMap<String, String>) -> Step {
+        let titles = titles.into_iter();
+        let titles = Vec::from_iter(titles.map(|(r#type, title)| v1::TypeTitle { r#type, title }));
+        let request = request!(self, PutTitlesRequest { titles });
+        step(rpc::signals::PutTitles, request, ignore)
+    }
+
+    pub fn save_view(&self, name: &str, address: &str, expected_revision: u64) -> Step {
+        let (name, address) = (name.to_owned(), address.to_owned());
+        let request = request!(
+            self,
+            PutViewRequest {
+                name,
+                address,
+                expected_revision
+            }
+        );
+        step(rpc::views::Put, request, |put| {
+            Reply::unless_conflict(put.saved, Vec::new())
+        })
+    }
+
+    pub fn change_paths(&self, name: &str, change: DefinitionChange) -> Step {
+        let (name, change) = (name.to_owned(), i32::from(change));
+        let request = request!(self, ChangeDefinitionRequest { name, change });
+        step(rpc::paths::ChangeDefinition, request, ignore)
+    }
+
+    /// Deletes an object, or one view; `None` for the settings, which are never deleted.
+    pub fn delete(&self, kind: Kind, name: &str) -> Option<Step> {
+        macro_rules! delete {
+            ($method:path, $request:ident, $field:ident) => {
+                step(
+                    $method,
+                    request!(
+                        self,
+                        $request {
+                            $field: name.to_owned()
+                        }
+                    ),
+                    ignore,
+                )
+            };
+        }
+        Some(match kind {
+            Kind::Endpoint => delete!(rpc::journeys::DeleteEndpoint, DeleteEndpointRequest, name),
+            Kind::Integration => delete!(rpc::integrations::Delete, DeleteIntegrationRequest, name),
+            Kind::Template => delete!(rpc::templates::Delete, DeleteTemplateRequest, name),
+            Kind::Audience => delete!(rpc::audiences::Delete, DeleteAudienceRequest, name),
+            Kind::Journey => delete!(rpc::journeys::Delete, DeleteJourneyRequest, journey),
+            Kind::Hook => delete!(rpc::hooks::Delete, DeleteHookRequest, name),
+            Kind::Dashboard => delete!(rpc::dashboards::Delete, DeleteDashboardRequest, name),
+            Kind::Views => delete!(rpc::views::Delete, DeleteViewRequest, name),
+            Kind::Paths => self.change_paths(name, DefinitionChange::Delete),
+            Kind::Workspace | Kind::Identity | Kind::Contact | Kind::Titles | Kind::Alerts => {
+                return None;
+            }
+        })
+    }
+
+    /// Checks a journey. Unlike publishing, this gives the line of each problem.
+    pub fn validate(&self, journey: &Object, with_warnings: bool) -> Step {
+        let request = v1::ValidateRequest {
+            workspace: self.workspace.to_owned(),
+            text: journey.content.render(),
+        };
+        let read: fn(v1::ValidateResponse) -> Reply = match with_warnings {
+            true => |checked| Reply::problems(checked.problems.into_iter().map(strict).collect()),
+            false => |checked| Reply::problems(errors(checked.problems)),
+        };
+        step(rpc::journeys::Validate, request, read)
+    }
+
+    pub fn test(&self, journey: &Object, tests: &File) -> Step {
+        let request = v1::TryRequest {
+            workspace: self.workspace.to_owned(),
+            text: journey.content.render(),
+            tests: tests.text.clone(),
+        };
+        step(rpc::journeys::Try, request, test_failures)
+    }
+}
+
+/// Publishing only warns of a missing template, because it can be saved later. A directory must be complete.
+fn strict(mut problem: v1::Problem) -> v1::Problem {
+    problem.warning &= !problem.message.starts_with("there is no template");
+    problem
+}
+
+fn errors(mut problems: Vec<v1::Problem>) -> Vec<v1::Problem> {
+    problems.retain(|problem| !problem.warning);
+    problems
+}
+
+fn test_failures(tried: v1::TryResponse) -> Reply {
+    let mut test_problems = tried.test_problems;
+    for test in &tried.tests {
+        for step in &test.steps {
+            let failed = |why| error_at(step.line, 1, format!("test {:?} fails: {why}", test.name));
+            test_problems.extend(step.failures.iter().map(failed));
+        }
+    }
+    Reply {
+        problems: errors(tried.problems),
+        test_problems,
+        saved: None,
+    }
+}
