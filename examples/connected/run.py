@@ -11,6 +11,7 @@ import os
 import re
 import secrets
 import shlex
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -143,11 +144,23 @@ def server() -> Iterator[str]:
                 process.wait()
 
 
+@contextmanager
+def pointed_at(mock: str) -> Iterator[Path]:
+    """Yields a copy of this directory in which the integrations call the mocks instead of the real applications."""
+    with tempfile.TemporaryDirectory() as temporary:
+        directory = shutil.copytree(HERE, Path(temporary, "workspace"))
+        additions = {"zoho_crm": f"  token_url: {mock}/oauth/v2/token\nurl: {mock}\n", "slack": f"url: {mock}\n"}
+        for name, lines in additions.items():
+            with (directory / "integrations" / f"{name}.yaml").open("a") as file:
+                file.write(lines)
+        yield directory
+
+
 def main() -> None:
     applications = ThreadingHTTPServer(("127.0.0.1", 0), Applications)
     threading.Thread(target=applications.serve_forever, daemon=True).start()
     mock = f"http://127.0.0.1:{applications.server_port}"
-    with server() as address:
+    with server() as address, pointed_at(mock) as directory:
 
         def sojourn(command: str) -> str:
             print(f"$ sojourn {command}", flush=True)
@@ -157,17 +170,8 @@ def main() -> None:
                 raise SystemExit(done.stderr)
             return done.stdout.strip()
 
-        # With the real applications, leave out --url and token_url.
-        options = {
-            "zoho_crm": f"--url {mock} --set token_url={mock}/oauth/v2/token --set client_id=1000.EXAMPLE "
-            "--credential client_secret=zoho-client --credential refresh_token=zoho-refresh "
-            "--credential webhook_secret=crm-webhook",
-            "zoho_books": "--only incoming --credential webhook_secret=books-webhook",
-            "zendesk": "--only incoming --credential webhook_secret=zendesk-webhook",
-            "slack": f"--url {mock} --credential token=slack-token",
-        }
-        webhooks = Webhooks({name: sojourn(f"integration add {name} {flags}") for name, flags in options.items()})
-        sojourn("journey publish journey.yaml")
+        sojourn(f"apply {shlex.quote(str(directory))}")
+        webhooks = Webhooks({name: sojourn(f"hook show {name}") for name in ("zoho_crm", "zoho_books", "zendesk")})
 
         for deal, company, email, steps in [
             ("1001", "Acme", "ann@example.org", [webhooks.invoice_paid, webhooks.ticket_closed]),

@@ -92,9 +92,7 @@ def main() -> None:
                 return done.stdout if quiet and done.returncode == 0 else ""
 
             until("the server starts", lambda: sojourn("--json", "journey", "list"))
-            for template in ("asked", "granted"):
-                sojourn("template", "put", template, str(HERE / f"{template}.md"), quiet=False)
-            sojourn("journey", "publish", str(HERE / "journey.yaml"), quiet=False)
+            sojourn("apply", str(HERE), quiet=False)
             print("\n$ sojourn worker score -- python3 score.py &", flush=True)
             worker = subprocess.Popen(
                 [SOJOURN, "--server", url, "worker", "score", "--", sys.executable, str(HERE / "score.py")],

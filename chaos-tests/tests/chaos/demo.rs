@@ -3,7 +3,9 @@
 use crate::support::says;
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::binary;
+use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, wire};
 use std::path::Path;
@@ -129,7 +131,12 @@ async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
         Ok((entries(&client).await? > loaded).then_some(()))
     })
     .await?;
-    drop(demo);
+    let empty = Server::start(Setup::default()).await?;
+    let files = crate::apply::copy(&Cli::of(client.server()), &empty.commands()).await?;
+    for file in ["journeys/webinar.test.yaml", "templates/brand.de.md"] {
+        ensure!(files.contains_key(file), "{:?}", files.keys());
+    }
+    drop((demo, empty));
 
     let again = command("demo", folder.path())?.arg("--once").output()?;
     ensure!(again.status.success(), "{again:?}");

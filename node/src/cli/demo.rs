@@ -1,6 +1,5 @@
 //! `demo`: runs a server with a fictional company in it. Everything goes through the public API.
 
-mod audiences;
 mod behaviour;
 mod broadcast;
 mod calendar;

@@ -9,21 +9,8 @@ const NAME: &str = "new_listings";
 const SENT_WITHIN: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(200);
 
-const TEMPLATE: &str = "\
-Layout: brand
-Language: en
-Subject: Three new homes this week
-
-Hi {{ customer.name.split(\" \")[0] | default: \"there\" }},
-
-Three homes came on the market this week, and viewings start on Saturday.
-
-[See the new listings](https://acme.example/homes){.button}
-";
-
 /// Sends the newsletter to the house hunters, of whom there are at most `customers`.
 pub(super) async fn send(client: &Client, customers: usize) -> Result<(), Error> {
-    client.put_template(NAME, TEMPLATE, None, ACTOR).await?;
     let request = wire::SendBroadcastRequest {
         name: NAME.to_owned(),
         content: Some(wire::BroadcastContent {

@@ -75,7 +75,6 @@ pub(super) async fn welcome(client: &Client) -> Result<(), Error> {
 /// Installs the sample company and sends its customers' signals up to the present. Returns the stories that continue.
 pub(super) async fn company(client: &Client, customers: usize) -> Result<Vec<Story>, Error> {
     workspace::install(client).await?;
-    super::audiences::install(client).await?;
     let now = calendar::now();
     let mut stories = behaviour::population(customers, now);
     let pasts: Vec<Vec<Signal>> = stories

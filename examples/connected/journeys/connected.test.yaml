@@ -1,4 +1,4 @@
-# Run with: sojourn journey test examples/connected/connected.test.yaml
+# Run with: sojourn journey test examples/connected/journeys/connected.test.yaml
 tests:
   - test: the ticket can be closed before the invoice is paid
     customer: { email: ann@example.org }

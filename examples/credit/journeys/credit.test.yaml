@@ -1,4 +1,4 @@
-# Run it with: sojourn journey test examples/credit/credit.test.yaml
+# Run it with: sojourn journey test examples/credit/journeys/credit.test.yaml
 tests:
   - test: a good score needs nobody
     customer: { email: ann@example.org }

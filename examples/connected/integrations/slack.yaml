@@ -1,0 +1,3 @@
+integration: slack
+credentials:
+  token: { file: slack-token }

@@ -1,0 +1,4 @@
+integration: zendesk
+only: incoming
+credentials:
+  webhook_secret: { file: zendesk-webhook }

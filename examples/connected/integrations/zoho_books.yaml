@@ -1,0 +1,4 @@
+integration: zoho_books
+only: incoming
+credentials:
+  webhook_secret: { file: books-webhook }

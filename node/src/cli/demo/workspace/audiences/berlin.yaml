@@ -1,0 +1,3 @@
+audience: berlin
+title: Customers in Berlin
+when: customer.city == "Berlin"

@@ -1,0 +1,2 @@
+names: [email, visitor]
+shared: [visitor]
