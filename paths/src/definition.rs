@@ -267,8 +267,31 @@ impl Definition {
         name
     }
 
+    /// The definition whose [`Self::view`] these comma-separated reports need. Counts of events keep repeats, and cohorts
+    /// follow customers beyond the end of a path. For reports that need different views, use
+    /// [`crate::report::make_with_definition`].
+    pub fn for_query(&self, query: &Query, reports: &str) -> Definition {
+        let reports = reports.split(',').filter(|name| *name != "warnings");
+        let mut views = reports.map(|name| query.view(name));
+        let first = views.next();
+        let shared = first.filter(|first| views.all(|view| view == *first));
+        let view = shared.unwrap_or_else(|| query.view("cases"));
+        let mut definition = self.clone();
+        if view.keeps_repeats {
+            definition.repeats = Repeats::Keep;
+        }
+        if view.follows_customers {
+            definition.ends = Ends {
+                after: None,
+                at: Vec::new(),
+            };
+        }
+        definition
+    }
+
     /// Fills in the goal, ends and variables that a query does not set itself.
     pub fn asked(&self, mut query: Query) -> Query {
+        query.merges_repeats = self.repeats == Repeats::Merge;
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
@@ -294,7 +317,7 @@ fn no_break_space(text: &str) -> Option<usize> {
 }
 
 /// Whether a name is the one of a pattern; `bank.*` is all that begin so.
-pub(crate) fn fits(pattern: &str, kind: &str) -> bool {
+pub fn fits(pattern: &str, kind: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(begin) => kind.starts_with(begin),
         None => pattern == kind,

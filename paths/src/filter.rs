@@ -2,13 +2,15 @@
 //! cases that it counted.
 
 mod cells;
+mod properties;
 
 use crate::log::{Activity, Case, END, Log};
-use crate::query::{Query, one_or_many};
-use crate::report::scope::number;
+use crate::query::{Counts, EventFilter, Query, Where, one_or_many};
+use crate::report::statistics::micros;
+use crate::report::values::Test;
 use crate::report::{ReportError, Scope, chosen, flows, matching};
 use crate::span::Span;
-pub use cells::{Cell, Credited, Depth, Metric, Selector};
+pub use cells::{Cell, CohortCell, Credited, Depth, Metric, Selector, Took};
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
@@ -56,6 +58,8 @@ pub struct Filter {
     pub funnel: Option<Depth>,
     /// It is counted in this cell of a pivot table.
     pub cell: Option<Cell>,
+    /// It is counted in this cell of the cohorts.
+    pub cohort: Option<CohortCell>,
     /// Its conversion is credited to this channel.
     pub credited: Option<Credited>,
     /// Whether it reached a goal.
@@ -73,6 +77,9 @@ pub struct Filter {
     pub version: Vec<u32>,
     /// Its variables have these values: each is a text or a number, one of a list, or between `min` and `max`; `null`: unknown.
     pub vars: BTreeMap<String, Value>,
+    /// The same for any properties. With `event.*`, one of its events must match.
+    #[serde(rename = "where")]
+    pub where_: Where,
     /// How many events it has.
     pub events: Range,
     /// The seconds from its first event to its last.
@@ -103,6 +110,9 @@ pub struct One {
     pub next: Vec<String>,
     /// When it was.
     pub at: Span,
+    /// Its properties, with the values that variables had at that moment.
+    #[serde(rename = "where")]
+    pub where_: Where,
 }
 
 /// Two activities, or any of several for each.
@@ -162,8 +172,6 @@ fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u32>, D::Error> {
 
 impl Range {
     fn micros(self) -> ops::RangeInclusive<i64> {
-        // a number beyond all times is the last of them
-        let micros = |seconds: f64| (seconds * 1e6).round() as i64;
         self.min.map_or(i64::MIN, micros)..=self.max.map_or(i64::MAX, micros)
     }
 
@@ -171,7 +179,7 @@ impl Range {
         self.has(number as f64)
     }
 
-    fn has(self, number: f64) -> bool {
+    pub(crate) fn has(self, number: f64) -> bool {
         self.min.is_none_or(|min| number >= min) && self.max.is_none_or(|max| number <= max)
     }
 }
@@ -179,17 +187,15 @@ impl Range {
 /// A condition on a case, ready for one log.
 pub(crate) type Condition = Box<dyn Fn(&Case<'_>) -> bool>;
 
-/// All that a case must fulfil, ready for one log.
+/// Prepares the conditions that a case must meet, for one log.
 ///
 /// # Errors
-/// When a condition lacks what it needs.
+/// A condition is not valid.
 pub(crate) fn conditions(
     scope: Scope<'_>,
     filters: &[Filter],
 ) -> Result<Vec<Condition>, ReportError> {
-    if filters.iter().flat_map(Filter::parts).count() > MOST {
-        return Err(ReportError::Filter("there are more than 1,000 conditions"));
-    }
+    check_size(filters)?;
     let mut conditions = Vec::new();
     for filter in filters {
         conditions.extend(filter.conditions(scope, 0)?);
@@ -197,14 +203,13 @@ pub(crate) fn conditions(
     Ok(conditions)
 }
 
-/// The cases of a log that fulfil all of these.
-///
 /// # Errors
-/// When a condition lacks what it needs.
-pub(crate) fn filtered(scope: Scope<'_>) -> Result<Log, ReportError> {
-    let conditions = conditions(scope, &scope.query.filter)?;
-    let fulfils = |case: &Case<'_>| conditions.iter().all(|condition| condition(case));
-    Ok(scope.log.select(fulfils, |_, _| true))
+/// There are too many conditions.
+pub(crate) fn check_size(filters: &[Filter]) -> Result<(), ReportError> {
+    match filters.iter().flat_map(Filter::parts).count() > MOST {
+        true => Err(ReportError::Filter("there are more than 1,000 conditions")),
+        false => Ok(()),
+    }
 }
 
 /// For each activity, whether it is neither hidden nor outside the model.
@@ -218,50 +223,6 @@ pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
         *visible &= !hidden;
     }
     visible
-}
-
-/// A log without the events that do not count.
-pub(crate) fn shown(log: &Log, query: &Query) -> Log {
-    let (visible, times) = (visible(log, query), query.during.resolve(&query.zone()));
-    log.select(
-        |_| true,
-        |activity, time| visible[activity as usize] && times.contains(&time),
-    )
-}
-
-/// Whether a variable has such a value.
-fn valued(log: &Log, name: &str, wanted: &Value) -> Result<Condition, ReportError> {
-    let Some(at) = log.variable(name) else {
-        let text = "`vars` names something that is not in `variables`";
-        return Err(ReportError::Filter(text));
-    };
-    let fits: Vec<bool> = log
-        .values()
-        .map(|text| has_value(wanted, text))
-        .collect::<Result<_, _>>()?;
-    Ok(Box::new(move |case| {
-        let value = case.whose.values.get(at).copied().unwrap_or_default();
-        fits[value as usize]
-    }))
-}
-
-fn has_value(wanted: &Value, text: &str) -> Result<bool, ReportError> {
-    Ok(match wanted {
-        Value::Null => text.is_empty(),
-        Value::String(wanted) => wanted == text && !text.is_empty(),
-        Value::Bool(wanted) => text.parse() == Ok(*wanted),
-        Value::Number(wanted) => text.parse().ok() == wanted.as_f64(),
-        Value::Array(all) => {
-            let all = all.iter().map(|one| has_value(one, text));
-            all.collect::<Result<Vec<bool>, _>>()?.contains(&true)
-        }
-        Value::Object(_) => {
-            let range: Range = serde_json::from_value(wanted.clone()).map_err(|_| {
-                ReportError::Filter("`vars` needs a value, a list of values, or `min` and `max`")
-            })?;
-            number(text).is_some_and(|number| range.has(number))
-        }
-    })
 }
 
 impl Filter {
@@ -280,7 +241,7 @@ impl Filter {
         let event = event.filter(|name| *name != END);
         let pairs = self.directly.iter().chain(&self.later);
         let pairs = pairs.flat_map(|Pair(from, to)| from.iter().chain(to));
-        let steps = self.funnel.iter().flat_map(|f| f.steps.iter().flatten());
+        let steps = self.steps().flat_map(EventFilter::names);
         let inner = self.any.iter().chain(self.not.as_deref());
         let own = lists.into_iter().flatten().chain(pairs).chain(steps);
         own.chain(event)
@@ -296,6 +257,18 @@ impl Filter {
             .collect()
     }
 
+    /// Whether it or a nested condition depends on the shape of a path, which merging repeats changes.
+    pub(crate) fn tests_shape(&self) -> bool {
+        self.parts().into_iter().any(|part| {
+            !(part.path.is_empty() && part.repeats.is_empty())
+                || part.flow.is_some()
+                || part.directly.is_some()
+                || part.later.is_some()
+                || part.event.iter().any(|one| !one.next.is_empty())
+                || [part.events, part.duration_s] != [Range::default(); 2]
+        })
+    }
+
     fn conditions(&self, scope: Scope<'_>, depth: usize) -> Result<Vec<Condition>, ReportError> {
         let (log, zone) = (scope.log, scope.query.zone());
         let mut all: Vec<Condition> = Vec::new();
@@ -307,8 +280,10 @@ impl Filter {
         self.on_steps(log, &mut all)?;
         self.on_times(&zone, &mut all);
         self.on_cells(scope, &mut all)?;
-        for (name, wanted) in &self.vars {
-            all.push(valued(log, name, wanted)?);
+        let tests = self.own_tests(log, Counts::Paths)?;
+        if !tests.is_empty() {
+            let test = Test::All(tests);
+            all.push(Box::new(move |case| test.holds_anywhere(case)));
         }
         if !self.any.is_empty() {
             let ways = self.any.iter().map(|f| f.conditions(scope, depth + 1));
@@ -371,9 +346,16 @@ impl Filter {
     }
 
     fn on_event(&self, log: &Log, zone: &TimeZone, all: &mut Vec<Condition>) {
-        let Some(One { is, next, at }) = &self.event else {
+        let Some(One {
+            is,
+            next,
+            at,
+            where_,
+        }) = &self.event
+        else {
             return;
         };
+        let test = Test::All(Test::each(log, where_, Counts::Events));
         let any = |names: &[String]| (!names.is_empty()).then(|| chosen(log, names));
         let (is, next, at, end) = (any(is), any(next), at.resolve(zone), log.end());
         all.push(Box::new(move |case| {
@@ -385,6 +367,7 @@ impl Filter {
                 at.contains(&case.times[place])
                     && one_of(&is, case.activities[place])
                     && one_of(&next, follows)
+                    && test.holds(case, place)
             })
         }));
     }

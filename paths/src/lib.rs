@@ -19,6 +19,7 @@ pub mod definition;
 pub mod draft;
 pub mod filter;
 mod log;
+mod property;
 mod query;
 pub mod read;
 pub mod report;
@@ -30,11 +31,12 @@ pub use definition::Definition;
 pub use draft::Draft;
 pub use filter::Filter;
 pub use log::{
-    Activity, Case, CaseId, END, Event, Log, LogBuilder, ReservedName, START, ValueChange,
+    Activity, Case, CaseId, CaseRows, END, Event, EventValue, Log, LogBuilder, ReservedName, START,
 };
+pub use property::Property;
 pub use query::{
-    Attribution, By, Cohorts, Columns, Compare, Drift, Funnel, FunnelMode, Model, PathEnds, Pivot,
-    Query, Unit, Volume,
+    After, Attribution, By, Cohorts, CohortsOf, Columns, Compare, Counts, Drift, EventFilter,
+    Funnel, FunnelMode, Histogram, Model, PathEnds, Pivot, Query, SplitAt, Unit, Volume, Where,
 };
 pub use span::{Moment, Span};
 pub use trace::{Step, Steps, Trace, packed, place, steps, steps_with};

@@ -1,6 +1,16 @@
 //! The report configuration that users write.
 
+mod conditions;
+mod funnel;
+mod needs;
+
+pub use conditions::{EventFilter, Where};
+pub(crate) use conditions::{Wanted, is_of_event};
+pub use funnel::{Funnel, FunnelMode, Histogram, SplitAt};
+pub(crate) use needs::Counting;
+
 use crate::filter::Filter;
+use crate::property::Property;
 use crate::span::{Moment, Span};
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
@@ -30,14 +40,19 @@ pub struct Query {
     /// Activities whose events do not count; `bank.*` is all that begin so.
     #[serde(deserialize_with = "one_or_many")]
     pub hide: Vec<String>,
-    /// What is known of cases besides their events: for each name an expression such as `signal.data.amount`. The newest event that
-    /// has it counts.
+    /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal changes it.
     pub variables: BTreeMap<String, String>,
     /// Of the stages of a journey: what happened in them is an activity as well, such as `(action failed)`.
     pub details: bool,
     /// Only cases that fulfil all of these count.
     #[serde(deserialize_with = "filters")]
     pub filter: Vec<Filter>,
+    /// Selects the events that are counted, a funnel's first step, a cohort's start and attributed conversions. Other
+    /// reports cover the cases that have a matching event.
+    #[serde(rename = "where")]
+    pub where_: Where,
+    /// What the pivot table and the totals count. By default, they count events only to sum their amounts.
+    pub counts: Option<Counts>,
     /// Only events in this time range count.
     pub during: Span,
     /// The time zone of calendar periods and of times without an offset. The default is UTC.
@@ -45,11 +60,11 @@ pub struct Query {
     pub time_zone: Option<TimeZone>,
     /// The time up to which events are known. The default is the time of the log's last event.
     pub as_of: Option<Moment>,
-    /// The variable to sum and average.
+    /// The property to sum and average, or the name of a variable.
     pub measure: Option<String>,
     /// When paths end. Without it, they stay open.
     pub ends: Option<PathEnds>,
-    /// The periods of the `cohorts` report.
+    /// The periods and events of the `cohorts` and `retention` reports.
     pub cohorts: Option<Cohorts>,
     /// The channels of the `attribution` report.
     pub attribution: Option<Attribution>,
@@ -86,6 +101,9 @@ pub struct Query {
     pub deviations_top: Option<usize>,
     /// No alignment when the lengths of all variants add up to more.
     pub align_limit: Option<u64>,
+    /// Set by [`crate::Definition::asked`]: the shape of a path ignores consecutive repeats, even in a log that keeps them.
+    #[serde(skip)]
+    pub merges_repeats: bool,
     /// Of other tools; ignored.
     pub inductive: serde::de::IgnoredAny,
     /// Of other tools; ignored.
@@ -101,6 +119,16 @@ impl Query {
     }
 }
 
+/// What a pivot table counts, which decides when variables are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Counts {
+    /// Each event is grouped and filtered by the values that variables had at that moment.
+    Events,
+    /// Each path is grouped and filtered by its newest values.
+    Paths,
+}
+
 /// When a path counts as ended.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -113,13 +141,22 @@ pub struct PathEnds {
 }
 
 /// How cohorts are formed and followed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cohorts {
     /// The length of a period.
     pub period: Unit,
     /// The number of periods after the first.
     pub periods: usize,
+    /// What a path definition's cohorts consist of.
+    pub of: CohortsOf,
+    /// A case joins the cohort of its first event that matches this. The default is any event.
+    pub start: Option<EventFilter>,
+    /// Later events that match this make a case active. By default, any event does, including the start.
+    #[serde(rename = "return")]
+    pub return_: Option<EventFilter>,
+    /// Only cases whose start event is in this time range count.
+    pub started: Span,
 }
 
 impl Default for Cohorts {
@@ -127,8 +164,23 @@ impl Default for Cohorts {
         Cohorts {
             period: Unit::Month,
             periods: 12,
+            of: CohortsOf::default(),
+            start: None,
+            return_: None,
+            started: Span::default(),
         }
     }
+}
+
+/// The members of a path definition's cohorts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CohortsOf {
+    /// Customers, who stay in their cohort when a path ends.
+    #[default]
+    Customers,
+    /// Paths, so a returning customer joins another cohort.
+    Paths,
 }
 
 /// Which events can get credit for a conversion.
@@ -138,6 +190,8 @@ pub struct Attribution {
     /// The activities that are channels; `mail.*` matches a prefix. The default is all of them.
     #[serde(deserialize_with = "one_or_many")]
     pub channels: Vec<String>,
+    /// Takes the channel from this property rather than the activity. Events without it are not touches.
+    pub channel: Option<Property>,
     /// The most seconds between a touch and the conversion.
     pub window_s: Option<f64>,
 }
@@ -230,6 +284,23 @@ pub struct Pivot {
     /// `false` omits waits and durations, which take most of the time to compute.
     #[serde(default)]
     pub timings: Option<bool>,
+    /// Groups and filters each counted event by an earlier one.
+    #[serde(default)]
+    pub after: Option<After>,
+}
+
+/// The earlier event, such as an email, that a counted event, such as a purchase, is credited to.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct After {
+    /// The last earlier event that matches this gets the credit.
+    pub event: EventFilter,
+    /// The most seconds between the two events.
+    #[serde(default)]
+    pub window_s: Option<f64>,
+    /// The time range in which the earlier event must be.
+    #[serde(default)]
+    pub at: Span,
 }
 
 /// What the events of a row, or of a column, have in common.
@@ -246,8 +317,8 @@ pub enum By {
     Last,
     /// The version of the journey in which the case began.
     Version,
-    /// The value of this variable of the case.
-    Variable(String),
+    /// The value of a property.
+    Property(Property),
     /// When it happened.
     Time(Unit),
     /// When the case began.
@@ -298,9 +369,9 @@ impl Unit {
 }
 
 impl By {
-    pub(crate) fn variable(&self) -> Option<&String> {
+    pub(crate) fn property(&self) -> Option<&Property> {
         match self {
-            By::Variable(name) => Some(name),
+            By::Property(property) => Some(property),
             _ => None,
         }
     }
@@ -317,16 +388,16 @@ impl TryFrom<String> for By {
             "first" => Some(By::First),
             "last" => Some(By::Last),
             "version" => Some(By::Version),
-            text => match (text.strip_prefix("begun_"), text.strip_prefix("vars.")) {
-                (Some(text), _) => unit(text).map(By::Begun),
-                (None, Some(name)) => Some(By::Variable(name.to_owned())),
-                (None, None) => unit(text).map(By::Time),
+            text if text.contains('.') => return text.parse().map(By::Property),
+            text => match text.strip_prefix("begun_") {
+                Some(text) => unit(text).map(By::Begun),
+                None => unit(text).map(By::Time),
             },
         };
         found.ok_or_else(|| {
             format!(
-                "{text:?}: expected activity, next, first, last, version, vars.NAME, or one of hour, weekday, day, week, \
-                 month, quarter and year, optionally prefixed with begun_"
+                "{text:?}: expected activity, next, first, last, version, a property such as event.FIELD or vars.NAME, \
+                 or one of hour, weekday, day, week, month, quarter and year, optionally prefixed with begun_"
             )
         })
     }
@@ -372,49 +443,6 @@ impl Model {
     }
 }
 
-/// Steps, and the time for all of them.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Funnel {
-    /// Each is one activity or several, any of which will do.
-    #[serde(deserialize_with = "steps")]
-    pub steps: Vec<Vec<String>>,
-    /// In `window` mode, the seconds allowed from the first step to the last.
-    #[serde(default)]
-    pub window_s: Option<f64>,
-    /// In `window` mode, the seconds allowed for each step after the first.
-    #[serde(default)]
-    pub step_windows_s: Vec<Option<f64>>,
-    /// The only mode to report.
-    #[serde(default)]
-    pub mode: Option<FunnelMode>,
-    /// Splits the cases into groups.
-    #[serde(default)]
-    pub by: Option<By>,
-    /// Splits the cases by the time of their first step.
-    #[serde(default)]
-    pub over: Option<Unit>,
-}
-
-impl Funnel {
-    pub(crate) fn has_window(&self) -> bool {
-        self.window_s.is_some() || !self.step_windows_s.is_empty()
-    }
-}
-
-/// How events are matched with the steps of a funnel.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "lowercase")]
-pub enum FunnelMode {
-    /// In order, at any time.
-    Loose,
-    /// In order, within the funnel's windows.
-    Window,
-    /// As consecutive events.
-    Strict,
-}
-
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum OneOrMany {
@@ -433,11 +461,6 @@ impl From<OneOrMany> for Vec<String> {
 
 pub(crate) fn one_or_many<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     Ok(Option::<OneOrMany>::deserialize(from)?.map_or_else(Vec::new, Into::into))
-}
-
-pub(crate) fn steps<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Vec<String>>, D::Error> {
-    let steps = Vec::<OneOrMany>::deserialize(from)?;
-    Ok(steps.into_iter().map(Into::into).collect())
 }
 
 fn filters<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Filter>, D::Error> {

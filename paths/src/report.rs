@@ -4,12 +4,14 @@
 //! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in [`types`].
 
 mod align;
+pub(crate) mod amounts;
 pub(crate) mod axis;
 mod cases;
 mod chance;
-mod cohorts;
+pub(crate) mod cohorts;
 mod compare;
 mod conformance;
+pub(crate) mod counter;
 mod counts;
 mod drift;
 mod edges;
@@ -19,32 +21,36 @@ mod goals;
 mod intervals;
 mod judged;
 pub mod key;
+mod parts;
 mod pivot;
 pub(crate) mod scope;
 mod sessions;
 mod stages;
-mod statistics;
+pub(crate) mod statistics;
 mod totals;
 pub(crate) mod touches;
 pub mod types;
 #[cfg(test)]
 mod typescript;
+pub(crate) mod values;
 mod variants;
 mod volume;
 mod warnings;
 
-use crate::definition::fits;
-use crate::filter;
+use crate::definition::{Definition, fits};
 use crate::log::{Activity, Log};
 use crate::query::Query;
 pub(crate) use edges::dfg;
+use parts::Parts;
+pub use parts::narrowed;
 use scope::Goals;
 pub(crate) use scope::Scope;
 use serde_json::{Map, Value};
+use std::borrow::Borrow;
 pub use warnings::{Warning, warnings};
 
 /// The reports, in the order in which people read them.
-pub const NAMES: [&str; 34] = [
+pub const NAMES: [&str; 36] = [
     "summary",
     "totals",
     "activities",
@@ -60,11 +66,13 @@ pub const NAMES: [&str; 34] = [
     "funnel",
     "dwell_until_next",
     "dropoff",
+    "in_progress",
     "conversion",
     "rework",
     "bottlenecks",
     "eventually_follows_cases",
     "cohorts",
+    "retention",
     "incomplete",
     "stages",
     "sessionize",
@@ -131,56 +139,120 @@ pub fn check(names: &str) -> Result<(), ReportError> {
 /// # Errors
 /// When there is no such report, or the query lacks what it needs or has a wrong expression.
 pub fn make(names: &str, log: &Log, query: &Query) -> Result<Value, ReportError> {
-    check(names)?;
-    let whole = Scope::new(log, query);
-    let narrowed = narrow(whole)?;
-    let scope = whole.on(narrowed.as_ref());
-    let named: Vec<&str> = names.split(',').collect();
-    let all = named.contains(&"all");
-    let mut reports = Map::new();
-    for name in NAMES {
-        if !(named.contains(&name) || all && is_in_all(name, query)) {
-            continue;
-        }
-        match one(name, log, scope, &named)? {
-            Some(report) if named.len() == 1 && !all => return Ok(report),
-            Some(report) => drop(reports.insert(name.to_owned(), report)),
-            None if all => {}
-            None => {
-                return Err(ReportError::Needs {
-                    name: name.to_owned(),
-                });
-            }
+    let request = Request::new(names, query)?;
+    let reports = request.make(&request.names, log, query)?;
+    Ok(request.answer(reports))
+}
+
+/// Like [`make`], for the paths of a definition. Reports may need different views of it, as [`Definition::for_query`]
+/// describes, so `view` is called once for each.
+///
+/// # Errors
+/// The same as for [`make`].
+pub fn make_with_definition<L: Borrow<Log>>(
+    names: &str,
+    definition: &Definition,
+    query: &Query,
+    mut view: impl FnMut(&Definition) -> L,
+) -> Result<Value, ReportError> {
+    const WARNINGS: &str = key::WARNINGS.name();
+    let request = Request::new(names, query)?;
+    let mut groups: Vec<(Definition, Vec<&str>)> = Vec::new();
+    for name in request
+        .names
+        .iter()
+        .copied()
+        .filter(|name| *name != WARNINGS)
+    {
+        let needed = definition.for_query(query, name);
+        match groups.iter_mut().find(|(known, _)| *known == needed) {
+            Some((_, names)) => names.push(name),
+            None => groups.push((needed, vec![name])),
         }
     }
-    Ok(Value::Object(reports))
+    if groups.is_empty() {
+        groups.push((definition.for_query(query, names), Vec::new()));
+    }
+    let has_warnings = request.names.contains(&WARNINGS);
+    let (mut reports, mut warnings) = (Map::new(), Vec::new());
+    for (definition, mut names) in groups {
+        names.extend(has_warnings.then_some(WARNINGS));
+        let log = view(&definition);
+        reports.extend(request.make(&names, log.borrow(), query)?);
+        if let Some(Value::Array(mut found)) = reports.remove(WARNINGS) {
+            found.retain(|warning| !warnings.contains(warning));
+            warnings.extend(found);
+        }
+    }
+    if has_warnings {
+        reports.insert(WARNINGS.to_owned(), Value::Array(warnings));
+    }
+    Ok(request.answer(reports))
+}
+
+/// The reports that were requested.
+struct Request {
+    names: Vec<&'static str>,
+    /// Whether `all` was among them, which skips the reports that the query doesn't support.
+    all: bool,
+    /// Whether the answer is one report rather than an object of several.
+    is_single: bool,
+}
+
+impl Request {
+    fn new(names: &str, query: &Query) -> Result<Request, ReportError> {
+        check(names)?;
+        let named: Vec<&str> = names.split(',').collect();
+        let all = named.contains(&"all");
+        let is_wanted =
+            |name: &&str| *name != "all" && (named.contains(name) || all && is_in_all(name, query));
+        Ok(Request {
+            names: NAMES.into_iter().filter(is_wanted).collect(),
+            all,
+            is_single: named.len() == 1 && !all,
+        })
+    }
+
+    /// Computes some of the reports.
+    fn make(
+        &self,
+        names: &[&str],
+        log: &Log,
+        query: &Query,
+    ) -> Result<Map<String, Value>, ReportError> {
+        let parts = Parts::new(log, query);
+        let mut reports = Map::new();
+        for name in names {
+            let report = match *name == key::WARNINGS.name() {
+                true => Some(key::WARNINGS.to_json(&warnings::report(&parts, names, self.all)?)),
+                false => one(name, parts.scope(name)?)?,
+            };
+            let name = (*name).to_owned();
+            match report {
+                Some(report) => drop(reports.insert(name, report)),
+                None if self.all => {}
+                None => return Err(ReportError::Needs { name }),
+            }
+        }
+        Ok(reports)
+    }
+
+    fn answer(&self, reports: Map<String, Value>) -> Value {
+        match self.is_single {
+            true => reports.into_values().next().unwrap_or_default(),
+            false => Value::Object(reports),
+        }
+    }
 }
 
 fn is_in_all(name: &str, query: &Query) -> bool {
     match name {
-        "cases" | "warnings" => false,
+        "cases" | "warnings" | "retention" => false,
         "attribution" => query.attribution.is_some(),
         "volume" => query.volume.is_some(),
+        "in_progress" => query.ends.is_some(),
         _ => true,
     }
-}
-
-/// The events and cases that count; `None`: all do.
-///
-/// # Errors
-/// When a condition lacks what it needs.
-pub fn narrowed(log: &Log, query: &Query) -> Result<Option<Log>, ReportError> {
-    narrow(Scope::new(log, query))
-}
-
-fn narrow(scope: Scope<'_>) -> Result<Option<Log>, ReportError> {
-    let query = scope.query;
-    let omits_events = !query.hide.is_empty() || query.model.is_some() || query.during.is_bounded();
-    let shown = omits_events.then(|| filter::shown(scope.log, query));
-    if query.filter.is_empty() {
-        return Ok(shown);
-    }
-    filter::filtered(scope.on(shown.as_ref())).map(Some)
 }
 
 /// All paths, the most frequent first, and how many cases took each.
@@ -189,14 +261,8 @@ pub(crate) fn paths(log: &Log) -> Vec<(Vec<Activity>, u64)> {
     variants.map(|v| (v.path.into_vec(), v.cases)).collect()
 }
 
-/// Computes one report, or returns `None` if the query lacks what it needs. `whole` is the log before any filter, and
-/// `named` lists all the reports that were requested.
-fn one(
-    name: &str,
-    whole: &Log,
-    scope: Scope<'_>,
-    named: &[&str],
-) -> Result<Option<Value>, ReportError> {
+/// Computes one report, or returns `None` if the query lacks what it needs.
+fn one(name: &str, scope: Scope<'_>) -> Result<Option<Value>, ReportError> {
     let Scope { log, query, .. } = scope;
     // Going through the key checks that each report has the type that its readers expect.
     macro_rules! by_key {
@@ -221,12 +287,14 @@ fn one(
         PATHS_TO => flows::paths_to(log, query.anchor_to.as_deref()),
         FUNNEL => query.funnel.as_ref().map(|asked| funnel::report(scope, asked)).transpose()?,
         DWELL_UNTIL_NEXT => Some(edges::dwell(log)),
-        DROPOFF => Some(goals::dropoff(log, scope.goals().as_ref())),
+        DROPOFF => Some(goals::dropoff(scope)),
+        IN_PROGRESS => Some(flows::in_progress(scope)),
         CONVERSION => scope.goals().map(|goals| goals::conversion(log, &goals, query)),
         REWORK => Some(counts::rework(log)),
         BOTTLENECKS => Some(edges::bottlenecks(log)),
         EVENTUALLY_FOLLOWS_CASES => counts::eventually_follows(log),
-        COHORTS => Some(cohorts::Table::new(scope)?.rows()),
+        COHORTS => Some(cohorts::Table::new(scope)?.rows(cohorts::shows_progress(scope))),
+        RETENTION => Some(cohorts::Table::new(scope)?.retention()),
         INCOMPLETE => Some(warnings::incomplete(scope)?),
         STAGES => query.stages.as_ref().map(|rules| stages::report(log, rules)).transpose()?,
         SESSIONIZE => query.session_gap_s.map(|gap| sessions::report(log, gap)),
@@ -241,7 +309,6 @@ fn one(
             .transpose()?,
         VOLUME => Some(volume::report(scope, &query.volume.clone().unwrap_or_default())?),
         CASES => Some(cases::report(log, query.cases_top, query.cases_part)),
-        WARNINGS => Some(warnings::report(whole, scope, named)?),
     }
     Ok(None)
 }

@@ -2,8 +2,12 @@
 
 #[path = "reports/analytics.rs"]
 mod analytics;
+#[path = "reports/figures.rs"]
+mod figures;
 #[path = "reports/pitfalls.rs"]
 mod pitfalls;
+#[path = "reports/properties.rs"]
+mod properties;
 #[path = "reports/sample.rs"]
 mod sample;
 #[path = "reports/snapshots.rs"]
@@ -12,7 +16,9 @@ mod snapshots;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use sojourn_paths::{CaseId, Event, Funnel, Log, LogBuilder, Query, Trace, report};
+use sojourn_paths::{
+    CaseId, CaseRows, Event, EventFilter, Funnel, Log, LogBuilder, Query, Step, report,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const NAMES: [&str; 5] = ["ask", "buy", "call", "drop", "é"];
@@ -57,10 +63,10 @@ fn make(name: &str, rows: &[Row], query: &Query) -> Value {
 }
 
 fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
-    let names = |step: &Vec<usize>| step.iter().map(|a| NAMES[*a].to_owned()).collect();
+    let names = |step: &Vec<usize>| Vec::from_iter(step.iter().map(|a| NAMES[*a].to_owned()));
     Query {
         funnel: Some(Funnel {
-            steps: steps.iter().map(names).collect(),
+            steps: steps.iter().map(names).map(EventFilter::from).collect(),
             window_s: Some(window_s),
             ..Funnel::default()
         }),
@@ -472,8 +478,12 @@ fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
 fn versions_of_a_journey_are_distinguished() {
     let mut log = LogBuilder::default();
     let number = log.activity("bought").expect("no reserved name");
-    let mut trace = Trace::default();
-    trace.append(number, 0);
+    let mut rows = CaseRows::default();
+    rows.add(Step {
+        activity: number,
+        time: 0,
+        start: 0,
+    });
     for (name, version) in [("ann", 2), ("bob", 10), ("cat", 2)] {
         let whose = CaseId {
             identifier: "email",
@@ -482,7 +492,7 @@ fn versions_of_a_journey_are_distinguished() {
             version,
             values: &[],
         };
-        log.add_case(whose, 1, trace.bytes(), Some);
+        log.add_rows(whose, 1, &rows);
     }
     let log = log.build();
     let query = |config: Value| serde_json::from_value(config).expect("a query");

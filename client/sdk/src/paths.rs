@@ -52,6 +52,35 @@ impl Client {
         paths: Paths<'_>,
         audience: Option<&str>,
     ) -> Result<v1::PathReportResponse, Error> {
+        self.request_path_report(report, config, paths, audience, false)
+            .await
+    }
+
+    /// Like [`Client::path_report_within`], but the emails that customers were sent are events too, such as `email.sent`.
+    ///
+    /// # Errors
+    /// As for [`Client::path_report_within`]; [`crate::Code::Invalid`] for the stages of a journey.
+    pub async fn path_report_with_messages(
+        &self,
+        report: &str,
+        config: &str,
+        paths: Paths<'_>,
+        audience: Option<&str>,
+    ) -> Result<v1::PathReportResponse, Error> {
+        self.require_feature(Feature::EventProperties, "report on messages")
+            .await?;
+        self.request_path_report(report, config, paths, audience, true)
+            .await
+    }
+
+    async fn request_path_report(
+        &self,
+        report: &str,
+        config: &str,
+        paths: Paths<'_>,
+        audience: Option<&str>,
+        messages: bool,
+    ) -> Result<v1::PathReportResponse, Error> {
         if audience.is_some() {
             self.require_feature(Feature::Audiences, "filter by audience")
                 .await?;
@@ -75,6 +104,7 @@ impl Client {
             journey: journey.to_owned(),
             version,
             audience: audience.unwrap_or_default().to_owned(),
+            messages,
             ..Default::default()
         };
         let answer = self.call_patiently(rpc::paths::Report, request);

@@ -18,12 +18,14 @@ export interface Reports {
   end_activities: Record<string, number>;
   eventually_follows_cases: PairCount[];
   funnel: Funnel[];
+  in_progress: InProgress;
   incomplete: Incomplete;
   interval: Intervals;
   journeys: Record<string, TimedActivity[]>;
   paths_from: AnchoredFlows;
   paths_to: AnchoredFlows;
   pivot: Pivot;
+  retention: Retention;
   rework: Record<string, Rework>;
   sankey: Link[];
   sankey_collapsed: Link[];
@@ -54,6 +56,9 @@ export interface Alignment {
   mean_fitness: number | null;
   top_variant_costs: number[];
 }
+
+/** Where the amounts in a sum came from. */
+export type AmountRule = "path" | "own" | "carried" | "mixed";
 
 /** The sum and mean of the query's measure. */
 export interface Amounts {
@@ -273,10 +278,22 @@ export interface Drift {
 /** How many of the cases with an activity end there. */
 export interface Dropoff {
   cases: number;
+  /** The cases that ended here for good, without reaching a goal. */
+  dropped?: number;
   ends: number;
+  /** How many of `ends` are still open. Omitted, like `dropped`, if the query doesn't say when paths end. */
+  in_progress?: number;
   /** The cases that end here without reaching a goal. Omitted if the query has no goals. */
   lost?: number;
   rate: number;
+}
+
+/** The cases that took at least `from_s` seconds, but less than `to_s`. */
+export interface DurationBin {
+  cases: number;
+  from_s: number;
+  /** Null for a bin without an upper bound. */
+  to_s: number | null;
 }
 
 /** An edge of the directly-follows graph, with the times between its two activities. */
@@ -317,6 +334,8 @@ export interface Funnel {
   /** Present if the query has `over`. */
   periods?: FunnelGroup[];
   steps: FunnelStep[];
+  /** Present if the query has `histogram`. */
+  time_to_convert?: TimeToConvert;
   window_s: number | null;
 }
 
@@ -348,13 +367,22 @@ export interface FunnelStep {
   dropped: number | null;
   from_first: Timings | null;
   from_prev: Timings | null;
-  /** With a window, how many of `dropped` still have time for the next step. Null for the last step. */
+  /** How many of `dropped` can still take the next step. Null for the last step. */
   in_progress?: number | null;
   rate_from_first: number | null;
   rate_from_prev: number | null;
   reached: number;
   /** The activities that count as this step. */
   step: string[];
+}
+
+/** The paths that have not ended. Each list has their part of the links to `__END__` in the report of the same name. */
+export interface InProgress {
+  /** Null, with empty lists, if the query doesn't say when paths end. */
+  cases: number | null;
+  paths_from: Link[];
+  sankey: Link[];
+  sankey_collapsed: Link[];
 }
 
 /** The parts of the funnel and the cohorts that are too early to judge. */
@@ -394,6 +422,8 @@ export type PairCount = readonly [string, string, number];
 export interface Pivot {
   /** The totals of the columns. */
   all: PivotRow;
+  /** Omitted if the query has no measure. */
+  amount_rule?: AmountRule;
   columns: AxisEntry[];
   rows: AxisEntry[];
   /** The cells for each of `rows`. */
@@ -406,9 +436,13 @@ export interface PivotCell {
   conversion?: number;
   /** Omitted, like `conversion`, if the query has no goals. */
   converted?: number;
+  /** The number of distinct customers, or 0 from an older server that doesn't count them. */
+  customers: number;
   duration?: Spread;
   /** The number of cases whose last event is in this cell. */
   ended: number;
+  /** How many of `ended` are still open. Omitted if the query doesn't say when paths end. */
+  in_progress?: number;
   /** The number of events. */
   times: number;
   /** Omitted if the query has no measure. */
@@ -422,6 +456,28 @@ export interface PivotRow {
   /** The total of the row. */
   all: PivotCell | null;
   cells: (PivotCell | null)[];
+}
+
+/** Cohorts, with their average. */
+export interface Retention {
+  /** One entry for each period that has started for any cohort. */
+  average: RetentionPeriod[];
+  cohorts: Cohort[];
+}
+
+/** One period of all the cohorts for which it is over. */
+export interface RetentionPeriod {
+  active: number;
+  /** False if the period is over for no cohort. The counts are then those of the cohort for which it is in progress. */
+  complete: boolean;
+  /** Omitted if the query has no goals. */
+  converted?: number;
+  /** `active` as a share of `size`. */
+  rate: number;
+  /** The number of cases in those cohorts. */
+  size: number;
+  /** The counted cases started before this time. */
+  started_before: string | null;
 }
 
 /** How often cases repeat an activity. */
@@ -501,6 +557,17 @@ export interface Summary {
   variants: number;
 }
 
+/** The seconds from a funnel's first step to its last. The percentiles are null if no case got that far. */
+export interface TimeToConvert {
+  bins: DurationBin[];
+  median: number | null;
+  n: number;
+  p25: number | null;
+  p75: number | null;
+  p90: number | null;
+  p95: number | null;
+}
+
 /** `[time, activity]`. */
 export type TimedActivity = readonly [string | null, string];
 
@@ -526,7 +593,7 @@ export interface TotalAmounts {
   min: number | null;
   /** The number of cases that have an amount. */
   n: number;
-  /** The number of cases whose value is not a number. */
+  /** The number of cases whose value is not a number, or of events if amounts are summed per event. */
   not_numeric: number;
   sum: number;
 }
@@ -596,6 +663,6 @@ export interface WarningRow {
   /** A stable name for programs, such as `unknown_activity`. */
   kind: string;
   message: string;
-  /** The activity or variable concerned. */
+  /** The activity or property concerned. */
   name?: string;
 }

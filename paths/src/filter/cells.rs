@@ -2,12 +2,20 @@
 
 use super::{Condition, Filter};
 use crate::attribution;
-use crate::log::Case;
-use crate::query::{Attribution, By, Funnel, FunnelMode, one_or_many, steps, time_zone};
-use crate::report::axis::Axis;
+use crate::property::Property;
+use crate::query::{
+    After, Attribution, By, Cohorts, CohortsOf, Counts, EventFilter, Funnel, FunnelMode, SplitAt,
+    Unit, one_or_many, time_zone,
+};
+use crate::report::amounts::{Amount, Measure};
+use crate::report::axis::{Axis, Matcher};
+use crate::report::cohorts::Follower;
+use crate::report::counter::{Counted, Counter};
 use crate::report::funnel::Walker;
+use crate::report::statistics::micros;
 use crate::report::touches::Channels;
-use crate::report::{ReportError, Scope, matching_or_all};
+use crate::report::{ReportError, Scope};
+use crate::span::Span;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
@@ -23,7 +31,7 @@ const MAX_AXES: usize = 4;
     expecting = "expected the `key` of a row or column as a string, or its `select`"
 )]
 pub enum Selector {
-    /// The one with this key. The empty key is a variable's unknown value.
+    /// The one with this key. The empty key is a property's unknown value.
     Key(String),
     /// The remainder of an axis.
     Not {
@@ -51,6 +59,8 @@ pub struct Cell {
     /// The pivot table's own time zone, if it has one.
     #[serde(deserialize_with = "time_zone")]
     pub time_zone: Option<TimeZone>,
+    /// The pivot table's `after`, if it has one.
+    pub after: Option<After>,
 }
 
 /// The numbers in a pivot cell.
@@ -63,6 +73,7 @@ pub struct Cell {
 pub enum Metric {
     #[default]
     Cases,
+    Customers,
     Times,
     Ended,
     Converted,
@@ -77,8 +88,7 @@ pub enum Metric {
 #[serde(deny_unknown_fields)]
 pub struct Depth {
     /// The steps, as in a funnel.
-    #[serde(deserialize_with = "steps")]
-    pub steps: Vec<Vec<String>>,
+    pub steps: Vec<EventFilter>,
     /// In `window` mode, the number of seconds within which all steps must occur.
     #[serde(default)]
     pub window_s: Option<f64>,
@@ -94,15 +104,59 @@ pub struct Depth {
     /// The case reaches this step but not the next.
     #[serde(default)]
     pub stopped: Option<usize>,
-    /// The case stopped at this step but still has time for the next.
+    /// The case stopped at this step but can still take the next.
     #[serde(default)]
     pub in_progress: Option<usize>,
-    /// The case stopped at this step and has run out of time.
+    /// The case stopped at this step and can no longer take the next.
     #[serde(default)]
     pub lost: Option<usize>,
     /// The group and period, in a funnel that is split.
     #[serde(default)]
     pub at: Vec<(By, Selector)>,
+    /// As in the funnel.
+    #[serde(default)]
+    pub split_at: SplitAt,
+    /// The time from the first step to the one that the condition names.
+    #[serde(default)]
+    pub took: Option<Took>,
+}
+
+/// A bin of a funnel's histogram.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Took {
+    /// At least this many seconds.
+    pub from_s: Option<f64>,
+    /// Fewer than this many seconds.
+    pub to_s: Option<f64>,
+}
+
+/// A number in the `cohorts` or `retention` report. The first six keys are those of the query's `cohorts`.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct CohortCell {
+    /// The length of a period. The default is a month.
+    pub period: Option<Unit>,
+    /// Has no effect.
+    pub periods: Option<usize>,
+    /// What the cohorts consist of.
+    pub of: CohortsOf,
+    /// The start event.
+    pub start: Option<EventFilter>,
+    /// The return event.
+    #[serde(rename = "return")]
+    pub return_: Option<EventFilter>,
+    /// The range of all start events.
+    pub started: Span,
+    /// The range of the start events in this row, or in this period's average.
+    #[serde(rename = "in")]
+    pub in_: Span,
+    /// The case is active in this period, counting from 0.
+    pub active_in: Option<usize>,
+    /// The case converts in this period.
+    pub converted_in: Option<usize>,
+    /// Whether the case converts at all.
+    pub converted: Option<bool>,
 }
 
 /// The conversions for which a channel gets credit.
@@ -111,6 +165,10 @@ pub struct Depth {
 pub struct Credited {
     /// `None` selects the conversions without any touch.
     pub channel: Option<String>,
+    /// Selects every conversion, whatever its channel.
+    pub all: bool,
+    /// The report's `channel` property, if it has one.
+    pub by: Option<Property>,
     /// The attribution model. Except for the first and last touch, any touch earns credit.
     pub model: Option<String>,
     /// As in the report.
@@ -122,24 +180,23 @@ pub struct Credited {
 
 const NEEDS_GOALS: ReportError = ReportError::Filter("selecting conversions needs `goals`");
 
-/// Tests whether an event of a case is in these rows and columns.
-fn located(
+/// The axes of these rows and columns, each with the test for its codes.
+fn axes(
     scope: Scope<'_>,
     at: &[(By, Selector)],
     zone: &TimeZone,
-) -> Result<impl Fn(&Case<'_>, usize) -> bool + use<>, ReportError> {
+    counts: Counts,
+) -> Result<Vec<(Axis, Matcher)>, ReportError> {
     if at.len() > MAX_AXES {
         return Err(ReportError::Filter("`at` has more than 4 axes"));
     }
     let mut axes = Vec::new();
     for (by, selector) in at {
-        let axis = Axis::new(scope.log, by, zone);
-        axes.push((axis.matcher(scope.log, selector)?, axis));
+        let axis = Axis::new(scope.log, by, zone, counts);
+        let matcher = axis.matcher(scope.log, selector)?;
+        axes.push((axis, matcher));
     }
-    Ok(move |case: &Case<'_>, event: usize| {
-        axes.iter()
-            .all(|(matches, axis)| matches(axis.code(case, event)))
-    })
+    Ok(axes)
 }
 
 impl Filter {
@@ -150,15 +207,16 @@ impl Filter {
             || self.converted_at.is_some()
             || self.converted_with_value
             || self.credited.is_some()
+            || self.cohort.as_ref().is_some_and(CohortCell::uses_goals)
     }
 
-    /// The variables that it names, without those of nested conditions.
-    pub(crate) fn variables(&self) -> impl Iterator<Item = &String> {
-        let cell = self.cell.iter().flat_map(|cell| &cell.at);
-        let axes = cell.chain(self.funnel.iter().flat_map(|depth| &depth.at));
-        self.vars
-            .keys()
-            .chain(axes.filter_map(|(by, _)| by.variable()))
+    /// Whether it selects the cases behind a figure, and so applies the query's `where` as that figure's report does.
+    pub(crate) fn applies_where(&self) -> bool {
+        self.cell.is_some()
+            || self.funnel.is_some()
+            || self.cohort.is_some()
+            || self.credited.is_some()
+            || !self.any.is_empty() && self.any.iter().all(Filter::applies_where)
     }
 
     pub(super) fn on_cells(
@@ -172,6 +230,9 @@ impl Filter {
         }
         if let Some(depth) = &self.funnel {
             all.push(depth.condition(scope)?);
+        }
+        if let Some(cohort) = &self.cohort {
+            all.push(cohort.condition(scope)?);
         }
         if let Some(credited) = &self.credited {
             all.push(credited.condition(scope)?);
@@ -188,14 +249,14 @@ impl Filter {
             }));
         }
         if self.converted_with_value {
-            let goals = scope.goals().ok_or(NEEDS_GOALS)?;
-            let measure = scope.measure()?;
-            let measure = measure.ok_or(ReportError::Filter(
+            let channels = Channels::new(scope, &Attribution::default()).ok_or(NEEDS_GOALS)?;
+            let measure = Measure::new(scope, true)?.ok_or(ReportError::Filter(
                 "`converted_with_value` needs `measure`",
             ))?;
             all.push(Box::new(move |case| {
-                let goal = goals.first(case.activities);
-                goal.is_some_and(|at| measure.amount_at(case, at).is_some())
+                let goal = channels.conversions(case).next();
+                let amount = goal.map(|goal| channels.amount(&measure, case, goal));
+                amount.and_then(Amount::number).is_some()
             }));
         }
         if let Some(span) = self.exited {
@@ -206,7 +267,7 @@ impl Filter {
         }
         if let Some(wanted) = self.open {
             let exits = scope.exits();
-            all.push(Box::new(move |case| exits.time(case).is_none() == wanted));
+            all.push(Box::new(move |case| exits.is_open(case) == wanted));
         }
         Ok(())
     }
@@ -222,31 +283,34 @@ fn converted(scope: Scope<'_>, wanted: bool) -> Result<Condition, ReportError> {
 impl Cell {
     fn conditions(&self, scope: Scope<'_>, all: &mut Vec<Condition>) -> Result<(), ReportError> {
         let zone = self.time_zone.clone().unwrap_or_else(|| scope.query.zone());
-        let (is_here, metric) = (located(scope, &self.at, &zone)?, self.metric);
-        let counted = matching_or_all(scope.log, &self.activities);
-        let needs_measure = ReportError::Filter("the metric `value` needs `measure`");
-        let measure = match metric {
-            Metric::Value => Some(scope.measure()?.ok_or(needs_measure)?),
-            _ => None,
-        };
-        let is_per_event = !self.activities.is_empty();
+        let (counting, metric) = (scope.query.cell_counting(self), self.metric);
+        let axes = axes(scope, &self.at, &zone, counting.counts)?;
+        let counter = Counter::new(scope, counting)?;
+        if metric == Metric::Value && counter.measure.is_none() {
+            return Err(ReportError::Filter("the metric `value` needs `measure`"));
+        }
         all.push(Box::new(move |case| {
-            let has_amount = |event| match (&measure, is_per_event) {
-                (None, _) => true,
-                (Some(measure), true) => measure.amount_at(case, event).is_some(),
-                (Some(measure), false) => measure.amount(case).is_some(),
+            let is_here = |counted: &Counted| {
+                axes.iter()
+                    .all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
             };
+            let mut events = counter.events(case).filter(is_here);
             let last = case.times.len() - 1;
-            let mut events = match metric {
-                Metric::Ended => last..last + 1,
-                Metric::Wait => 0..last,
-                _ => 0..last + 1,
-            };
-            events.any(|event| {
-                counted[case.activities[event] as usize]
-                    && is_here(case, event)
-                    && has_amount(event)
-            })
+            match (metric, counter.path_amount(case)) {
+                (Metric::Ended, _) => events.any(|counted| counted.event == last),
+                (Metric::Wait, _) => events.any(|counted| counted.event < last),
+                (Metric::Value, Some(amount)) => {
+                    amount.number().is_some() && events.next().is_some()
+                }
+                (Metric::Value, None) => {
+                    let mut found = false;
+                    counter.each_amount(case, |counted, amount| {
+                        found |= amount.number().is_some() && is_here(&counted);
+                    });
+                    found
+                }
+                _ => events.next().is_some(),
+            }
         }));
         if matches!(metric, Metric::Converted | Metric::Conversion) {
             all.push(converted(scope, true)?);
@@ -264,7 +328,7 @@ impl Depth {
             (None, None, None, Some(step)) => (step..=step, Some(false)),
             _ => {
                 return Err(ReportError::Filter(
-                    "`funnel` needs the number of one step: `reached` or `stopped`, or with a window, `in_progress` or `lost`",
+                    "`funnel` needs the number of one step: `reached` or `stopped`, or its two parts, `in_progress` or `lost`",
                 ));
             }
         };
@@ -272,6 +336,7 @@ impl Depth {
             steps: self.steps.clone(),
             window_s: self.window_s,
             step_windows_s: self.step_windows_s.clone(),
+            split_at: self.split_at,
             ..Funnel::default()
         };
         let mode = match (self.strict, funnel.has_window()) {
@@ -279,22 +344,62 @@ impl Depth {
             (false, true) => FunnelMode::Window,
             (false, false) => FunnelMode::Loose,
         };
-        // Only the `window` mode has cases in progress; in the others, every case that stopped is lost.
-        let is_timed = mode == FunnelMode::Window;
         let walker = RefCell::new(Walker::new(scope, &funnel, mode)?);
-        let (is_here, is_split) = (
-            located(scope, &self.at, &scope.query.zone())?,
-            !self.at.is_empty(),
-        );
+        let axes = axes(scope, &self.at, &scope.query.zone(), Counts::Events)?;
+        let (split_at, step) = (self.split_at, depths.start().saturating_sub(1));
+        let took = self.took.map(|Took { from_s, to_s }| {
+            from_s.map_or(i64::MIN, micros)..to_s.map_or(i64::MAX, micros)
+        });
         Ok(Box::new(move |case| {
             let mut walker = walker.borrow_mut();
             let places = walker.walk(case);
+            let is_here = |(axis, matches): &(Axis, Matcher)| {
+                !places.is_empty() && matches(axis.code_of_steps(case, places, split_at))
+            };
+            let time = places
+                .get(step)
+                .map(|at| case.times[*at] - case.times[places[0]]);
             let matches = depths.contains(&places.len())
-                && places
-                    .first()
-                    .map_or(!is_split, |first| is_here(case, *first));
-            matches
-                && progress.is_none_or(|wanted| wanted == (is_timed && walker.is_in_progress(case)))
+                && axes.iter().all(is_here)
+                && took
+                    .as_ref()
+                    .is_none_or(|took| time.is_some_and(|time| took.contains(&time)));
+            matches && progress.is_none_or(|wanted| wanted == walker.is_in_progress(case))
+        }))
+    }
+}
+
+impl CohortCell {
+    fn uses_goals(&self) -> bool {
+        self.converted.is_some() || self.converted_in.is_some()
+    }
+
+    fn condition(&self, scope: Scope<'_>) -> Result<Condition, ReportError> {
+        if self.uses_goals() && scope.query.goals.is_empty() {
+            return Err(NEEDS_GOALS);
+        }
+        let defaults = Cohorts::default();
+        let asked = Cohorts {
+            period: self.period.unwrap_or(defaults.period),
+            start: self.start.clone(),
+            return_: self.return_.clone(),
+            started: self.started,
+            ..defaults
+        };
+        let follower = Follower::new(scope, &asked)?;
+        let times = self.in_.resolve(&scope.query.zone());
+        let (active_in, converted_in, converted) =
+            (self.active_in, self.converted_in, self.converted);
+        Ok(Box::new(move |case| {
+            let Some(start) = follower.start(case) else {
+                return false;
+            };
+            let conversion = follower.converted(case, start);
+            times.contains(&case.times[start.event])
+                && active_in
+                    .is_none_or(|wanted| follower.active(case, start).any(|age| age == wanted))
+                && converted_in.is_none_or(|wanted| conversion == Some(wanted))
+                && converted.is_none_or(|wanted| conversion.is_some() == wanted)
         }))
     }
 }
@@ -303,6 +408,7 @@ impl Credited {
     fn condition(&self, scope: Scope<'_>) -> Result<Condition, ReportError> {
         let asked = Attribution {
             channels: self.channels.clone(),
+            channel: self.by.clone(),
             window_s: self.window_s,
         };
         let channels = Channels::new(scope, &asked).ok_or(NEEDS_GOALS)?;
@@ -313,17 +419,25 @@ impl Credited {
             ));
         }
         let (first, last) = (model == Some("first_touch"), model == Some("last_touch"));
-        let channel = self.channel.as_ref().map(|name| scope.log.number(name));
+        let channel = self.channel.as_ref();
+        let (channel, all) = (
+            channel.map(|name| channels.number(scope.log, name)),
+            self.all,
+        );
         Ok(Box::new(move |case| {
-            let (converted, mut touches) = channels.touches(case);
-            converted
-                && match channel {
-                    None => touches.next().is_none(),
-                    Some(None) => false,
-                    Some(channel) if first => touches.next() == channel,
-                    Some(channel) if last => touches.last() == channel,
-                    Some(channel) => touches.any(|touch| Some(touch) == channel),
-                }
+            let attempt = channels.attempt(case);
+            let Some(attempt) = attempt.filter(|attempt| attempt.conversion.is_some()) else {
+                return false;
+            };
+            let mut touches = channels.touches(case, &attempt);
+            match channel {
+                _ if all => true,
+                None => touches.next().is_none(),
+                Some(None) => false,
+                Some(channel) if first => touches.next() == channel,
+                Some(channel) if last => touches.last() == channel,
+                Some(channel) => touches.any(|touch| Some(touch) == channel),
+            }
         }))
     }
 }

@@ -1,13 +1,14 @@
-//! Groups events or cases by activity, variable, version or period. Reports and the filters that select their cells use
+//! Groups events or cases by activity, property, version or period. Reports and the filters that select their cells use
 //! the same code, so they cannot disagree.
 
 use super::statistics::instant;
 use super::types::AxisEntry;
+use super::values::Reader;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
 use crate::filter::Selector;
 use crate::log::{Activity, Case, Log};
-use crate::query::By;
+use crate::query::{By, Counts, SplitAt};
 use jiff::tz::TimeZone;
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -23,8 +24,7 @@ pub(crate) enum Axis {
     First,
     Last,
     Version,
-    /// `None` if the variable is not defined, so that every value is unknown.
-    Variable(Option<usize>),
+    Property(Reader),
     Time(Calendar),
     Begun(Calendar),
 }
@@ -33,14 +33,14 @@ pub(crate) enum Axis {
 pub(crate) type Matcher = Box<dyn Fn(i64) -> bool>;
 
 impl Axis {
-    pub fn new(log: &Log, by: &By, zone: &TimeZone) -> Axis {
+    pub fn new(log: &Log, by: &By, zone: &TimeZone, counts: Counts) -> Axis {
         match by {
             By::Activity => Axis::Activity,
             By::Next => Axis::Next(log.end()),
             By::First => Axis::First,
             By::Last => Axis::Last,
             By::Version => Axis::Version,
-            By::Variable(name) => Axis::Variable(log.variable(name)),
+            By::Property(property) => Axis::Property(Reader::new(log, property, counts)),
             By::Time(unit) => Axis::Time(Calendar::new(*unit, zone)),
             By::Begun(unit) => Axis::Begun(Calendar::new(*unit, zone)),
         }
@@ -48,7 +48,10 @@ impl Axis {
 
     /// Whether events of one case can have different codes.
     pub fn is_per_event(&self) -> bool {
-        matches!(self, Axis::Activity | Axis::Next(_) | Axis::Time(_))
+        match self {
+            Axis::Property(reader) => reader.is_per_event(),
+            axis => matches!(axis, Axis::Activity | Axis::Next(_) | Axis::Time(_)),
+        }
     }
 
     pub fn code(&self, case: &Case<'_>, at: usize) -> i64 {
@@ -59,13 +62,24 @@ impl Axis {
             Axis::First => activities[0],
             Axis::Last => activities[activities.len() - 1],
             Axis::Version => case.whose.version,
-            Axis::Variable(variable) => {
-                let value = variable.and_then(|variable| case.whose.values.get(variable));
-                value.copied().unwrap_or_default()
-            }
+            Axis::Property(reader) => reader.read(case, at),
             Axis::Time(calendar) => return calendar.period(case.times[at]),
             Axis::Begun(calendar) => return calendar.period(case.times[0]),
         })
+    }
+
+    /// The code of an attempt at a funnel, given the positions of its steps. It has at least one.
+    pub fn code_of_steps(&self, case: &Case<'_>, steps: &[usize], split_at: SplitAt) -> i64 {
+        let Axis::Property(reader) = self else {
+            return self.code(case, steps[0]);
+        };
+        let mut values = steps.iter().map(|event| reader.read(case, *event));
+        let value = match split_at {
+            SplitAt::First => values.find(|value| *value != 0),
+            SplitAt::Last => values.rfind(|value| *value != 0),
+            SplitAt::Step(number) => values.nth(number.saturating_sub(1)),
+        };
+        value.unwrap_or_default().into()
     }
 
     fn calendar(&self) -> Option<&Calendar> {
@@ -104,7 +118,7 @@ impl Axis {
                 return keys.map(|key| period(calendar, key)).collect();
             }
             Axis::Version => keys.filter_map(|key| key.parse().ok()).collect(),
-            Axis::Variable(_) => {
+            Axis::Property(_) => {
                 let keys: HashSet<&str> = keys.collect();
                 let values = (0..).zip(log.values());
                 let values = values.filter(|(_, text)| keys.contains(text));
@@ -164,7 +178,7 @@ impl<'a> Tally<'a> {
     pub fn add_events(
         &mut self,
         case: &Case<'_>,
-        mut events: impl DoubleEndedIterator<Item = usize>,
+        mut events: impl Iterator<Item = usize>,
         number: u32,
     ) {
         let Some(first) = events.next() else {
@@ -174,7 +188,7 @@ impl<'a> Tally<'a> {
         let mut add = |at: usize| self.add(axis.code(case, at), number);
         add(first);
         match axis {
-            Axis::Time(calendar) if !calendar.recurs() => events.rev().take(1).for_each(add),
+            Axis::Time(calendar) if !calendar.recurs() => events.last().into_iter().for_each(add),
             axis if axis.is_per_event() => events.for_each(add),
             _ => {}
         }
@@ -191,7 +205,7 @@ impl<'a> Tally<'a> {
     fn layout_of_keys(self, log: &Log, most: usize) -> Layout {
         let texts: Vec<&str> = match self.axis {
             Axis::Version => Vec::new(),
-            Axis::Variable(_) => log.values().collect(),
+            Axis::Property(_) => log.values().collect(),
             _ => log.names().iter().map(|name| &**name).collect(),
         };
         let by_version = matches!(self.axis, Axis::Version);

@@ -1,14 +1,87 @@
-//! Cohorts: cases grouped by the period of their first event, and followed through later periods.
+//! Cohorts: cases grouped by the period of their start event, and followed through later periods.
 
-use super::statistics::instant;
-use super::types;
+use super::scope::Goals;
+use super::statistics::{instant, share};
+use super::types::{self, RetentionPeriod};
+use super::values::Events;
 use super::{ReportError, Scope};
 use crate::calendar::Calendar;
-use crate::query::Unit;
+use crate::log::Case;
+use crate::query::{Cohorts, Unit};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The most periods to follow a cohort for, after its first.
 const MAX_PERIODS: usize = 120;
+
+/// Follows one case from its start event. The `cohort` condition uses it too.
+pub(crate) struct Follower {
+    calendar: Calendar,
+    start: Events,
+    started: Range<i64>,
+    returns: Option<Events>,
+    goals: Option<Goals>,
+}
+
+/// A case's start event.
+#[derive(Clone, Copy)]
+pub(crate) struct Start {
+    pub event: usize,
+    period: i64,
+}
+
+impl Follower {
+    pub fn new(scope: Scope<'_>, asked: &Cohorts) -> Result<Follower, ReportError> {
+        if asked.period.recurs() || asked.periods > MAX_PERIODS {
+            return Err(ReportError::Invalid(format!(
+                "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
+            )));
+        }
+        let (log, zone) = (scope.log, scope.query.zone());
+        let start = Events::new(log, &asked.start.clone().unwrap_or_default());
+        Ok(Follower {
+            calendar: Calendar::new(asked.period, &zone),
+            start: start.and(log, &scope.query.where_),
+            started: asked.started.resolve(&zone),
+            returns: asked.return_.as_ref().map(|step| Events::new(log, step)),
+            goals: scope.goals(),
+        })
+    }
+
+    /// Returns `None` for a case that is in no cohort.
+    pub fn start(&self, case: &Case<'_>) -> Option<Start> {
+        let event = (0..case.times.len()).find(|event| self.start.contains(case, *event))?;
+        let time = case.times[event];
+        self.started.contains(&time).then(|| Start {
+            event,
+            period: self.calendar.period(time),
+        })
+    }
+
+    /// The number of periods from the start to an event.
+    fn age(&self, case: &Case<'_>, start: Start, event: usize) -> usize {
+        (self.calendar.period(case.times[event]) - start.period).max(0) as usize
+    }
+
+    /// The age of each event that makes the case active.
+    pub fn active(&self, case: &Case<'_>, start: Start) -> impl Iterator<Item = usize> {
+        let counts = move |event: &usize| match &self.returns {
+            Some(returns) => *event > start.event && returns.contains(case, *event),
+            None => true,
+        };
+        let events = (start.event..case.times.len()).filter(counts);
+        events.map(move |event| self.age(case, start, event))
+    }
+
+    /// The age of the first goal since the start.
+    pub fn converted(&self, case: &Case<'_>, start: Start) -> Option<usize> {
+        let since = self
+            .goals
+            .as_ref()?
+            .first(&case.activities[start.event..])?;
+        Some(self.age(case, start, start.event + since))
+    }
+}
 
 struct Cohort {
     size: u64,
@@ -21,6 +94,7 @@ struct Cohort {
 pub(super) struct Table<'a> {
     scope: Scope<'a>,
     calendar: Calendar,
+    unit: Unit,
     /// The number of periods in a row, including the first.
     width: usize,
     cohorts: BTreeMap<i64, Cohort>,
@@ -33,50 +107,39 @@ pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
 
 impl<'a> Table<'a> {
     pub fn new(scope: Scope<'a>) -> Result<Table<'a>, ReportError> {
-        let asked = scope.query.cohorts.unwrap_or_default();
-        if asked.period.recurs() || asked.periods > MAX_PERIODS {
-            return Err(ReportError::Invalid(format!(
-                "cohorts: expected a `period` of day, week, month, quarter or year, and at most {MAX_PERIODS} `periods`"
-            )));
-        }
-        let calendar = Calendar::new(asked.period, &scope.query.zone());
-        let (goals, width) = (scope.goals(), asked.periods + 1);
+        let asked = scope.query.cohorts.clone().unwrap_or_default();
+        let follower = Follower::new(scope, &asked)?;
+        let width = asked.periods + 1;
         let mut cohorts = BTreeMap::new();
-        scope.log.each(|case| {
-            let first = calendar.period(case.times[0]);
-            let age = |time: i64| (calendar.period(time) - first).max(0) as usize;
-            let cohort = cohorts.entry(first).or_insert_with(|| Cohort {
+        scope.each(|case| {
+            let Some(start) = follower.start(case) else {
+                return;
+            };
+            let cohort = cohorts.entry(start.period).or_insert_with(|| Cohort {
                 size: 0,
                 converted: 0,
                 converted_in: vec![0; width],
                 active_in: vec![0; width],
             });
             cohort.size += 1;
-            cohort.active_in[0] += 1;
-            let mut counted = 0;
-            for time in &case.times[1..] {
-                let age = age(*time);
-                if age >= width {
-                    break;
-                }
-                if age > counted {
+            let mut uncounted = 0;
+            for age in follower.active(case, start).take_while(|age| *age < width) {
+                if age >= uncounted {
                     cohort.active_in[age] += 1;
-                    counted = age;
+                    uncounted = age + 1;
                 }
             }
-            if let Some(at) = goals
-                .as_ref()
-                .and_then(|goals| goals.first(case.activities))
-            {
+            if let Some(age) = follower.converted(case, start) {
                 cohort.converted += 1;
-                if let Some(converted) = cohort.converted_in.get_mut(age(case.times[at])) {
+                if let Some(converted) = cohort.converted_in.get_mut(age) {
                     *converted += 1;
                 }
             }
         });
         Ok(Table {
             scope,
-            calendar,
+            calendar: follower.calendar,
+            unit: asked.period,
             width,
             cohorts,
         })
@@ -110,13 +173,42 @@ impl<'a> Table<'a> {
             .collect()
     }
 
-    pub fn rows(&self) -> Vec<types::Cohort> {
+    pub fn rows(&self, with_progress: bool) -> Vec<types::Cohort> {
         let rows = self.cohorts.iter();
-        rows.map(|(first, cohort)| self.row(*first, cohort))
+        rows.map(|(first, cohort)| self.row(*first, cohort, with_progress))
             .collect()
     }
 
-    fn row(&self, first: i64, cohort: &Cohort) -> types::Cohort {
+    pub fn retention(&self) -> types::Retention {
+        types::Retention {
+            cohorts: self.rows(true),
+            average: (0..self.width).map_while(|age| self.average(age)).collect(),
+        }
+    }
+
+    /// Pools the cohorts for which a period is over, because the others would pull the average down. If there are none, it
+    /// uses the one for which the period is in progress.
+    fn average(&self, age: usize) -> Option<RetentionPeriod> {
+        let mut periods = self.cohorts.keys().copied();
+        let over = periods.clone().rfind(|first| self.complete(*first) > age);
+        let newest = over.or_else(|| periods.rfind(|first| self.started(*first) > age))?;
+        let sum = |count: &dyn Fn(&Cohort) -> u64| -> u64 {
+            let pooled = self.cohorts.range(..=newest);
+            pooled.map(|(_, cohort)| count(cohort)).sum()
+        };
+        let (size, active) = (sum(&|c| c.size), sum(&|c| c.active_in[age]));
+        let has_goals = !self.scope.query.goals.is_empty();
+        Some(RetentionPeriod {
+            size,
+            active,
+            converted: has_goals.then(|| sum(&|c| c.converted_in[age])),
+            rate: share(active, size)?,
+            complete: over.is_some(),
+            started_before: instant(self.calendar.start(newest + 1)),
+        })
+    }
+
+    fn row(&self, first: i64, cohort: &Cohort, with_progress: bool) -> types::Cohort {
         let query = self.scope.query;
         let has_goals = !query.goals.is_empty();
         let mut row = types::Cohort {
@@ -125,17 +217,17 @@ impl<'a> Table<'a> {
             converted: has_goals.then_some(cohort.converted),
             ..types::Cohort::default()
         };
-        let (active_in, converted_in) = match query.cohorts.unwrap_or_default().period {
+        let (active_in, converted_in) = match self.unit {
             Unit::Day => (&mut row.active_in_day, &mut row.converted_in_day),
             Unit::Week => (&mut row.active_in_week, &mut row.converted_in_week),
             Unit::Month => (&mut row.active_in_month, &mut row.converted_in_month),
             Unit::Quarter => (&mut row.active_in_quarter, &mut row.converted_in_quarter),
             Unit::Year => (&mut row.active_in_year, &mut row.converted_in_year),
-            Unit::Hour | Unit::Weekday => unreachable!("`Table::new` rejects recurring periods"),
+            Unit::Hour | Unit::Weekday => unreachable!("`Follower::new` rejects recurring periods"),
         };
         *active_in = Some(cohort.active_in.clone());
         *converted_in = has_goals.then(|| cohort.converted_in.clone());
-        if shows_progress(self.scope) {
+        if with_progress {
             let periods = first..=first + self.width as i64;
             let bounds = periods.map(|period| instant(self.calendar.start(period)));
             row.bounds = Some(bounds.collect());

@@ -1,8 +1,9 @@
 //! Step-by-step flows, counted from the start of each case or from a chosen activity.
 
-use super::types::{AnchoredFlows, Link};
+use super::Scope;
+use super::types::{AnchoredFlows, InProgress, Link};
 use crate::filter::{Condition, Flow, FlowReport};
-use crate::log::{Activity, Log};
+use crate::log::{Activity, END, Log};
 use std::collections::HashMap;
 
 /// The number of steps shown from the start.
@@ -96,6 +97,22 @@ pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows>
         cases,
         links: flows.rows(log),
     })
+}
+
+/// The part of each link to the end that belongs to paths that are still open.
+pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
+    let Some(exits) = scope.known_exits() else {
+        return InProgress::default();
+    };
+    let open = scope.log.select(|case| exits.is_open(case), |_, _| true);
+    let ends = |links: Vec<Link>| links.into_iter().filter(|link| link.2 == END).collect();
+    let anchored = paths_from(&open, scope.query.anchor_from.as_deref());
+    InProgress {
+        cases: Some(open.cases() as u64),
+        sankey: ends(sankey(&open)),
+        sankey_collapsed: ends(sankey_collapsed(&open)),
+        paths_from: ends(anchored.map(|flows| flows.links).unwrap_or_default()),
+    }
 }
 
 /// Each case that has this activity, and where it first does.

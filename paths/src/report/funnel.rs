@@ -1,13 +1,15 @@
 //! Funnels: how far cases get through a sequence of steps, in total, by group and over time.
 
+mod histogram;
 mod walk;
 
 use super::axis::{Axis, Layout, Tally};
 use super::pivot::MAX_COLUMNS;
 use super::statistics::{seconds, share, timings};
 use super::types::{self, AxisEntry, FunnelGroup, FunnelStep};
+use super::values::Reader;
 use super::{ReportError, Scope};
-use crate::query::{By, Funnel, FunnelMode};
+use crate::query::{self, By, Funnel, FunnelMode};
 pub(crate) use walk::Walker;
 
 /// For each step, the cases that got no further, and those among them that still have time.
@@ -80,6 +82,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funn
 pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
     let is_split = asked.by.is_some() || asked.over.is_some();
     scope.query.as_of.is_some()
+        || scope.query.ends.is_some()
         || asked.mode.is_some()
         || is_split
         || !asked.step_windows_s.is_empty()
@@ -89,13 +92,33 @@ pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
 pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, ReportError> {
     let mut walker = Walker::new(scope, asked, FunnelMode::Window)?;
     let mut counts = vec![0; asked.steps.len()];
-    scope.log.each(|case| {
+    scope.each(|case| {
         let depth = walker.walk(case).len();
         if walker.is_in_progress(case) {
             counts[depth - 1] += 1;
         }
     });
     Ok(counts)
+}
+
+/// The cases that got their group only after the first step. Such a group lacks the cases that dropped off before.
+pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, ReportError> {
+    let zone = scope.query.zone();
+    let axis = asked
+        .by
+        .as_ref()
+        .map(|by| Axis::new(scope.log, by, &zone, query::Counts::Events));
+    let Some(axis @ Axis::Property(Reader::Own(_) | Reader::Latest(_))) = axis else {
+        return Ok(0);
+    };
+    let mode = asked.mode.unwrap_or(FunnelMode::Loose);
+    let (mut walker, mut count) = (Walker::new(scope, asked, mode)?, 0);
+    scope.each(|case| {
+        let places = walker.walk(case);
+        let starts_unknown = places.first().is_some_and(|at| axis.code(case, *at) == 0);
+        count += u64::from(starts_unknown && axis.code_of_steps(case, places, asked.split_at) != 0);
+    });
+    Ok(count)
 }
 
 fn in_mode(
@@ -106,15 +129,18 @@ fn in_mode(
     let mut walker = Walker::new(scope, asked, mode)?;
     let zone = scope.query.zone();
     let axes = [asked.by.clone(), asked.over.map(By::Time)];
-    let axes = axes.map(|by| by.map(|by| Axis::new(scope.log, &by, &zone)));
+    let axes = axes.map(|by| by.map(|by| Axis::new(scope.log, &by, &zone, query::Counts::Events)));
     let is_split = axes.iter().any(Option::is_some);
-    let with_progress = mode == FunnelMode::Window && shows_progress(scope, asked);
+    let with_progress = match mode {
+        FunnelMode::Window => shows_progress(scope, asked),
+        FunnelMode::Loose | FunnelMode::Strict => scope.query.ends.is_some(),
+    };
     let empty = Counts::new(asked.steps.len(), with_progress);
     let mut total = empty.clone();
-    let mut outcomes = Vec::new();
+    let (mut outcomes, mut durations) = (Vec::new(), Vec::new());
     // For each step, the times since the previous step and since the first.
     let mut waits = vec![[Vec::new(), Vec::new()]; asked.steps.len()];
-    scope.log.each(|case| {
+    scope.each(|case| {
         let places = walker.walk(case);
         let Some(&first) = places.first() else {
             return;
@@ -124,11 +150,15 @@ fn in_mode(
             from_first.push(case.times[two[1]] - case.times[first]);
         }
         let step = places.len() - 1;
-        let code = |axis: &Option<Axis>| axis.as_ref().map_or(0, |axis| axis.code(case, first));
+        if asked.histogram.is_some() && places.len() == asked.steps.len() {
+            durations.push(case.times[places[step]] - case.times[first]);
+        }
+        let code = |axis: &Axis| axis.code_of_steps(case, places, asked.split_at);
+        let codes = axes.each_ref().map(|axis| axis.as_ref().map_or(0, code));
         let outcome = Outcome {
             step,
             in_progress: with_progress && walker.is_in_progress(case),
-            codes: [code(&axes[0]), code(&axes[1])],
+            codes,
         };
         total.add(&outcome);
         if is_split {
@@ -138,10 +168,14 @@ fn in_mode(
     let mut found = types::Funnel {
         mode,
         window_s: walker.window().map(|window| seconds(window.into())),
-        cases: scope.log.cases() as u64,
+        cases: scope.cases(),
         steps: rows(asked, &total, waits),
         groups: None,
         periods: None,
+        time_to_convert: match &asked.histogram {
+            Some(bins) => histogram::report(bins, &mut durations)?,
+            None => None,
+        },
     };
     let layouts = [0, 1].map(|side| {
         let mut tally = Tally::new(axes[side].as_ref()?);
@@ -161,7 +195,7 @@ fn rows(asked: &Funnel, counts: &Counts, waits: Vec<[Vec<i64>; 2]>) -> Vec<Funne
         let has_next = at + 1 < reached.len();
         let in_progress = counts.in_progress.as_ref();
         FunnelStep {
-            step: asked.steps[at].clone(),
+            step: asked.steps[at].names().to_vec(),
             reached: reached[at],
             rate_from_first: share(reached[at], reached[0]),
             rate_from_prev: at

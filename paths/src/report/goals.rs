@@ -1,20 +1,24 @@
 //! Conversion and drop-off: which cases reach a goal and when, and where the others end.
 
-use super::Goals;
 use super::counts::{Distinct, by_name};
 use super::statistics::{share, timings};
 use super::types::{Conversion, Dropoff};
+use super::{Goals, Scope};
 use crate::log::Log;
 use crate::query::Query;
 use std::collections::BTreeMap;
 
-pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> BTreeMap<String, Dropoff> {
+pub(super) fn dropoff(scope: Scope<'_>) -> BTreeMap<String, Dropoff> {
     #[derive(Clone, Default)]
     struct Found {
         cases: u64,
         ends: u64,
         lost: u64,
+        in_progress: u64,
+        dropped: u64,
     }
+    let (log, goals, exits) = (scope.log, scope.goals(), scope.known_exits());
+    let goals = goals.as_ref();
     let mut found = vec![Found::default(); log.names().len()];
     let mut distinct = Distinct::new(log);
     log.each(|case| {
@@ -25,7 +29,11 @@ pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> BTreeMap<String, Drop
         if let Some(last) = case.activities.last() {
             let last = &mut found[*last as usize];
             last.ends += 1;
-            last.lost += u64::from(goals.is_some_and(|g| g.first(case.activities).is_none()));
+            let converted = goals.is_some_and(|goals| goals.first(case.activities).is_some());
+            let is_open = exits.as_ref().is_some_and(|exits| exits.is_open(case));
+            last.lost += u64::from(!converted);
+            last.in_progress += u64::from(is_open);
+            last.dropped += u64::from(!is_open && !converted);
         }
     });
     by_name(log, found, |found| {
@@ -35,6 +43,8 @@ pub(super) fn dropoff(log: &Log, goals: Option<&Goals>) -> BTreeMap<String, Drop
             // An activity that no case has is omitted.
             rate: share(found.ends, found.cases)?,
             lost: goals.map(|_| found.lost),
+            in_progress: exits.is_some().then_some(found.in_progress),
+            dropped: exits.is_some().then_some(found.dropped),
         })
     })
 }

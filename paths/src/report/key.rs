@@ -93,11 +93,13 @@ keys! {
     FUNNEL = funnel: Vec<Funnel>;
     DWELL_UNTIL_NEXT = dwell_until_next: BTreeMap<String, Timings>;
     DROPOFF = dropoff: BTreeMap<String, Dropoff>;
+    IN_PROGRESS = in_progress: InProgress;
     CONVERSION = conversion: Conversion;
     REWORK = rework: BTreeMap<String, Rework>;
     BOTTLENECKS = bottlenecks: Bottlenecks;
     EVENTUALLY_FOLLOWS_CASES = eventually_follows_cases: Vec<PairCount>;
     COHORTS = cohorts: Vec<Cohort>;
+    RETENTION = retention: Retention;
     INCOMPLETE = incomplete: Incomplete;
     STAGES = stages: Stages;
     SESSIONIZE = sessionize: Sessions;

@@ -1,18 +1,20 @@
-//! What reports and filters both derive from a query: the goals, the measure, the present time and where paths end.
+//! What reports and filters both derive from a query: its cases, the goals, the present time and where paths end.
 
-use super::statistics::{decimal, mean};
-use super::types::Amounts;
-use super::{ReportError, chosen, matching};
+use super::{chosen, matching};
+use crate::filter;
 use crate::log::{Activity, Case, Log};
 use crate::query::Query;
-
-/// Larger numbers are not summed, so that sums cannot overflow.
-const LARGEST: f64 = 1e20;
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 /// A query applied to a log.
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
     pub log: &'a Log,
+    /// Whether each case of `log` counts, unless all do.
+    selected: Option<&'a [bool]>,
+    /// The log before any filter.
+    pub whole: &'a Log,
     pub query: &'a Query,
     /// The time up to which events are known. Filters don't move it.
     pub as_of: i64,
@@ -28,6 +30,8 @@ impl<'a> Scope<'a> {
         };
         Scope {
             log,
+            selected: None,
+            whole: log,
             query,
             as_of: as_of.min(query.during.resolve(&zone).end),
         }
@@ -41,25 +45,33 @@ impl<'a> Scope<'a> {
         }
     }
 
+    /// The same query applied to some of the log's cases.
+    pub fn only(self, selected: &'a [bool]) -> Scope<'a> {
+        Scope {
+            selected: Some(selected),
+            ..self
+        }
+    }
+
+    /// Visits the cases that count.
+    pub fn each(self, mut visit: impl FnMut(&Case<'_>)) {
+        let mut selected = self.selected.unwrap_or_default().iter();
+        self.log.each(|case| {
+            if selected.next() != Some(&false) {
+                visit(case);
+            }
+        });
+    }
+
+    /// The number of cases that count.
+    pub fn cases(self) -> u64 {
+        let count = |selected: &[bool]| selected.iter().filter(|counts| **counts).count();
+        self.selected.map_or(self.log.cases(), count) as u64
+    }
+
     pub fn goals(self) -> Option<Goals> {
         let goals = &self.query.goals;
         (!goals.is_empty()).then(|| Goals(chosen(self.log, goals)))
-    }
-
-    pub fn measure(self) -> Result<Option<Measure>, ReportError> {
-        let Some(name) = &self.query.measure else {
-            return Ok(None);
-        };
-        let variable = self.log.variable(name).ok_or_else(|| {
-            ReportError::Invalid(format!(
-                "measure: there is no variable called {name:?}; define it in `variables`"
-            ))
-        })?;
-        let millionths = |text: &str| Some((number(text)? * 1e6).round() as i128);
-        Ok(Some(Measure {
-            variable,
-            amounts: self.log.values().map(millionths).collect(),
-        }))
     }
 
     pub fn exits(self) -> Exits {
@@ -68,8 +80,39 @@ impl<'a> Scope<'a> {
             at: matching(self.log, &ends.at),
             after: ends.after_s.map(|seconds| (seconds * 1e6).round() as i64),
             as_of: self.as_of,
+            hidden: self.hidden_exits(&ends.at),
         }
     }
+
+    /// The same, if the query says when paths end.
+    pub fn known_exits(self) -> Option<Exits> {
+        self.query.ends.is_some().then(|| self.exits())
+    }
+
+    /// When each path that ends with a hidden activity ended. Hiding the end does not reopen it.
+    fn hidden_exits(self, ends: &[String]) -> HashMap<u64, i64> {
+        let visible = filter::visible(self.whole, self.query);
+        let ends = matching(self.whole, ends).into_iter().zip(visible);
+        let is_hidden_end: Vec<bool> = ends.map(|(ends, visible)| ends && !visible).collect();
+        let mut exits = HashMap::new();
+        if is_hidden_end.contains(&true) {
+            let until = self.query.during.resolve(&self.query.zone()).end;
+            self.whole.each(|case| {
+                let last = case.times.len() - 1;
+                if is_hidden_end[case.activities[last] as usize] && case.times[last] < until {
+                    exits.insert(identity(case), case.times[last]);
+                }
+            });
+        }
+        exits
+    }
+}
+
+/// Recognises a case in any part of its log.
+pub(super) fn identity(case: &Case<'_>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (case.whose.name, case.whose.key, case.path).hash(&mut hasher);
+    hasher.finish()
 }
 
 /// Which activities are goals.
@@ -91,85 +134,26 @@ pub(crate) struct Exits {
     at: Vec<bool>,
     after: Option<i64>,
     as_of: i64,
+    hidden: HashMap<u64, i64>,
 }
 
 impl Exits {
+    pub fn is_open(&self, case: &Case<'_>) -> bool {
+        self.time(case).is_none()
+    }
+
     /// When a path ended, or `None` if it is still open.
     pub fn time(&self, case: &Case<'_>) -> Option<i64> {
         let last = case.times.len() - 1;
         if self.at[case.activities[last] as usize] {
             return Some(case.times[last]);
         }
+        if !self.hidden.is_empty()
+            && let Some(time) = self.hidden.get(&identity(case))
+        {
+            return Some(*time);
+        }
         let end = case.last_seen.saturating_add(self.after?);
         (end < self.as_of).then_some(end)
-    }
-}
-
-/// A variable's value as a number.
-pub(crate) fn number(text: &str) -> Option<f64> {
-    text.parse()
-        .ok()
-        .filter(|number: &f64| number.abs() < LARGEST)
-}
-
-/// The variable to sum. Amounts are whole millionths, so a sum does not depend on the order of the cases.
-pub(crate) struct Measure {
-    variable: usize,
-    /// Indexed by the number of a value.
-    amounts: Vec<Option<i128>>,
-}
-
-impl Measure {
-    fn value(&self, case: &Case<'_>) -> usize {
-        case.whose
-            .values
-            .get(self.variable)
-            .map_or(0, |value| *value as usize)
-    }
-
-    pub fn amount(&self, case: &Case<'_>) -> Option<i128> {
-        self.amounts[self.value(case)]
-    }
-
-    /// The amount at one of a case's events.
-    pub fn amount_at(&self, case: &Case<'_>, event: usize) -> Option<i128> {
-        self.amounts[case.value_at(event, self.variable) as usize]
-    }
-
-    /// Whether the case has a value that is not a number.
-    pub fn is_text(&self, case: &Case<'_>) -> bool {
-        self.value(case) != 0 && self.amount(case).is_none()
-    }
-}
-
-/// A running total of amounts.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Sum {
-    /// The number of cases, and of the amounts that they added.
-    n: u64,
-    amounts: u64,
-    sum: i128,
-}
-
-impl Sum {
-    pub fn add(&mut self, amount: Option<i128>) {
-        if let Some(amount) = amount {
-            self.add_one_of_several(amount, true);
-        }
-    }
-
-    /// Adds an amount of a case that may have others.
-    pub fn add_one_of_several(&mut self, amount: i128, is_first: bool) {
-        self.n += u64::from(is_first);
-        self.amounts += 1;
-        self.sum += amount;
-    }
-
-    pub fn amounts(self) -> Amounts {
-        Amounts {
-            n: self.n,
-            sum: decimal(self.sum),
-            mean: mean(self.sum, self.amounts),
-        }
     }
 }

@@ -7,6 +7,11 @@ pub(super) fn seconds(micros: i128) -> f64 {
     decimal(micros)
 }
 
+/// A duration in seconds as microseconds. One that is out of range saturates.
+pub(crate) fn micros(seconds: f64) -> i64 {
+    (seconds * 1e6).round() as i64
+}
+
 /// A number of millionths as a decimal.
 pub(super) fn decimal(micros: i128) -> f64 {
     let sign = if micros < 0 { "-" } else { "" };
@@ -64,19 +69,22 @@ pub(super) fn spread(durations: &mut [i64]) -> Spread {
     Spread { median, mean, p95 }
 }
 
+/// A percentile of sorted durations, in seconds. It is interpolated at rank `(n - 1) * percent / 100`, counted from 0.
+pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<f64> {
+    let last = sorted.len().checked_sub(1)?;
+    let rank = last * percent;
+    let low = i128::from(sorted[rank / 100]);
+    let high = i128::from(sorted[(rank / 100 + 1).min(last)]);
+    let hundredths = low * 100 + (high - low) * (rank % 100) as i128;
+    Some(seconds(rounded(hundredths, 100)))
+}
+
 fn describe(durations: &[i64]) -> Timings {
     let n = durations.len();
     let (Some(min), Some(max)) = (durations.first(), durations.last()) else {
         return Timings::default();
     };
     let sum: i128 = durations.iter().map(|d| i128::from(*d)).sum();
-    // between two neighbours, at rank (n - 1) * percent / 100 counted from 0
-    let between = |percent: usize| {
-        let rank = (n - 1) * percent;
-        let low = i128::from(durations[rank / 100]);
-        let high = i128::from(durations[(rank / 100 + 1).min(n - 1)]);
-        rounded(low * 100 + (high - low) * (rank % 100) as i128, 100)
-    };
     let nearest = |percent: usize| i128::from(durations[(n * percent).div_ceil(100) - 1]);
     Timings {
         n: n as u64,
@@ -84,8 +92,8 @@ fn describe(durations: &[i64]) -> Timings {
         mean: Some(seconds(rounded(sum, n as i128))),
         min: Some(seconds((*min).into())),
         max: Some(seconds((*max).into())),
-        median: Some(seconds(between(50))),
-        p95: Some(seconds(between(95))),
+        median: quantile(durations, 50),
+        p95: quantile(durations, 95),
         p50_nr: Some(seconds(nearest(50))),
         p95_nr: Some(seconds(nearest(95))),
     }

@@ -1,39 +1,53 @@
 //! Single numbers for a whole log.
 
-use super::scope::Sum;
+use super::amounts::{Amount, Sum};
+use super::counter::Counter;
 use super::statistics::{decimal, share, spread};
 use super::types::{TotalAmounts, Totals};
 use super::{ReportError, Scope};
-use crate::log::Log;
+use crate::log::{Case, Log};
 
 pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
-    let (log, goals, measure) = (scope.log, scope.goals(), scope.measure()?);
-    let mut durations = Vec::with_capacity(log.cases());
-    let (mut converted, mut not_numeric) = (0_u64, 0_u64);
+    let counter = Counter::new(scope, scope.query.totals_counting())?;
+    let goals = scope.goals();
+    let mut durations = Vec::new();
+    let mut customers = Customers::default();
+    let (mut events, mut converted, mut not_numeric) = (0_u64, 0_u64, 0_u64);
     let mut sum = Sum::default();
     let mut range: Option<(i128, i128)> = None;
-    log.each(|case| {
+    scope.each(|case| {
+        let counted = counter.events(case).count() as u64;
+        if counted == 0 {
+            return;
+        }
+        events += counted;
+        customers.number(case);
         durations.push(case.duration());
         if let Some(goals) = &goals {
             converted += u64::from(goals.first(case.activities).is_some());
         }
-        if let Some(measure) = &measure {
-            not_numeric += u64::from(measure.is_text(case));
-            sum.add(measure.amount(case));
-            if let Some(amount) = measure.amount(case) {
+        let mut add = |amount: Amount| {
+            not_numeric += u64::from(amount == Amount::Text);
+            if let Some(amount) = amount.number() {
+                sum.add(amount, durations.len() as u32);
                 let (min, max) = range.unwrap_or((amount, amount));
                 range = Some((min.min(amount), max.max(amount)));
             }
+        };
+        match counter.path_amount(case) {
+            Some(amount) => add(amount),
+            None => counter.each_amount(case, |_, amount| add(amount)),
         }
     });
+    let cases = durations.len() as u64;
     Ok(Totals {
-        cases: log.cases() as u64,
-        customers: customers(log),
-        events: log.events(),
+        cases,
+        customers: customers.count.into(),
+        events,
         duration: spread(&mut durations),
         converted: goals.is_some().then_some(converted),
-        conversion: goals.map(|_| share(converted, log.cases() as u64)),
-        value: measure.map(|_| TotalAmounts {
+        conversion: goals.map(|_| share(converted, cases)),
+        value: counter.measure.map(|_| TotalAmounts {
             amounts: sum.amounts(),
             min: range.map(|(min, _)| decimal(min)),
             max: range.map(|(_, max)| decimal(max)),
@@ -42,16 +56,32 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Totals, ReportError> {
     })
 }
 
-/// Counts distinct customers. A customer's paths are adjacent in a log.
-pub(super) fn customers(log: &Log) -> u64 {
-    let (mut count, mut key, mut name) = (0, None, String::new());
-    log.each(|case| {
-        if key != Some(case.whose.key) || name != case.whose.name {
-            count += 1;
-            key = Some(case.whose.key);
-            name.clear();
-            name.push_str(case.whose.name);
+/// Numbers customers from 1, relying on their paths being adjacent in a log.
+#[derive(Default)]
+pub(super) struct Customers {
+    count: u32,
+    key: Option<u64>,
+    name: String,
+}
+
+impl Customers {
+    /// The number of the next case's customer.
+    pub fn number(&mut self, case: &Case<'_>) -> u32 {
+        if self.key != Some(case.whose.key) || self.name != case.whose.name {
+            self.count += 1;
+            self.key = Some(case.whose.key);
+            self.name.clear();
+            self.name.push_str(case.whose.name);
         }
+        self.count
+    }
+}
+
+/// Counts distinct customers.
+pub(super) fn customers(log: &Log) -> u64 {
+    let mut customers = Customers::default();
+    log.each(|case| {
+        customers.number(case);
     });
-    count
+    customers.count.into()
 }

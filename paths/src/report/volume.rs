@@ -21,7 +21,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Volume) -> Result<types::Volume, 
     let mut counts = vec![[0_u64; 3]; bounds.len() + 1];
     let (goals, exits) = (scope.goals(), scope.exits());
     let mut open = 0_u64;
-    scope.log.each(|case| {
+    scope.each(|case| {
         counts[slot(case.times[0])][0] += 1;
         match exits.time(case) {
             Some(time) => counts[slot(time)][1] += 1,

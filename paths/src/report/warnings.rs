@@ -1,11 +1,15 @@
 //! Points out where a report may not mean what its reader expects, such as a misspelt activity or an unfinished period.
 
+mod amounts;
+mod properties;
+
+use super::parts::Parts;
 use super::statistics::instant;
 use super::types::{Incomplete, WarningRow};
 use super::{ReportError, Scope, cohorts, funnel, matching};
 use crate::filter::{self, Filter};
 use crate::log::Log;
-use crate::query::{By, Query};
+use crate::query::{EventFilter, Query};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -17,7 +21,7 @@ const MAX_UNKNOWN: usize = 100;
 pub struct Warning {
     /// A stable name for programs, such as `unknown_activity`.
     pub kind: &'static str,
-    /// The activity or variable concerned.
+    /// The activity or property concerned.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// The explanation for users.
@@ -62,38 +66,46 @@ impl From<Warning> for WarningRow {
     }
 }
 
-/// `whole` is the log before any filter, and `names` are the reports that were requested.
+/// `names` are the reports that are computed with the warnings, and `all` says that they were requested as `all`.
 pub(super) fn report(
-    whole: &Log,
-    scope: Scope<'_>,
+    parts: &Parts<'_>,
     names: &[&str],
+    all: bool,
 ) -> Result<Vec<WarningRow>, ReportError> {
-    let query = scope.query;
-    let mut found = warnings(whole, query);
-    let sums_events = query
-        .pivot
-        .as_ref()
-        .is_some_and(|pivot| !pivot.activities.is_empty())
-        && !names
-            .iter()
-            .any(|name| matches!(*name, "all" | "totals" | "attribution"));
-    found.extend(amounts(scope, names.contains(&"attribution"), sums_events)?);
-    // A pivot table of certain activities covers only the paths that have them, as attribution does for conversions.
-    let has_pivot = query
-        .pivot
-        .as_ref()
-        .is_some_and(|pivot| pivot.activities.is_empty());
-    if names
-        .iter()
-        .any(|name| matches!(*name, "all" | "totals") || *name == "pivot" && has_pivot)
-    {
-        found.extend(inherited(scope)?);
+    let Scope { whole, query, .. } = parts.whole();
+    let is_alone = names.len() == 1;
+    if is_alone {
+        // No other report will say that the filter is not valid.
+        parts.scope("totals")?;
     }
+    let mut found = warnings(whole, query);
+    let is_wanted = |name: &str| is_alone || names.contains(&name);
+    let has_attribution = names.contains(&"attribution");
+    for warning in amounts::warnings(parts, is_wanted, has_attribution)? {
+        if !found.contains(&warning) {
+            found.push(warning);
+        }
+    }
+    if let Some(asked) = query.funnel.as_ref().filter(|_| names.contains(&"funnel")) {
+        let count = funnel::grouped_late(parts.scope("funnel")?, asked)?;
+        if count > 0 {
+            let message = format!(
+                "{} no group until after the first step; paths that dropped off sooner are in no group, so the groups' \
+                 rates may be too high",
+                have(count, "path")
+            );
+            found.push(Warning::new("late_groups", message));
+        }
+    }
+    // `all` includes the `incomplete` report.
+    let is_named = |name: &str| !all && names.contains(&name);
     let timed = query.funnel.as_ref().filter(|asked| asked.has_window());
     if let Some(asked) =
-        timed.filter(|asked| names.contains(&"funnel") && !funnel::shows_progress(scope, asked))
+        timed.filter(|asked| is_named("funnel") && !funnel::shows_progress(parts.whole(), asked))
     {
-        let count: u64 = funnel::in_progress(scope, asked)?.iter().sum();
+        let count: u64 = funnel::in_progress(parts.scope("funnel")?, asked)?
+            .iter()
+            .sum();
         if count > 0 {
             let message = format!(
                 "`dropped` includes paths that are still within the funnel's window ({count}); the `incomplete` report \
@@ -102,8 +114,8 @@ pub(super) fn report(
             found.push(Warning::new("in_progress", message));
         }
     }
-    if names.contains(&"cohorts") && !cohorts::shows_progress(scope) {
-        let incomplete = cohorts::Table::new(scope)?.incomplete();
+    if is_named("cohorts") && !cohorts::shows_progress(parts.whole()) {
+        let incomplete = cohorts::Table::new(parts.scope("cohorts")?)?.incomplete();
         if let Some(first) = incomplete.keys().next() {
             let message = format!(
                 "the cohorts from {first} onwards include months that were not over at the last event; the `incomplete` \
@@ -123,7 +135,7 @@ pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
         .as_ref()
         .filter(|asked| asked.has_window());
     Ok(Incomplete {
-        as_of: instant(scope.as_of).filter(|_| scope.log.cases() > 0),
+        as_of: instant(scope.as_of).filter(|_| scope.cases() > 0),
         cohorts: cohorts::Table::new(scope)?.incomplete(),
         funnel: timed
             .map(|asked| funnel::in_progress(scope, asked))
@@ -131,18 +143,15 @@ pub(super) fn incomplete(scope: Scope<'_>) -> Result<Incomplete, ReportError> {
     })
 }
 
-/// Warns about the activities and variables in a query that match nothing in a log.
+/// Warns about the activities and properties in a query that match nothing in a log.
 pub fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
     let mut found = activities(log, query);
-    found.extend(variables(log, query));
+    found.extend(properties::warnings(log, query));
     found
 }
 
 fn activities(log: &Log, query: &Query) -> Vec<Warning> {
-    let steps = query
-        .funnel
-        .iter()
-        .flat_map(|funnel| funnel.steps.iter().flatten());
+    let steps = query.steps().flat_map(EventFilter::names);
     let anchors = query.anchor_from.iter().chain(&query.anchor_to);
     let groups = query
         .compare
@@ -213,111 +222,10 @@ fn unknown(log: &Log, name: &str) -> Warning {
     )
 }
 
-/// Considers only the variables that the query uses, because a definition may have many more.
-fn variables(log: &Log, query: &Query) -> Vec<Warning> {
-    let axes = query
-        .pivot
-        .iter()
-        .flat_map(|pivot| std::iter::once(&pivot.rows).chain(&pivot.columns));
-    let axes = axes.chain(query.funnel.iter().flat_map(|funnel| &funnel.by));
-    let others = axes.filter_map(By::variable).chain(&query.measure);
-    let mut names: BTreeMap<&String, bool> = others.map(|name| (name, false)).collect();
-    let filters = query.filter.iter().flat_map(Filter::parts);
-    names.extend(filters.flat_map(Filter::variables).map(|name| (name, true)));
-    if names.is_empty() {
-        return Vec::new();
-    }
-    let mut has_value: Vec<bool> = Vec::new();
-    log.each(|case| {
-        has_value.resize(has_value.len().max(case.whose.values.len()), false);
-        for (has_value, value) in has_value.iter_mut().zip(case.whose.values) {
-            *has_value |= *value != 0;
-        }
-    });
-    let found = names.into_iter().filter_map(|(name, in_filter)| {
-        let message = match log.variable(name) {
-            None => format!("there is no variable called {name:?}; define it in `variables`"),
-            Some(at) if has_value.get(at) == Some(&true) => return None,
-            Some(_) => {
-                format!("no path has a value for the variable {name:?}; check its expression")
-            }
-        };
-        Some(Warning::new("unknown_variable", message).about(name, in_filter))
-    });
-    found.collect()
-}
-
-/// Warns about what sums and attribution leave out.
-fn amounts(
-    scope: Scope<'_>,
-    has_attribution: bool,
-    sums_events: bool,
-) -> Result<Vec<Warning>, ReportError> {
-    let (goals, measure) = (scope.goals(), scope.measure()?);
-    if measure.is_none() && !has_attribution {
-        return Ok(Vec::new());
-    }
-    let (mut texts, mut repeats) = (0_u64, 0_u64);
-    scope.log.each(|case| {
-        texts += u64::from(
-            measure
-                .as_ref()
-                .is_some_and(|measure| measure.is_text(case)),
-        );
-        if let Some(goals) = &goals {
-            let mut reached = case.activities.iter().filter(|a| goals.contains(**a));
-            repeats += u64::from(reached.nth(1).is_some());
-        }
-    });
-    let mut found = Vec::new();
-    if let Some(name) = scope.query.measure.as_ref().filter(|_| texts > 0) {
-        let message = format!(
-            "{} a value of {name:?} that is not a number and is left out of sums",
-            paths_have(texts)
-        );
-        found.push(Warning::new("not_numeric", message).about(name, false));
-    }
-    if repeats > 0 && !sums_events {
-        let message = format!(
-            "{} several conversions, but each path counts once; to count every conversion, limit a sum to the goal's \
-             `activities`, or use a path definition that ends paths at the goal",
-            paths_have(repeats)
-        );
-        found.push(Warning::new("repeat_conversions", message));
-    }
-    Ok(found)
-}
-
-/// A variable keeps its value from one of a customer's paths to the next, so a sum can count one order twice.
-fn inherited(scope: Scope<'_>) -> Result<Option<Warning>, ReportError> {
-    let (Some(name), Some(measure)) = (&scope.query.measure, scope.measure()?) else {
-        return Ok(None);
-    };
-    let goals = scope.goals();
-    let (mut count, mut previous) = (0_u64, (0, None));
-    scope.log.each(|case| {
-        let amount = measure.amount(case);
-        let (path, earlier) = std::mem::replace(&mut previous, (case.path, amount));
-        // If a filter has removed the previous path, its value is unknown.
-        let is_new = case.path == 1 || path + 1 == case.path && earlier != amount;
-        let converted = || {
-            goals
-                .as_ref()
-                .is_some_and(|goals| goals.first(case.activities).is_some())
-        };
-        count += u64::from(amount.is_some() && !is_new && !converted());
-    });
-    let message = format!(
-        "sums may be too high, because {} a value of {name:?} that may be left over from the customer's previous path; \
-         to avoid this, include only converted paths, or those with the activity that sets it",
-        paths_have(count)
-    );
-    Ok((count > 0).then(|| Warning::new("inherited_values", message).about(name, false)))
-}
-
-fn paths_have(count: u64) -> String {
+/// The start of a sentence, such as "2 paths have".
+fn have(count: u64, noun: &str) -> String {
     match count {
-        1 => "1 path has".to_owned(),
-        count => format!("{count} paths have"),
+        1 => format!("1 {noun} has"),
+        count => format!("{count} {noun}s have"),
     }
 }

@@ -54,16 +54,22 @@ impl Sample {
         self.check(&cell["converted"], filter("converted"), |path| {
             is_in(path) && path.goal().is_some()
         });
-        self.check(&cell["value"]["n"], filter("value"), |path| {
-            is_in(path) && path.amount().is_some()
-        });
+        // No event carries an amount itself, so in a sum per event, the path's first counted event takes it.
+        let adds_amount = |path: &Path| {
+            let mut all = path.events.iter();
+            let first = all.position(|event| only.is_none_or(|only| event.0 == only));
+            let is_first = events(path).first() == first.as_ref();
+            is_in(path) && path.amount().is_some() && (is_first || !self.sums_events())
+        };
+        self.check(&cell["value"]["n"], filter("value"), adds_amount);
         let counted = || self.paths.iter().filter(|path| is_in(path));
         assert_eq!(
             cell["times"],
             counted().map(|path| events(path).len()).sum::<usize>()
         );
-        let times = |path: &Path| only.map_or(1, |_| events(path).len()) as f64;
-        let amounts = counted().filter_map(|path| Some(path.amount()? * times(path)));
+        let amounts = counted()
+            .filter(|path| adds_amount(path))
+            .filter_map(Path::amount);
         assert_near(&cell["value"]["sum"], amounts.sum());
         let waits = |path: &Path| -> Vec<i64> {
             let wait = |at: usize| Some(path.events.get(at + 1)?.1 - path.events[at].1);
@@ -185,12 +191,6 @@ fn check_funnel(
             for period in list(&group["periods"]) {
                 let both = json!([["vars.plan", group["key"]], ["month", period["key"]]]);
                 over_time += period["reached"][at].as_u64().expect("a count");
-                if !limits.is_empty() {
-                    // Several attempts may get equally far, so the reference cannot say which one dates the path.
-                    let selected = sample.report("cases", filter("reached", step, both));
-                    assert_eq!(selected["total"], period["reached"][at]);
-                    continue;
-                }
                 sample.check(
                     &period["reached"][at],
                     filter("reached", step, both),

@@ -141,6 +141,14 @@ impl Sample {
         assert_eq!(selected.collect::<BTreeSet<_>>(), expected, "{filter}");
     }
 
+    /// Whether the pivot table sums per event.
+    pub fn sums_events(&self) -> bool {
+        let pivot = &self.config["pivot"];
+        pivot["activities"].is_string()
+            || pivot["rows"] == "activity"
+            || pivot["columns"] == "activity"
+    }
+
     pub fn now(&self) -> i64 {
         self.paths
             .iter()

@@ -41,10 +41,13 @@ pub(super) struct LogArgs {
     /// Only the paths of this audience's current members
     #[arg(long, value_name = "NAME", conflicts_with = "log", help_heading = HEADING)]
     pub audience: Option<String>,
+    /// Include the emails that customers were sent, as events such as email.sent
+    #[arg(long, conflicts_with_all = ["log", "stages_of"], help_heading = HEADING)]
+    pub messages: bool,
     /// Include events within stages: failed actions, manual moves, missed deadlines and goals
     #[arg(long, requires = "stages_of", help_heading = HEADING)]
     details: bool,
-    /// Define a customer variable for filters and pivot tables; the newest signal that has a value is used
+    /// Define a variable for filters and pivot tables; its value lasts until a signal changes it
     #[arg(long, value_name = "NAME=EXPRESSION", help_heading = HEADING)]
     variable: Vec<String>,
     /// Ignore this activity; bank.* matches a prefix
@@ -75,8 +78,8 @@ pub(super) struct LogArgs {
     /// Count this activity as a conversion, instead of the configured goals
     #[arg(long, value_name = "ACTIVITY", help_heading = HEADING)]
     goal: Vec<String>,
-    /// Sum and average this variable in the totals, pivot and attribution reports
-    #[arg(long, value_name = "VARIABLE", help_heading = HEADING)]
+    /// Sum and average this variable or property, such as event.amount, in the totals, pivot and attribution reports
+    #[arg(long, value_name = "PROPERTY", help_heading = HEADING)]
     measure: Option<String>,
     #[command(flatten)]
     mapping: MappingArgs,
@@ -226,7 +229,7 @@ impl LogArgs {
         Ok(config)
     }
 
-    /// The events of a file.
+    /// Reads the paths in a file.
     pub fn open(
         &self,
         path: &Path,
@@ -234,6 +237,22 @@ impl LogArgs {
         called: Called,
         output: &mut Output,
     ) -> Result<Opened, CliError> {
+        let (mut opened, definition) = self.read(path, config, called, output)?;
+        if let Some(definition) = definition {
+            let definition = definition.for_query(&opened.query, report::key::VARIANTS.name());
+            opened.log = definition.view(&opened.log);
+        }
+        Ok(opened)
+    }
+
+    /// Reads the events in a file, and the definition that has yet to be applied to them.
+    fn read(
+        &self,
+        path: &Path,
+        config: Value,
+        called: Called,
+        output: &mut Output,
+    ) -> Result<(Opened, Option<Definition>), CliError> {
         let query = query(config)?;
         let definition = match &self.definition {
             Some(name) if !Path::new(name).is_file() => {
@@ -260,7 +279,7 @@ impl LogArgs {
         })?;
         let asked = asked.filter(|asked| !asked.conditions.is_empty());
         let files = [&[path.to_owned()], &self.more[..]].concat();
-        let (mut log, left_out) = read::log(
+        let (log, left_out) = read::log(
             &files,
             &query,
             &self.mapping,
@@ -268,14 +287,12 @@ impl LogArgs {
             asked.as_ref(),
             output,
         )?;
-        if let Some(definition) = definition {
-            log = definition.view(&log);
-        }
-        Ok(Opened {
+        let opened = Opened {
             log,
             query,
             left_out,
-        })
+        };
+        Ok((opened, definition))
     }
 
     /// Gets reports on the file or from the server, and prints their warnings.
@@ -334,16 +351,21 @@ impl LogArgs {
                 },
                 (None, None, None) => Paths::All,
             };
-            let audience = self.audience.as_deref();
-            return of_server(names, &config, paths, audience, global, output).await;
+            return of_server(names, &config, paths, self, global, output).await;
         };
         let called = match (&self.definition, &self.model) {
             (Some(_), _) => Called::Types,
             (None, Some(_)) => Called::Titles,
             (None, None) => Called::Texts,
         };
-        let opened = self.open(path, config, called, output)?;
-        let found = report::make(&format!("{names},{WARNINGS}"), &opened.log, &opened.query);
+        let (opened, definition) = self.read(path, config, called, output)?;
+        let (asked, log, query) = (format!("{names},{WARNINGS}"), &opened.log, &opened.query);
+        let found = match &definition {
+            Some(definition) => {
+                report::make_with_definition(&asked, definition, query, |needed| needed.view(log))
+            }
+            None => report::make(&asked, log, query),
+        };
         let mut found = found.map_err(|e| invalid(&e))?;
         if names == "all" && !opened.left_out.is_empty() {
             found["left_out"] = opened.left_out.json();
@@ -408,15 +430,21 @@ async fn of_server(
     names: &str,
     config: &Value,
     paths: Paths<'_>,
-    audience: Option<&str>,
+    args: &LogArgs,
     global: &GlobalOpts,
     output: &mut Output,
 ) -> Result<Value, CliError> {
     let client = global.client().await?;
     let (config, mut asked) = (config.to_string(), format!("{names},{WARNINGS}"));
-    let mut answer = client
-        .path_report_within(&asked, &config, paths, audience)
-        .await;
+    let audience = args.audience.as_deref();
+    let mut answer = match args.messages {
+        true => Box::pin(client.path_report_with_messages(&asked, &config, paths, audience)).await,
+        false => {
+            client
+                .path_report_within(&asked, &config, paths, audience)
+                .await
+        }
+    };
     // A server of an earlier version does not have this report.
     if answer
         .as_ref()

@@ -36,6 +36,9 @@ pub(super) async fn run(
     if args.log.audience.is_some() {
         return Err(CliError::usage("a draft cannot be limited to an audience"));
     }
+    if args.log.messages {
+        return Err(CliError::usage("a draft cannot include messages"));
+    }
     let config = args.log.asked(global).await?;
     let (text, proof) = match &args.log.log {
         Some(path) => {

@@ -82,17 +82,21 @@ fn waits(bottlenecks: Bottlenecks, top: usize) -> Table {
 }
 
 fn ends(dropoff: BTreeMap<String, Dropoff>, cases: u64, top: usize) -> Table {
-    let mut table = Table::new(&[
-        ("cases", Align::Right),
-        ("share", Align::Right),
-        ("end with", Align::Left),
-    ]);
-    let ends = dropoff.into_iter().map(|(name, found)| (found.ends, name));
-    let mut ends: Vec<_> = ends.filter(|(ends, _)| *ends > 0).collect();
-    ends.sort_by(|a, b| b.0.cmp(&a.0).then_with(|| a.1.cmp(&b.1)));
-    for (ends, name) in ends.into_iter().take(top) {
-        let share = percent(ends as f64 / cases as f64);
-        table.row([count(ends), share, name]);
+    let mut ends: Vec<_> = dropoff
+        .into_iter()
+        .filter(|(_, row)| row.ends > 0)
+        .collect();
+    ends.sort_by(|a, b| b.1.ends.cmp(&a.1.ends).then_with(|| a.0.cmp(&b.0)));
+    let has_progress = ends.iter().any(|(_, row)| row.in_progress.is_some());
+    let mut columns = vec![("cases", Align::Right), ("share", Align::Right)];
+    columns.extend(has_progress.then_some(("in progress", Align::Right)));
+    columns.push(("end with", Align::Left));
+    let mut table = Table::new(&columns);
+    for (name, row) in ends.into_iter().take(top) {
+        let mut cells = vec![count(row.ends), percent(row.ends as f64 / cases as f64)];
+        cells.extend(row.in_progress.map(count));
+        cells.push(name);
+        table.row(cells);
     }
     table
 }

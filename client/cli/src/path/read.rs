@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use sojourn_formats::{Course, Format, ReadSettings, Reader, Row, RowError, Spool, TypeNames};
 use sojourn_journey::marks::{Conditions, Sources};
-use sojourn_paths::{Definition, Event, Log, LogBuilder, Query};
+use sojourn_paths::{Definition, Event, Log, LogBuilder, Property, Query};
 use sojourn_sdk::{Identifier, Signal};
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -127,13 +127,14 @@ pub(super) fn log(
     output: &mut Output,
 ) -> Result<(Log, LeftOut), CliError> {
     let keys = Keys::new(query);
-    let sources = query.variables.iter();
+    let properties = properties(query)?;
+    let sources = properties.iter();
     let sources = Sources::read(sources.map(|(name, text)| (&**name, &**text)));
     let sources = sources.map_err(|why| invalid(&why))?;
     let mut inputs = Vec::new();
     for path in files {
         let mut mapping = mapping(path, query, flags, &keys)?;
-        if asked.is_some() || !query.variables.is_empty() {
+        if asked.is_some() || !properties.is_empty() {
             // which parts of them is only known to the conditions
             mapping.data = flags.mapping()?.data;
         }
@@ -159,7 +160,7 @@ pub(super) fn log(
             Some(_) => LogBuilder::with_start(),
             None => LogBuilder::default(),
         };
-        log.variables(query.variables.keys().cloned());
+        log.variables(properties.iter().map(|(name, _)| name.clone()));
         Loaded {
             log,
             left_out: LeftOut::default(),
@@ -173,9 +174,9 @@ pub(super) fn log(
             return;
         }
         let added = row.signal.and_then(|signal| {
-            keys.add(&signal, asked, &mut loaded.log)?;
-            if !query.variables.is_empty() {
-                set(&signal, &sources, &mut loaded.log)?;
+            let is_added = keys.add(&signal, asked, &mut loaded.log)?;
+            if !properties.is_empty() {
+                set(&signal, is_added, &sources, &mut loaded.log)?;
             }
             Ok(())
         });
@@ -257,6 +258,24 @@ pub(super) fn log(
     Ok((log, left_out))
 }
 
+/// The name and the expression of each property to read. Reports warn about a variable that is not declared.
+fn properties(query: &Query) -> Result<Vec<(String, String)>, CliError> {
+    let mut all = Vec::new();
+    for property in query.properties() {
+        let source = match &property {
+            Property::Event(_) => Some(property.to_string()),
+            Property::Variable(name) => query.variables.get(name).cloned(),
+            Property::Customer(_) | Property::Group { .. } => {
+                return Err(invalid(&format_args!(
+                    "only a server knows {property}; for a file, use event.COLUMN or a variable"
+                )));
+            }
+        };
+        all.extend(source.map(|source| (property.key(), source)));
+    }
+    Ok(all)
+}
+
 /// Reports the rows that were dropped because of their IDs.
 pub(super) fn tell_repeated(rows: u64, output: &mut Output) {
     let rows = match rows {
@@ -290,15 +309,24 @@ fn each_row(
     Ok(reader)
 }
 
-/// Says what a signal knows of its case.
-fn set(signal: &Signal, sources: &Sources, log: &mut LogBuilder) -> Result<(), RowError> {
+/// Records a signal's properties. If it was not added as an event, they still change the variables of later events.
+fn set(
+    signal: &Signal,
+    is_added: bool,
+    sources: &Sources,
+    log: &mut LogBuilder,
+) -> Result<(), RowError> {
     let identifiers = signal.identifiers();
     let (Some(case), Some(time)) = (identifiers.first(), signal.happened()) else {
         return Ok(());
     };
+    let set = match is_added {
+        true => LogBuilder::set,
+        false => LogBuilder::set_between,
+    };
     for (variable, text) in sources.of(&unchecked(signal)?).iter().enumerate() {
         if !text.is_empty() {
-            log.set(&case.value, time.as_microsecond(), variable, text);
+            set(log, &case.value, time.as_microsecond(), variable, text);
         }
     }
     Ok(())
@@ -351,13 +379,13 @@ impl<'a> Keys<'a> {
         }
     }
 
-    /// Adds the event, if it is one that counts.
+    /// Adds the event if it counts, and returns whether it does.
     fn add(
         &self,
         signal: &Signal,
         asked: Option<&Asked<'_>>,
         log: &mut LogBuilder,
-    ) -> Result<(), RowError> {
+    ) -> Result<bool, RowError> {
         let data: Map<String, Value> = match signal.data_json() {
             b"" => Map::new(),
             json => serde_json::from_slice(json).unwrap_or_default(),
@@ -381,11 +409,11 @@ impl<'a> Keys<'a> {
                 .as_ref()
                 .is_some_and(|w| *w != transition.to_lowercase())
             {
-                return Ok(());
+                return Ok(false);
             }
         }
         if !self.prefixes.is_empty() && !self.prefixes.iter().any(|p| activity.starts_with(p)) {
-            return Ok(());
+            return Ok(false);
         }
         if self.suffix && !transition.is_empty() {
             activity = format!("{activity}+{transition}");
@@ -418,7 +446,8 @@ impl<'a> Keys<'a> {
         log.add(&event).map_err(|e| RowError {
             column: "activity".to_owned(),
             message: e.to_string(),
-        })
+        })?;
+        Ok(true)
     }
 }
 

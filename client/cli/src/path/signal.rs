@@ -111,6 +111,9 @@ pub(super) async fn run(
     if let Some(audience) = &args.log.audience {
         asked.push_str(&format!(" audience {audience}"));
     }
+    if args.log.messages {
+        asked.push_str(" messages");
+    }
     let client = global.client().await?;
     let (mut fates, mut left) = (BTreeMap::<String, u64>::new(), 0_u64);
     for some in customers.chunks(AT_ONCE) {

@@ -1,11 +1,13 @@
 //! Matches the events of one case against the steps of a funnel.
 
-use crate::log::{Activity, Case};
-use crate::query::{Funnel, FunnelMode};
+use crate::log::Case;
+use crate::query::{By, Funnel, FunnelMode, SplitAt};
 use crate::report::scope::Exits;
-use crate::report::{ReportError, Scope, chosen};
+use crate::report::values::Events;
+use crate::report::{ReportError, Scope};
+use std::cmp::Reverse;
 
-/// The most steps of a funnel that is split or has windows for its steps.
+/// The most steps of a funnel that is split, or has windows or conditions for its steps.
 const MAX_STEPS: usize = 100;
 
 /// An attempt at the funnel: the times of its first and its latest step.
@@ -17,20 +19,25 @@ struct Attempt {
 
 /// Reuses its buffers from case to case.
 pub(crate) struct Walker {
-    /// For each step, which activities match it.
-    steps: Vec<Vec<bool>>,
+    /// The events that match each step.
+    steps: Vec<Events>,
     strict: bool,
+    /// In `strict` mode, consecutive events of one activity count as one.
+    merges_repeats: bool,
     window: Option<i64>,
     /// The time allowed for each step after the first.
     step_windows: Vec<Option<i64>>,
-    exits: Exits,
+    /// `None` if neither a window nor the end of a path tells cases in progress from lost ones.
+    exits: Option<Exits>,
     as_of: i64,
     /// The positions of the events in the attempt that counts.
     best: Vec<usize>,
-    /// The positions of the attempt being tried or, with step windows, of each of `attempts`.
+    /// The positions of the attempt being tried.
     places: Vec<usize>,
     /// For each step reached, the latest attempt that reached it.
     attempts: Vec<Attempt>,
+    /// With step windows, for each step, the events from which the case can get as far as it does.
+    viable: Vec<Vec<usize>>,
 }
 
 impl Walker {
@@ -51,10 +58,21 @@ impl Walker {
         {
             return invalid("`step_windows_s` cannot be negative".to_owned());
         }
-        if count > MAX_STEPS && (windows > 0 || asked.by.is_some() || asked.over.is_some()) {
+        let has_conditions = asked.steps.iter().any(|step| !step.where_.is_empty());
+        if count > MAX_STEPS
+            && (windows > 0 || has_conditions || asked.by.is_some() || asked.over.is_some())
+        {
             return invalid(format!(
-                "`step_windows_s`, `by` and `over` support at most {MAX_STEPS} steps"
+                "`step_windows_s`, `where`, `by` and `over` support at most {MAX_STEPS} steps"
             ));
+        }
+        if matches!(asked.split_at, SplitAt::Step(step) if step > count) {
+            return invalid(format!(
+                "`split_at` is beyond the last step, which is {count}"
+            ));
+        }
+        if asked.split_at != SplitAt::First && !matches!(asked.by, None | Some(By::Property(_))) {
+            return invalid("`split_at` needs a property in `by`, such as event.source".to_owned());
         }
         let timed = mode == FunnelMode::Window;
         if timed && !asked.has_window() {
@@ -62,20 +80,22 @@ impl Walker {
         }
         let micros = |seconds: &Option<f64>| seconds.map(|seconds| (seconds * 1e6) as i64);
         let step_windows = asked.step_windows_s.iter().filter(|_| timed);
+        let steps = asked.steps.iter().enumerate().map(|(at, step)| match at {
+            0 => Events::new(scope.log, step).and(scope.log, &scope.query.where_),
+            _ => Events::new(scope.log, step),
+        });
         Ok(Walker {
-            steps: asked
-                .steps
-                .iter()
-                .map(|step| chosen(scope.log, step))
-                .collect(),
+            steps: steps.collect(),
             strict: mode == FunnelMode::Strict,
+            merges_repeats: scope.query.merges_repeats,
             window: micros(&asked.window_s).filter(|_| timed),
             step_windows: step_windows.map(micros).collect(),
-            exits: scope.exits(),
+            exits: (timed || scope.query.ends.is_some()).then(|| scope.exits()),
             as_of: scope.as_of,
             best: Vec::new(),
-            places: vec![0; count * (windows + 1)],
+            places: vec![0; count],
             attempts: Vec::new(),
+            viable: vec![Vec::new(); count],
         })
     }
 
@@ -95,6 +115,7 @@ impl Walker {
             self.earliest(case);
         } else {
             self.latest(case);
+            self.earliest_within_steps(case);
         }
         &self.best
     }
@@ -102,10 +123,18 @@ impl Walker {
     /// Whether the case that was just walked can still take its next step in time.
     pub fn is_in_progress(&mut self, case: &Case<'_>) -> bool {
         let depth = self.best.len();
-        if depth == 0 || depth == self.steps.len() || self.exits.time(case).is_some() {
+        let is_open = |exits: &Exits| exits.is_open(case);
+        if depth == 0 || depth == self.steps.len() || !self.exits.as_ref().is_some_and(is_open) {
             return false;
         }
+        if self.strict {
+            let from = self.moves(case, 0).nth_back(depth - 1);
+            return from.is_some_and(|from| self.run(case, from).count() == depth);
+        }
         if self.step_windows.is_empty() {
+            if self.window.is_none() {
+                return true;
+            }
             self.latest(case);
         }
         let attempt = self.attempts.get(depth - 1);
@@ -124,7 +153,7 @@ impl Walker {
     /// Takes the earliest match of each step. With a window, it tries every start and keeps the first of the deepest.
     fn earliest(&mut self, case: &Case<'_>) {
         let (steps, places) = (&self.steps, &mut self.places);
-        let matches = |step: usize, at: usize| steps[step][case.activities[at] as usize];
+        let matches = |step: usize, at: usize| steps[step].contains(case, at);
         let length = case.activities.len();
         // A later start matches each step no earlier than the previous start did, so no event is examined twice.
         places.fill(0);
@@ -156,15 +185,14 @@ impl Walker {
         }
     }
 
-    /// Keeps the latest attempt for each step, since it has the most time left in every window. With step windows, the
-    /// attempt that counts is the first to reach the deepest step.
+    /// Keeps the latest attempt for each step, since it has the most time left in every window.
     fn latest(&mut self, case: &Case<'_>) {
         let count = self.steps.len();
         self.attempts.clear();
-        for (at, (activity, time)) in case.activities.iter().zip(case.times).enumerate() {
+        for (at, time) in case.times.iter().enumerate() {
             // Deepest first, so that one event cannot take two steps.
             for step in (0..count.min(self.attempts.len() + 1)).rev() {
-                if !self.steps[step][*activity as usize] {
+                if !self.steps[step].contains(case, at) {
                     continue;
                 }
                 let start = match step.checked_sub(1).map(|before| self.attempts[before]) {
@@ -173,37 +201,79 @@ impl Walker {
                     Some(_) => continue,
                 };
                 let attempt = Attempt { start, last: *time };
-                let is_deepest = step == self.attempts.len();
-                match is_deepest {
+                match step == self.attempts.len() {
                     true => self.attempts.push(attempt),
                     false => self.attempts[step] = attempt,
-                }
-                if !self.step_windows.is_empty() {
-                    let (row, previous) = (step * count, step.saturating_sub(1) * count);
-                    self.places.copy_within(previous..previous + step, row);
-                    self.places[row + step] = at;
-                    if is_deepest {
-                        self.best.clear();
-                        self.best.extend_from_slice(&self.places[row..=row + step]);
-                    }
                 }
             }
         }
     }
 
-    /// Finds the first of the longest runs of consecutive events that match.
-    fn consecutive(&mut self, case: &Case<'_>) {
-        let depth = |from: &[Activity]| {
-            let pairs = from.iter().zip(&self.steps);
-            pairs.take_while(|(a, step)| step[**a as usize]).count()
+    /// Finds the earliest attempt that gets as far as `attempts`, so that a case's group does not depend on its success.
+    fn earliest_within_steps(&mut self, case: &Case<'_>) {
+        let depth = self.attempts.len();
+        let next = |events: &[usize], at: usize| {
+            let later = events.partition_point(|event| *event <= at);
+            events.get(later).copied()
         };
-        let mut best = 0..0;
-        for at in 0..case.activities.len() {
-            let depth = depth(&case.activities[at..]);
-            if depth > best.len() {
-                best = at..at + depth;
+        for step in (0..depth).rev() {
+            let mut events = std::mem::take(&mut self.viable[step]);
+            let can_continue = |at: &usize| {
+                let (start, last) = (case.times[*at], case.times[*at]);
+                let deadline = self.deadline(Attempt { start, last }, step + 1);
+                next(&self.viable[step + 1], *at).is_some_and(|to| case.times[to] <= deadline)
+            };
+            let matching = (0..case.times.len()).filter(|at| self.steps[step].contains(case, *at));
+            events.clear();
+            events.extend(matching.filter(|at| step + 1 == depth || can_continue(at)));
+            self.viable[step] = events;
+        }
+        let Some((starts, later)) = self.viable[..depth].split_first() else {
+            return;
+        };
+        for &start in starts {
+            self.best.clear();
+            self.best.push(start);
+            let mut at = start;
+            for events in later {
+                at = next(events, at).unwrap_or(at);
+                self.best.push(at);
+            }
+            if self
+                .window
+                .is_none_or(|window| case.times[at] - case.times[start] <= window)
+            {
+                break;
             }
         }
-        self.best.extend(best);
+    }
+
+    /// The positions, starting at this one, of the events that are not merged into the previous one.
+    fn moves(&self, case: &Case<'_>, from: usize) -> impl DoubleEndedIterator<Item = usize> {
+        (from..case.times.len()).filter(move |at| !self.is_merged(case, *at))
+    }
+
+    fn is_merged(&self, case: &Case<'_>, at: usize) -> bool {
+        self.merges_repeats && at > 0 && case.activities[at - 1] == case.activities[at]
+    }
+
+    /// The consecutive events, starting at this position, that match the steps. Any of several merged events may match.
+    fn run(&self, case: &Case<'_>, from: usize) -> impl Iterator<Item = usize> {
+        let pairs = self.moves(case, from).zip(&self.steps);
+        pairs.map_while(move |(first, step)| {
+            let events = first..case.times.len();
+            let mut merged = events.take_while(|at| *at == first || self.is_merged(case, *at));
+            merged.find(|at| step.contains(case, *at))
+        })
+    }
+
+    /// Finds the first of the longest runs of consecutive events that match.
+    fn consecutive(&mut self, case: &Case<'_>) {
+        let longest = self
+            .moves(case, 0)
+            .min_by_key(|at| Reverse(self.run(case, *at).count()));
+        let mut best = std::mem::take(&mut self.best);
+        best.extend(self.run(case, longest.unwrap_or_default()));
+        self.best = best;
     }
 }

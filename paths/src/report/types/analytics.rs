@@ -53,7 +53,7 @@ pub struct TotalAmounts {
     pub amounts: Amounts,
     pub min: Option<f64>,
     pub max: Option<f64>,
-    /// The number of cases whose value is not a number.
+    /// The number of cases whose value is not a number, or of events if amounts are summed per event.
     pub not_numeric: u64,
 }
 
@@ -89,6 +89,24 @@ pub struct Pivot {
     pub table: Vec<PivotRow>,
     /// The totals of the columns.
     pub all: PivotRow,
+    /// Omitted if the query has no measure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub amount_rule: Option<AmountRule>,
+}
+
+/// Where the amounts in a sum came from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum AmountRule {
+    /// Each path added its newest value.
+    Path,
+    /// Each event added its own value.
+    Own,
+    /// Each event added its path's value at that moment, unless that had been counted.
+    Carried,
+    /// Some activities followed the rule `own`, and others `carried`.
+    Mixed,
 }
 
 /// A row of a pivot table. A cell is null if it has no events.
@@ -107,8 +125,14 @@ pub struct PivotCell {
     /// The number of events.
     pub times: u64,
     pub cases: u64,
+    /// The number of distinct customers, or 0 from an older server that doesn't count them.
+    #[serde(default)]
+    pub customers: u64,
     /// The number of cases whose last event is in this cell.
     pub ended: u64,
+    /// How many of `ended` are still open. Omitted if the query doesn't say when paths end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub in_progress: Option<u64>,
     /// Omitted, like `conversion`, if the query has no goals.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub converted: Option<u64>,
@@ -138,6 +162,32 @@ pub struct Funnel {
     /// Present if the query has `over`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub periods: Option<Vec<FunnelGroup>>,
+    /// Present if the query has `histogram`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time_to_convert: Option<TimeToConvert>,
+}
+
+/// The seconds from a funnel's first step to its last. The percentiles are null if no case got that far.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct TimeToConvert {
+    pub n: u64,
+    pub p25: Option<f64>,
+    pub median: Option<f64>,
+    pub p75: Option<f64>,
+    pub p90: Option<f64>,
+    pub p95: Option<f64>,
+    pub bins: Vec<DurationBin>,
+}
+
+/// The cases that took at least `from_s` seconds, but less than `to_s`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct DurationBin {
+    pub from_s: f64,
+    /// Null for a bin without an upper bound.
+    pub to_s: Option<f64>,
+    pub cases: u64,
 }
 
 /// A step of a funnel.
@@ -151,7 +201,7 @@ pub struct FunnelStep {
     pub rate_from_prev: Option<f64>,
     /// The cases that got no further. Null for the last step.
     pub dropped: Option<u64>,
-    /// With a window, how many of `dropped` still have time for the next step. Null for the last step.
+    /// How many of `dropped` can still take the next step. Null for the last step.
     #[cfg_attr(test, schemars(extend("nullable" = true)))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_progress: Option<Option<u64>>,
@@ -238,6 +288,33 @@ impl Cohort {
         ];
         units.into_iter().find_map(Option::as_deref)
     }
+}
+
+/// Cohorts, with their average.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Retention {
+    pub cohorts: Vec<Cohort>,
+    /// One entry for each period that has started for any cohort.
+    pub average: Vec<RetentionPeriod>,
+}
+
+/// One period of all the cohorts for which it is over.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct RetentionPeriod {
+    /// The number of cases in those cohorts.
+    pub size: u64,
+    pub active: u64,
+    /// Omitted if the query has no goals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub converted: Option<u64>,
+    /// `active` as a share of `size`.
+    pub rate: f64,
+    /// False if the period is over for no cohort. The counts are then those of the cohort for which it is in progress.
+    pub complete: bool,
+    /// The counted cases started before this time.
+    pub started_before: Option<String>,
 }
 
 /// The parts of the funnel and the cohorts that are too early to judge.

@@ -103,6 +103,17 @@ pub struct AnchoredFlows {
     pub links: Vec<Link>,
 }
 
+/// The paths that have not ended. Each list has their part of the links to `__END__` in the report of the same name.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct InProgress {
+    /// Null, with empty lists, if the query doesn't say when paths end.
+    pub cases: Option<u64>,
+    pub sankey: Vec<Link>,
+    pub sankey_collapsed: Vec<Link>,
+    pub paths_from: Vec<Link>,
+}
+
 /// `[from, to, count]`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -118,6 +129,12 @@ pub struct Dropoff {
     /// The cases that end here without reaching a goal. Omitted if the query has no goals.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost: Option<u64>,
+    /// How many of `ends` are still open. Omitted, like `dropped`, if the query doesn't say when paths end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub in_progress: Option<u64>,
+    /// The cases that ended here for good, without reaching a goal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<u64>,
 }
 
 /// The cases that reached a goal.
@@ -237,7 +254,7 @@ pub struct Case {
 pub struct WarningRow {
     /// A stable name for programs, such as `unknown_activity`.
     pub kind: String,
-    /// The activity or variable concerned.
+    /// The activity or property concerned.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     pub message: String,

@@ -1,0 +1,95 @@
+//! A filter's conditions on properties. They select whole cases, except in a report that counts events, where they select
+//! the events.
+
+use super::Filter;
+use crate::log::Log;
+use crate::property::Property;
+use crate::query::{Counts, EventFilter, Wanted, Where};
+use crate::report::ReportError;
+use crate::report::values::Test;
+use std::collections::BTreeMap;
+
+impl Filter {
+    /// The properties that it names, without those of nested conditions.
+    pub(crate) fn properties(&self) -> impl Iterator<Item = Property> {
+        let cell = self.cell.iter().flat_map(|cell| &cell.at);
+        let axes = cell.chain(self.funnel.iter().flat_map(|depth| &depth.at));
+        let event = self.event.iter().map(|one| &one.where_);
+        let tested = self.steps().map(|step| &step.where_).chain(event);
+        let tested = tested.chain([&self.where_]).flat_map(Where::properties);
+        let channel = self.credited.iter().flat_map(|credited| &credited.by);
+        let named = axes.filter_map(|(by, _)| by.property());
+        let variables = self.vars.keys().cloned().map(Property::Variable);
+        named.chain(tested).chain(channel).cloned().chain(variables)
+    }
+
+    /// The steps of its funnel, the start and return events of its cohort, and the event in its cell's `after`.
+    pub(super) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
+        let funnel = self.funnel.iter().flat_map(|depth| &depth.steps);
+        let cohort = self.cohort.iter();
+        let cohort = cohort.flat_map(|cell| cell.start.iter().chain(&cell.return_));
+        let after = self.cell.iter().flat_map(|cell| &cell.after);
+        funnel.chain(cohort).chain(after.map(|after| &after.event))
+    }
+
+    /// Whether it or a nested condition tests single events, one of which may be a repeat that a definition merges.
+    pub(crate) fn tests_events(&self) -> bool {
+        self.parts().into_iter().any(|part| {
+            part.where_.tests_events() || part.event.iter().any(|one| one.where_.tests_changes())
+        })
+    }
+
+    /// The tests for its `vars` and `where`.
+    pub(super) fn own_tests(&self, log: &Log, counts: Counts) -> Result<Vec<Test>, ReportError> {
+        let mut tests = Test::each(log, &self.where_, counts);
+        for (name, wanted) in &self.vars {
+            if log.variable(name).is_none() {
+                let text = "`vars` names something that is not in `variables`";
+                return Err(ReportError::Filter(text));
+            }
+            let wanted = Wanted::read(wanted).ok_or(ReportError::Filter(
+                "`vars` needs a value, a list of values, or `min` and `max`",
+            ))?;
+            let variable = Property::Variable(name.clone());
+            tests.push(Test::value(log, &variable, &wanted, counts));
+        }
+        Ok(tests)
+    }
+
+    /// The conditions that can be put to a single event: `vars`, `where`, and any `any` or `not` that has no others.
+    pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<Test>, ReportError> {
+        let all = |filter: &Filter| filter.event_tests(log).map(Test::All);
+        let mut tests = self.own_tests(log, Counts::Events)?;
+        if !self.any.is_empty() && self.any.iter().all(Filter::tests_only_properties) {
+            tests.push(Test::Any(
+                self.any.iter().map(all).collect::<Result<_, _>>()?,
+            ));
+        }
+        if let Some(not) = self
+            .not
+            .as_deref()
+            .filter(|not| not.tests_only_properties())
+        {
+            tests.push(Test::Not(Box::new(all(not)?)));
+        }
+        Ok(tests)
+    }
+
+    /// The conditions that [`Self::event_tests`] leaves.
+    pub(crate) fn without_event_tests(&self) -> Filter {
+        let mut rest = Filter {
+            vars: BTreeMap::new(),
+            where_: Where::default(),
+            ..self.clone()
+        };
+        if rest.any.iter().all(Filter::tests_only_properties) {
+            rest.any.clear();
+        }
+        rest.not.take_if(|not| not.tests_only_properties());
+        rest
+    }
+
+    fn tests_only_properties(&self) -> bool {
+        self.without_event_tests() == Filter::default()
+    }
+}

@@ -1,0 +1,177 @@
+//! Works out what a query needs from its data source: which properties, and which view of a path definition.
+
+use super::{After, By, CohortsOf, Counts, EventFilter, Query, is_of_event};
+use crate::filter::{Cell, Filter};
+use crate::property::Property;
+use std::collections::BTreeSet;
+
+/// How a pivot table, one of its cells or the `totals` report counts.
+#[derive(Clone, Copy)]
+pub(crate) struct Counting<'a> {
+    /// Empty for all activities.
+    pub activities: &'a [String],
+    pub after: Option<&'a After>,
+    pub counts: Counts,
+    /// Whether each counted event adds an amount, rather than each path.
+    pub sums_events: bool,
+    by_event: bool,
+}
+
+/// How a report departs from the paths that a definition describes.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct View {
+    pub keeps_repeats: bool,
+    pub follows_customers: bool,
+}
+
+impl Query {
+    /// Every property that the query mentions, and each of its declared variables.
+    pub fn properties(&self) -> BTreeSet<Property> {
+        let declared = self.variables.keys().cloned().map(Property::Variable);
+        let filtered = self.filters().flat_map(Filter::properties);
+        let all = declared.chain(self.reported_properties());
+        all.chain(filtered).collect()
+    }
+
+    /// The properties that are mentioned outside `filter` and `compare`.
+    pub(crate) fn reported_properties(&self) -> impl Iterator<Item = Property> {
+        let split = self.funnel.iter().flat_map(|funnel| &funnel.by);
+        let axes = self.pivot_axes().chain(split).filter_map(By::property);
+        let steps = self.steps().flat_map(|step| step.where_.properties());
+        let channel = self.attribution.iter().flat_map(|asked| &asked.channel);
+        let named = axes.chain(steps).chain(channel);
+        let named = named.chain(self.where_.properties());
+        named.cloned().chain(self.measured())
+    }
+
+    /// The property that `measure` names. A name without a prefix is a variable's.
+    pub(crate) fn measured(&self) -> Option<Property> {
+        let name = self.measure.as_ref()?;
+        let property = name.parse().ok();
+        let property = property.filter(|_| !self.variables.contains_key(name));
+        Some(property.unwrap_or_else(|| Property::Variable(name.clone())))
+    }
+
+    /// The steps of the funnel, the start and return events of the cohorts, and the event in the pivot table's `after`.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &EventFilter> {
+        let funnel = self.funnel.iter().flat_map(|funnel| &funnel.steps);
+        let cohorts = self.cohorts.iter();
+        let cohorts = cohorts.flat_map(|cohorts| cohorts.start.iter().chain(&cohorts.return_));
+        let after = self.pivot.iter().flat_map(|pivot| &pivot.after);
+        funnel.chain(cohorts).chain(after.map(|after| &after.event))
+    }
+
+    pub(crate) fn pivot_axes(&self) -> impl Iterator<Item = &By> {
+        let pivot = self.pivot.iter();
+        pivot.flat_map(|pivot| std::iter::once(&pivot.rows).chain(&pivot.columns))
+    }
+
+    /// All conditions on cases, including nested ones.
+    fn filters(&self) -> impl Iterator<Item = &Filter> {
+        let groups = self.compare.iter();
+        let groups = groups.flat_map(|two| two.group.iter().chain(&two.with));
+        self.filter.iter().chain(groups).flat_map(Filter::parts)
+    }
+
+    /// Whether the pivot table groups and filters each event by the values that variables had at that moment.
+    pub fn counts_events(&self) -> bool {
+        self.pivot_counting().counts == Counts::Events
+    }
+
+    pub(crate) fn totals_counting(&self) -> Counting<'_> {
+        self.counting(&[], None, &[])
+    }
+
+    pub(crate) fn pivot_counting(&self) -> Counting<'_> {
+        let Some(pivot) = &self.pivot else {
+            return self.totals_counting();
+        };
+        let axes: Vec<&By> = self.pivot_axes().collect();
+        self.counting(&pivot.activities, pivot.after.as_ref(), &axes)
+    }
+
+    /// The cell of a total lacks some of its table's axes, so those of the query's `pivot` count too.
+    pub(crate) fn cell_counting<'a>(&'a self, cell: &'a Cell) -> Counting<'a> {
+        let own = cell.at.iter().map(|(by, _)| by);
+        let axes: Vec<&By> = own.chain(self.pivot_axes()).collect();
+        self.counting(&cell.activities, cell.after.as_ref(), &axes)
+    }
+
+    fn counting<'a>(
+        &self,
+        activities: &'a [String],
+        after: Option<&'a After>,
+        axes: &[&By],
+    ) -> Counting<'a> {
+        let by_event = axes.iter().filter_map(|by| by.property()).any(is_of_event);
+        let sums_events = by_event
+            || self.counts == Some(Counts::Events)
+            || !activities.is_empty()
+            || after.is_some()
+            || axes.contains(&&By::Activity)
+            || self.where_.tests_events()
+            || self.filters().any(|filter| filter.where_.tests_events())
+            || self.measured().as_ref().is_some_and(is_of_event);
+        let implied = match sums_events && self.measure.is_some() {
+            true => Counts::Events,
+            false => Counts::Paths,
+        };
+        Counting {
+            activities,
+            after,
+            counts: self.counts.unwrap_or(implied),
+            sums_events,
+            by_event,
+        }
+    }
+
+    /// The view for one report.
+    pub(crate) fn view(&self, report: &str) -> View {
+        let own = self.cohorts.as_ref().map(|cohorts| cohorts.of);
+        let mut cells = self.filters().filter_map(|filter| filter.cohort.as_ref());
+        let of = match report {
+            "cohorts" | "retention" => Some(own.unwrap_or_default()),
+            // A funnel's windows need the paths.
+            "incomplete" if self.funnel.is_none() => Some(own.unwrap_or_default()),
+            _ => cells.next().map(|cell| cell.of),
+        };
+        View {
+            keeps_repeats: self.counts_repeats(report)
+                || self.where_.tests_events()
+                || self.filter.iter().any(Filter::tests_events),
+            follows_customers: of == Some(CohortsOf::Customers),
+        }
+    }
+
+    /// Whether a report covers the repeats that a definition merges. The cases behind a figure are covered as in that
+    /// figure's report.
+    pub(crate) fn counts_repeats(&self, report: &str) -> bool {
+        // Only waits, durations and next activities depend on the shape of a path.
+        let is_shapeless = self.pivot.iter().any(|pivot| pivot.timings == Some(false))
+            && !self.pivot_axes().any(|by| *by == By::Next);
+        let counts = |counting: Counting<'_>| {
+            counting.counts == Counts::Events
+                || counting.by_event
+                || counting.after.is_some()
+                || counting.sums_events && self.measure.is_some()
+                || self.where_.tests_events()
+        };
+        let tabulates = |counting: Counting<'_>| is_shapeless || counts(counting);
+        let own = match report {
+            "pivot" => tabulates(self.pivot_counting()),
+            "totals" => counts(self.totals_counting()),
+            "funnel" | "attribution" | "cohorts" | "retention" | "incomplete" => true,
+            "compare" => self.filters().any(Filter::tests_events),
+            _ => false,
+        };
+        own || self.filters().any(|filter| {
+            filter
+                .cell
+                .iter()
+                .any(|cell| tabulates(self.cell_counting(cell)))
+                || filter.funnel.is_some()
+                || filter.credited.is_some()
+                || filter.cohort.is_some()
+        })
+    }
+}

@@ -1,0 +1,120 @@
+//! Decides which events a pivot table or the totals count, and which amounts they add. The `cell` condition uses the same
+//! code, so it selects exactly the cases that were counted.
+
+use super::amounts::{Amount, Measure};
+use super::statistics::micros;
+use super::values::{Events, Test};
+use super::{ReportError, Scope, matching_or_all};
+use crate::log::Case;
+use crate::query::{Counting, Counts};
+use std::ops::Range;
+
+pub(crate) struct Counter {
+    /// Whether each activity is counted.
+    activities: Vec<bool>,
+    tests: Vec<Test>,
+    after: Option<Earlier>,
+    pub measure: Option<Measure>,
+    pub sums_events: bool,
+}
+
+/// A pivot table's `after`.
+struct Earlier {
+    events: Events,
+    window: i64,
+    times: Range<i64>,
+}
+
+/// An event that counts.
+#[derive(Clone, Copy)]
+pub(crate) struct Counted {
+    pub event: usize,
+    /// The position of the event that decides its row and column. Without `after`, it is the event itself.
+    pub located_by: usize,
+}
+
+/// How far a case has been searched for the events in `after`, and the last one found.
+#[derive(Default)]
+struct Search {
+    next: usize,
+    found: Option<usize>,
+}
+
+impl Counter {
+    pub fn new(scope: Scope<'_>, counting: Counting<'_>) -> Result<Counter, ReportError> {
+        let Scope { log, query, .. } = scope;
+        let mut tests = Test::each(log, &query.where_, counting.counts);
+        if counting.counts == Counts::Events {
+            for filter in &query.filter {
+                tests.extend(filter.event_tests(log)?);
+            }
+        }
+        let mut measure = Measure::new(scope, counting.sums_events)?;
+        if let Some(measure) = &mut measure {
+            measure.skip_spent(scope, counting.activities);
+        }
+        Ok(Counter {
+            activities: matching_or_all(log, counting.activities),
+            tests,
+            after: counting.after.map(|after| Earlier {
+                events: Events::new(log, &after.event),
+                window: after.window_s.map_or(i64::MAX, micros),
+                times: after.at.resolve(&query.zone()),
+            }),
+            measure,
+            sums_events: counting.sums_events,
+        })
+    }
+
+    /// Whether some events may not count.
+    pub fn is_selective(&self) -> bool {
+        self.activities.contains(&false) || !self.tests.is_empty() || self.after.is_some()
+    }
+
+    /// Applies the conditions to an event of a counted activity. A case's events must be passed in order.
+    #[inline]
+    fn count(&self, case: &Case<'_>, event: usize, search: &mut Search) -> Option<Counted> {
+        let located_by = match &self.after {
+            None => event,
+            Some(after) => {
+                let mut unseen = std::mem::replace(&mut search.next, event)..event;
+                let newer = unseen.rfind(|earlier| after.events.contains(case, *earlier));
+                search.found = newer.or(search.found);
+                search.found.filter(|earlier| {
+                    let time = case.times[*earlier];
+                    case.times[event] - time <= after.window && after.times.contains(&time)
+                })?
+            }
+        };
+        let passes = self.tests.iter().all(|test| test.holds(case, located_by));
+        passes.then_some(Counted { event, located_by })
+    }
+
+    /// The events that count, in order.
+    pub fn events(&self, case: &Case<'_>) -> impl Iterator<Item = Counted> {
+        let mut search = Search::default();
+        let events = 0..case.times.len();
+        events
+            .filter(move |event| self.activities[case.activities[*event] as usize])
+            .filter_map(move |event| self.count(case, event, &mut search))
+    }
+
+    /// The amount that a path adds once, unless amounts are summed per event.
+    pub fn path_amount(&self, case: &Case<'_>) -> Option<Amount> {
+        let measure = self.measure.as_ref().filter(|_| !self.sums_events);
+        measure.map(|measure| measure.of_path(case))
+    }
+
+    /// Visits the events that count with their amounts, if amounts are summed per event.
+    pub fn each_amount(&self, case: &Case<'_>, mut visit: impl FnMut(Counted, Amount)) {
+        let Some(measure) = self.measure.as_ref().filter(|_| self.sums_events) else {
+            return;
+        };
+        let mut search = Search::default();
+        for (event, amount) in measure.of_events(case, &self.activities) {
+            if let Some(counted) = self.count(case, event, &mut search) {
+                visit(counted, amount);
+            }
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Warns about the amounts that sums leave out or may count twice.
+
+use super::{Warning, have};
+use crate::query::{By, Counting};
+use crate::report::amounts::{Amount, Audit, Measure};
+use crate::report::counter::Counter;
+use crate::report::parts::Parts;
+use crate::report::touches::Channels;
+use crate::report::{ReportError, Scope};
+
+/// `is_wanted` says whether a report was requested.
+pub(super) fn warnings(
+    parts: &Parts<'_>,
+    is_wanted: impl Fn(&str) -> bool,
+    has_attribution: bool,
+) -> Result<Vec<Warning>, ReportError> {
+    let query = parts.whole().query;
+    let mut found = Vec::new();
+    let name = query.measure.as_deref().unwrap_or_default();
+    let pivot = query
+        .pivot
+        .as_ref()
+        .map(|_| ("pivot", query.pivot_counting()));
+    let sums = pivot
+        .into_iter()
+        .chain([("totals", query.totals_counting())]);
+    for (report, counting) in
+        sums.filter(|(report, _)| query.measure.is_some() && is_wanted(report))
+    {
+        let scope = parts.scope(report)?;
+        let counter = Counter::new(scope, counting)?;
+        let Some(measure) = &counter.measure else {
+            continue;
+        };
+        let by_activity = report == "pivot" && query.pivot_axes().any(|by| *by == By::Activity);
+        found.extend(match counter.sums_events {
+            true => of_counted(scope, (&counter, measure), counting, by_activity),
+            false => of_paths(scope, &counter, measure, name),
+        });
+    }
+    if has_attribution {
+        found.extend(of_conversions(parts.scope("attribution")?, name)?);
+    }
+    Ok(found)
+}
+
+fn of_counted(
+    scope: Scope<'_>,
+    (counter, measure): (&Counter, &Measure),
+    counting: Counting<'_>,
+    by_activity: bool,
+) -> Vec<Warning> {
+    let name = scope.query.measure.as_deref().unwrap_or_default();
+    let mut audits = vec![Audit::default(); scope.log.names().len()];
+    scope.each(|case| {
+        counter.each_amount(case, |one, amount| {
+            audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
+        });
+    });
+    // Nobody expects an amount of every activity, unless they have named it.
+    let is_named = !counting.activities.is_empty();
+    let audits = audits.into_iter().zip(scope.log.names());
+    let (audits, activities): (Vec<Audit>, Vec<&str>) = audits
+        .filter(|(audit, _)| is_named || audit.has_values())
+        .map(|(audit, activity)| (audit, &**activity))
+        .unzip();
+    let audit = audits.into_iter().fold(Audit::default(), Audit::plus);
+    let mut found = of_events(audit, name, is_named);
+    if let ([first, second, ..], false) = (&activities[..], is_named || by_activity) {
+        let message = format!(
+            "sums combine the values of {name:?} from {} activities, including {first:?} and {second:?}; to add only some, \
+             list them in `activities`",
+            activities.len()
+        );
+        found.push(Warning::new("several_activities", message).about(name, false));
+    }
+    found
+}
+
+fn of_events(audit: Audit, name: &str, is_named: bool) -> Vec<Warning> {
+    let mut found = Vec::new();
+    let mut warn = |kind: &'static str, count: u64, message: String| {
+        if count > 0 {
+            found.push(Warning::new(kind, message).about(name, false));
+        }
+    };
+    let message = format!(
+        "{} no value of {name:?}; each event adds only its own, so these are left out of sums and means",
+        have(audit.missing, "event")
+    );
+    warn("missing_amount", audit.missing, message);
+    let message = format!(
+        "{} a value of {name:?} that is not a number and is left out of sums",
+        have(audit.texts, "event")
+    );
+    warn("not_numeric", audit.texts, message);
+    let message = format!(
+        "{} a value of {name:?} from earlier in the path, because no event of that activity carries it; each amount counts once",
+        have(audit.carried, "event")
+    );
+    warn("carried_amount", audit.carried, message);
+    let message = format!(
+        "{} a value of {name:?} that an earlier event has already added; each amount counts once",
+        have(audit.repeated, "event")
+    );
+    warn("repeated_amount", audit.repeated, message);
+    if is_named {
+        let message = format!(
+            "{} no amount, because no event of that activity carries {name:?}, and the path's value was missing or \
+             already counted",
+            have(audit.empty, "event")
+        );
+        warn("missing_amount", audit.empty, message);
+    }
+    found
+}
+
+fn of_paths(scope: Scope<'_>, counter: &Counter, measure: &Measure, name: &str) -> Vec<Warning> {
+    let goals = scope.goals();
+    let (mut texts, mut repeats, mut inherited) = (0_u64, 0_u64, 0_u64);
+    let mut previous = (0, None);
+    scope.each(|case| {
+        if counter.events(case).next().is_none() {
+            return;
+        }
+        let amount = measure.of_path(case);
+        texts += u64::from(amount == Amount::Text);
+        let is_goal = |activity: &&u32| goals.as_ref().is_some_and(|g| g.contains(**activity));
+        let conversions = case.activities.iter().filter(is_goal).take(2).count();
+        repeats += u64::from(conversions > 1);
+        // A variable keeps its value from one of a customer's paths to the next, so a sum can count one order twice.
+        let amount = amount.number();
+        let (path, earlier) = std::mem::replace(&mut previous, (case.path, amount));
+        // If a filter has removed the previous path, its value is unknown.
+        let is_new = case.path == 1 || path + 1 == case.path && earlier != amount;
+        inherited += u64::from(amount.is_some() && !is_new && conversions == 0);
+    });
+    let mut found = Vec::new();
+    if texts > 0 {
+        let message = format!(
+            "{} a value of {name:?} that is not a number and is left out of sums",
+            have(texts, "path")
+        );
+        found.push(Warning::new("not_numeric", message).about(name, false));
+    }
+    found.extend(repeat_conversions(repeats));
+    if inherited > 0 {
+        let message = format!(
+            "sums may be too high, because {} a value of {name:?} that may be left over from the customer's previous path; \
+             to avoid this, include only converted paths, or those with the activity that sets it",
+            have(inherited, "path")
+        );
+        found.push(Warning::new("inherited_values", message).about(name, false));
+    }
+    found
+}
+
+fn of_conversions(scope: Scope<'_>, name: &str) -> Result<Vec<Warning>, ReportError> {
+    let asked = scope.query.attribution.clone().unwrap_or_default();
+    let Some(channels) = Channels::new(scope, &asked) else {
+        return Ok(Vec::new());
+    };
+    let measure = Measure::new(scope, true)?;
+    let (mut audit, mut repeats) = (Audit::default(), 0);
+    scope.each(|case| {
+        let mut conversions = channels.conversions(case);
+        if let (Some(goal), Some(measure)) = (conversions.next(), &measure) {
+            audit.add(measure, case, goal, channels.amount(measure, case, goal));
+        }
+        repeats += u64::from(conversions.next().is_some());
+    });
+    let mut found = of_events(audit, name, true);
+    found.extend(repeat_conversions(repeats));
+    Ok(found)
+}
+
+fn repeat_conversions(paths: u64) -> Option<Warning> {
+    let message = format!(
+        "{} several conversions, but each path counts once; to count every conversion, limit a sum to the goal's \
+         `activities`, or use a path definition that ends paths at the goal",
+        have(paths, "path")
+    );
+    (paths > 0).then(|| Warning::new("repeat_conversions", message))
+}

@@ -1,0 +1,159 @@
+//! Warns about properties that a query uses but that the log, or the events that it counts, don't have.
+
+use super::Warning;
+use crate::filter::Filter;
+use crate::log::Log;
+use crate::property::Property;
+use crate::query::{By, Counts, EventFilter, Query, is_of_event};
+use crate::report::values::{Reader, activities, carriers};
+use crate::report::{chosen, matching_or_all};
+use std::collections::BTreeMap;
+
+/// Considers only the properties that the query uses, because a definition may have many more.
+pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
+    // Each property, and whether the selection of cases depends on it.
+    let reported = query.reported_properties();
+    let mut used: BTreeMap<Property, bool> = reported.map(|name| (name, false)).collect();
+    let filtered = query.filter.iter().flat_map(Filter::parts);
+    let filtered = filtered.flat_map(Filter::properties);
+    let selecting = filtered.chain(query.where_.properties().cloned());
+    used.extend(selecting.map(|name| (name, true)));
+
+    let reader = |property: &Property| Reader::new(log, property, Counts::Events);
+    let readers: Vec<Reader> = used.keys().map(reader).collect();
+    // A variable may get its value only after the last event of a path.
+    let mut has_newest = vec![false; readers.len()];
+    if !used.keys().all(is_of_event) {
+        log.each(|case| {
+            for (has_value, reader) in has_newest.iter_mut().zip(&readers) {
+                if let Reader::Latest(column) | Reader::Newest(column) = reader {
+                    *has_value |= Reader::Newest(*column).read(case, 0) != 0;
+                }
+            }
+        });
+    }
+    let (carriers, expected) = (carriers(log, &readers), expected(log, query));
+    let found = used
+        .iter()
+        .enumerate()
+        .filter_map(|(at, (property, in_filter))| {
+            let name = property.key();
+            if has_newest[at] || carriers[at].contains(&true) {
+                let mut reads = expected.iter().filter(|one| one.property == property);
+                let message = reads.find_map(|one| one.problem(log, &carriers[at]));
+                let message = message.filter(|_| readers[at].is_per_event())?;
+                return Some(Warning::new("missing_property", message).about(&name, *in_filter));
+            }
+            let message = match (property, readers[at]) {
+                (Property::Event(_), _) => {
+                    format!("no event has the property {name}; check its name")
+                }
+                (Property::Variable(_), Reader::Unknown) => {
+                    format!("there is no variable called {name:?}; define it in `variables`")
+                }
+                (Property::Variable(_), _) => {
+                    format!("no path has a value for the variable {name:?}; check its expression")
+                }
+                _ => format!("no customer has the property {name}; check its name"),
+            };
+            Some(Warning::new("unknown_variable", message).about(&name, *in_filter))
+        });
+    found.collect()
+}
+
+/// A property that the query reads from the events of certain activities.
+struct Expected<'a> {
+    property: &'a Property,
+    activities: Vec<bool>,
+    /// Describes one such event.
+    event: String,
+    /// Whether each of the activities should have it, rather than any.
+    of_each: bool,
+}
+
+impl Expected<'_> {
+    /// `carries` says whether each activity ever has the property.
+    fn problem(&self, log: &Log, carries: &[bool]) -> Option<String> {
+        let Expected {
+            property, event, ..
+        } = self;
+        let read = (0..)
+            .zip(&self.activities)
+            .filter(|(at, is_read)| **is_read && ![log.start(), log.end()].contains(at));
+        let (having, lacking): (Vec<u32>, Vec<u32>) =
+            read.map(|(at, _)| at).partition(|at| carries[*at as usize]);
+        let lacking = log.name(*lacking.first()?);
+        let hint = match is_of_event(property) {
+            true => "to carry it over from an earlier event, use a variable",
+            false => "the variable is not set until later",
+        };
+        match having.is_empty() {
+            true => Some(format!("no {event} has the property {property}; {hint}")),
+            false => self
+                .of_each
+                .then(|| format!("no event of {lacking:?} has the property {property}; {hint}")),
+        }
+    }
+}
+
+fn expected<'a>(log: &Log, query: &'a Query) -> Vec<Expected<'a>> {
+    const COUNTED: &str = "counted event";
+    let names_activities = query.pivot.iter().any(|pivot| !pivot.activities.is_empty());
+    let mut all = Vec::new();
+    let mut expect = |properties: Vec<&'a Property>, activities: Vec<bool>, event: &str| {
+        all.extend(properties.into_iter().map(|property| Expected {
+            property,
+            activities: activities.clone(),
+            event: event.to_owned(),
+            of_each: event == COUNTED && names_activities,
+        }));
+    };
+    let shared = || query.where_.properties();
+    let tested = |step: &'a EventFilter, is_first: bool| -> Vec<&'a Property> {
+        let own = step.where_.properties();
+        own.chain(shared().filter(|_| is_first)).collect()
+    };
+    if let Some(pivot) = &query.pivot {
+        let properties = query.pivot_axes().filter_map(By::property).chain(shared());
+        let (read, event) = match &pivot.after {
+            Some(after) => (activities(log, &after.event), "credited event"),
+            None => (matching_or_all(log, &pivot.activities), COUNTED),
+        };
+        // A table of paths reads a variable's newest value, whichever events it counts.
+        let properties =
+            properties.filter(|property| is_of_event(property) || query.counts_events());
+        expect(properties.collect(), read, event);
+    }
+    if let Some(funnel) = &query.funnel {
+        let mut any_step = vec![false; log.names().len()];
+        for (step, number) in funnel.steps.iter().zip(1..) {
+            let activities = activities(log, step);
+            for (any, own) in any_step.iter_mut().zip(&activities) {
+                *any |= own;
+            }
+            let event = format!("event of step {number}");
+            expect(tested(step, number == 1), activities, &event);
+        }
+        let split = funnel.by.iter().filter_map(By::property);
+        expect(split.collect(), any_step, "step of the funnel");
+    }
+    if let Some(cohorts) = &query.cohorts {
+        if let Some(start) = &cohorts.start {
+            expect(tested(start, true), activities(log, start), "start event");
+        }
+        if let Some(again) = &cohorts.return_ {
+            expect(tested(again, false), activities(log, again), "return event");
+        }
+    }
+    if let Some(attribution) = &query.attribution {
+        let goals = chosen(log, &query.goals);
+        let mut touches = matching_or_all(log, &attribution.channels);
+        for (touch, goal) in touches.iter_mut().zip(&goals) {
+            *touch &= !goal;
+        }
+        let channel = attribution.channel.iter().collect();
+        expect(channel, touches, "event before a conversion");
+        expect(shared().collect(), goals, "conversion");
+    }
+    all
+}
