@@ -216,7 +216,8 @@ async fn edits_are_kept_and_copied(bench: &Bench) -> Result<()> {
         .await?;
     says(&reset, "repeat the command with --timeout 30s --rate 2.5")?;
 
-    bench.run(0, "integration add stripe --reset").await?;
+    let reset = "integration add stripe --reset --credential webhook_secret=webhook_secret";
+    bench.run(0, reset).await?;
     ensure!((endpoint().await?.rate, endpoint().await?.timeout_ms) == (rate, 0));
     bench.run(0, "integration remove stripe").await.map(drop)
 }
