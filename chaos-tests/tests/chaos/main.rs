@@ -9,6 +9,7 @@ mod actions;
 mod addresses;
 mod after_commit;
 mod alerts;
+mod apply;
 mod audience_entries;
 mod audiences;
 
@@ -118,6 +119,7 @@ mod several_loan;
 mod several_moves;
 mod several_restarts;
 mod several_stopped;
+mod shop;
 mod signal_types;
 mod single_sign_on;
 mod smtp;
