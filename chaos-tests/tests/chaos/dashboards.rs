@@ -1,6 +1,7 @@
 //! Dashboards: their files, the numbers on their cards, and their email reports.
 
 mod calculations;
+mod properties;
 
 use crate::guarded::Guarded;
 use crate::mailing::{Shop, eventually, with_relay};
@@ -167,6 +168,7 @@ async fn cards_have_the_right_numbers_in_any_time_zone_and_in_an_email() -> Resu
             .contains("/w/default/analytics/sales")
     );
     Box::pin(calculations::match_the_raw_events(&shop)).await?;
+    Box::pin(properties::are_those_of_each_event(&shop)).await?;
     shop.relay.refuse("gone", "550 no such user");
     let refused = ["dashboard", "send", "sales", "--to", "gone@example.org"];
     ensure!(
@@ -223,7 +225,22 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
             "type: number, formula: a, terms: { a: {} }, metric: events",
             "move",
         ),
-        ("type: number, paths: p, metric: customers", "several paths"),
+        ("type: cohort, stages_of: j, of: customers", "follows paths"),
+        ("type: cohort, return: []", "need an activity"),
+        ("type: number, where: { currency: EUR }", "event.FIELD"),
+        ("type: number, where: { event.n: { over: 1 } }", "`min`"),
+        ("type: number, paths: p, messages: true", "one data source"),
+        ("type: funnel, steps: [{ was: a }]", "`is` and `where`"),
+        ("type: funnel, steps: [a], split_at: last", "name one"),
+        (
+            "type: funnel, steps: [a], split: event.a, split_at: 2",
+            "from 1 to 1",
+        ),
+        ("type: time_to_convert, steps: [a]", "2 to 20"),
+        ("type: attribution, channel: source", "`channel`"),
+        ("type: emails, paths: p", "does not apply"),
+        ("type: emails, by: activity", "message, journey"),
+        ("type: emails, variable: event.amount", "set both keys"),
         ("type: number, unit: { currency: EUR }", "a count"),
         ("type: number, unit: { currency: euro }", "three-letter"),
         ("type: number, unit: { decimals: 7 }", "between 0 and 6"),

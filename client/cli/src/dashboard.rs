@@ -4,7 +4,9 @@ mod print;
 
 use super::exit::{CliError, Exit};
 use super::{ActorArgs, GlobalOpts, Output, email};
-use sojourn_sdk::wire::{DashboardSchedule, RunDashboardRequest, SendDashboardRequest};
+use sojourn_sdk::wire::{
+    DashboardSchedule, DashboardSelection, RunDashboardRequest, SendDashboardRequest,
+};
 use sojourn_sdk::{DEADLINE_MAX, Error};
 use std::path::{Path, PathBuf};
 
@@ -47,7 +49,7 @@ pub struct PutArgs {
     actor: ActorArgs,
 }
 
-/// Overrides for a dashboard's period and time zone.
+/// A dashboard's period, time zone and filters for one run.
 #[derive(Debug, clap::Args)]
 pub struct PeriodArgs {
     /// Period, such as 30d, last_month, 2026-01-01..2026-03-31 or all [default: the dashboard's]
@@ -56,6 +58,19 @@ pub struct PeriodArgs {
     /// Time zone in which days start [default: the dashboard's]
     #[arg(long, value_name = "ZONE")]
     time_zone: Option<String>,
+    /// Value for one of the dashboard's filters, such as Country=NL; repeat the flag for more values or filters
+    #[arg(long, value_name = "TITLE=VALUE", value_parser = selection)]
+    filter: Vec<DashboardSelection>,
+}
+
+fn selection(text: &str) -> Result<DashboardSelection, &'static str> {
+    let parts = text.split_once('=');
+    let (title, value) =
+        parts.ok_or("expected a filter's title and a value, such as Country=NL")?;
+    Ok(DashboardSelection {
+        title: title.to_owned(),
+        values: vec![value.to_owned()],
+    })
 }
 
 /// `sojourn dashboard run`.
@@ -161,6 +176,7 @@ pub(super) async fn run(
                 text: text.unwrap_or_default(),
                 period: args.when.period.unwrap_or_default(),
                 time_zone: args.when.time_zone.unwrap_or_default(),
+                filters: args.when.filter,
             };
             let result = patient.run_dashboard(request).await;
             let result = result.map_err(|error| {
@@ -182,6 +198,7 @@ pub(super) async fn run(
                 to: args.to,
                 period: args.when.period.unwrap_or_default(),
                 time_zone: args.when.time_zone.unwrap_or_default(),
+                filters: args.when.filter,
             };
             let deliveries = patient.send_dashboard(request).await?;
             print::deliveries(&deliveries, output);

@@ -2,6 +2,7 @@
 
 use crate::client::Client;
 use crate::error::Error;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
@@ -53,12 +54,13 @@ impl Client {
     /// Computes a dashboard's cards in this client's workspace. A card that fails has an `error` of its own.
     ///
     /// # Errors
-    /// The dashboard does not exist, or its text, period or time zone is invalid.
+    /// The dashboard does not exist, or its text, period, time zone or filters are invalid.
     pub async fn run_dashboard(
         &self,
         mut request: v1::RunDashboardRequest,
     ) -> Result<v1::RunDashboardResponse, Error> {
         request.workspace = self.workspace.to_string();
+        self.require_filters(&request.filters).await?;
         self.call_patiently(rpc::dashboards::Run, request).await
     }
 
@@ -71,8 +73,18 @@ impl Client {
         mut request: v1::SendDashboardRequest,
     ) -> Result<Vec<v1::DashboardDelivery>, Error> {
         request.workspace = self.workspace.to_string();
+        self.require_filters(&request.filters).await?;
         let response = self.call_once(rpc::dashboards::Send, request);
         Ok(response.await?.deliveries)
+    }
+
+    /// An older server would ignore the filters, and return or send everything.
+    async fn require_filters(&self, filters: &[v1::DashboardSelection]) -> Result<(), Error> {
+        if filters.is_empty() {
+            return Ok(());
+        }
+        self.require_feature(Feature::EventProperties, "filter a dashboard")
+            .await
     }
 
     /// Sets a dashboard's email schedule, or removes it if `schedule` is `None`.

@@ -8,16 +8,18 @@ pub const REPORT_BYTES: usize = 15 << 20;
 pub const REPORTS_PER_REQUEST: usize = 50;
 /// Path reports that a node computes at once. Each may copy the paths that it selects.
 pub const REPORTS_AT_ONCE: usize = 2;
-/// The memory for cached paths. Datasets in use are kept even if they need more.
-pub const CACHED_PATH_BYTES: usize = 1 << 30;
-/// Cached datasets per node.
-pub const CACHED_DATASETS: usize = 64;
-/// Cached reports per dataset.
+/// Cached event tables per node.
+pub const CACHED_TABLES: usize = 64;
+/// Cached logs per table.
+pub const CACHED_LOGS: usize = 64;
+/// Cached reports per log.
 pub const CACHED_REPORTS: usize = 64;
-/// Cached results of path definitions per dataset.
-pub const CACHED_VIEWS: usize = 2;
-/// Variables that different reports may put in one dataset.
-pub const SHARED_VARIABLES: usize = 16;
+/// Cached results of path definitions per log. One definition can have three.
+pub const CACHED_VIEWS: usize = 4;
+/// How long a node remembers that a table was too large.
+pub const TABLE_REFUSAL: std::time::Duration = std::time::Duration::from_secs(300);
+/// How long tables are filled from traces after a node of an earlier release was seen.
+pub const TABLE_RETRY: std::time::Duration = std::time::Duration::from_secs(30);
 /// Rows in a page of an export.
 pub const EXPORT_PAGE_ROWS: u32 = 10_000;
 /// The size at which a page of an export is full. Its last row may exceed it.
@@ -36,6 +38,14 @@ pub const DASHBOARD_CARDS: usize = 50;
 pub const DASHBOARD_RESULT_BYTES: usize = 12 << 20;
 /// Path reports that a dashboard needs: one for each card or term of a formula, and two if it is compared.
 pub const DASHBOARD_REPORTS: usize = 200;
+/// Filters of a dashboard.
+pub const DASHBOARD_FILTERS: usize = 8;
+/// Values that can be selected in one of a dashboard's filters.
+pub const FILTER_VALUES: usize = 100;
+/// Bytes of those values together.
+pub const FILTER_BYTES: usize = 4 << 10;
+/// Data sources whose values a filter's menu lists.
+pub const FILTER_SOURCES: usize = 4;
 /// Terms of a card's formula.
 pub const FORMULA_TERMS: usize = 8;
 /// Numbers on a card with a formula or comparison, including those of its terms and of the earlier period.
@@ -48,7 +58,7 @@ pub const UNIT_SUFFIX_BYTES: usize = 32;
 pub const DASHBOARD_RECIPIENTS: usize = 20;
 /// Steps of a funnel card.
 pub const FUNNEL_CARD_STEPS: usize = 20;
-/// Weeks or months for which a cohort card follows each cohort.
+/// Days, weeks or months for which a cohort card follows each cohort.
 pub const COHORT_CARD_PERIODS: u32 = 52;
 /// Empty periods that a card adds at either end of a time axis.
 pub const CARD_EMPTY_PERIODS: usize = 400;

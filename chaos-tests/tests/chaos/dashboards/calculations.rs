@@ -298,7 +298,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
 async fn saving_them_needs_feature_level_9() -> Result<()> {
     let server = start_on_kept("586e3ea5").await?;
     let client = server.client()?;
-    client.put_dashboard(super::EMPTY, None, "test").await?;
+    client.put_dashboard(super::SALES, None, "test").await?;
     for keys in [
         "compare: year",
         "compare: null",
@@ -309,6 +309,17 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
         "cards: [{ title: T, type: number, metric: customers }]",
         "cards: [{ title: T, type: number, unit: { suffix: x } }]",
         "cards: [{ title: T, type: number, formula: a, terms: { a: {} } }]",
+        "filters: []",
+        "cards: [{ title: T, type: number, where: {} }]",
+        "cards: [{ title: T, type: number, messages: false }]",
+        "cards: [{ title: T, type: number, filter: { where: { vars.a: 1 } } }]",
+        "cards: [{ title: T, type: number, metric: sum, variable: vars.a }]",
+        "cards: [{ title: T, type: bar, by: customer.country }]",
+        "cards: [{ title: T, type: funnel, steps: [{ is: a }] }]",
+        "cards: [{ title: T, type: cohort, by: day }]",
+        "cards: [{ title: T, type: cohort, of: paths }]",
+        "cards: [{ title: T, type: time_to_convert, steps: [a, b] }]",
+        "cards: [{ title: T, type: emails }]",
     ] {
         let text = format!("dashboard: a\n{keys}");
         let refusal = client.put_dashboard(&text, None, "test").await.err();

@@ -5,7 +5,7 @@ use crate::{Output, email, json, show};
 use serde_json::{Value, json};
 use sojourn_sdk::wire::{
     CardCell, CardComparison, CardFormat, CardHeading, CardRecords, CardResult, CardTerm,
-    Dashboard, DashboardDelivery, DashboardSchedule, RunDashboardResponse,
+    Dashboard, DashboardDelivery, DashboardFilter, DashboardSchedule, RunDashboardResponse,
 };
 
 pub(super) fn list(dashboards: &[Dashboard], output: &mut Output) {
@@ -111,6 +111,7 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
             "title": result.title,
             "period": result.period,
             "time_zone": result.time_zone,
+            "filters": Vec::from_iter(result.filters.iter().map(filter_json)),
             "cards": Vec::from_iter(result.cards.iter().map(card_json)),
             "missing_shards": result.missing_shards,
             "dropped": result.dropped,
@@ -119,6 +120,12 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
     }
     let (title, period) = (email::printable(&result.title), &result.period);
     output.data(format_args!("{title}: {period} ({})", result.time_zone));
+    for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
+        let values = filter.selected.iter();
+        let values = Vec::from_iter(values.map(|value| non_empty(value).unwrap_or("not set")));
+        let line = format!("{}: {}", filter.title, values.join(", "));
+        output.data(email::printable(&line));
+    }
     for card in &result.cards {
         output.data(format_args!("\n{}", email::printable(&card.title)));
         if !card.error.is_empty() {
@@ -139,8 +146,21 @@ pub(super) fn result(result: &RunDashboardResponse, output: &mut Output) {
             let line = format!("{}: {}, {total} in total", term.name, term.metric);
             output.data(email::printable(&line));
         }
+        for note in &card.notes {
+            output.talk(format_args!("note: {}", email::printable(note)));
+        }
         email::warn(&card.warnings, output);
     }
+}
+
+fn filter_json(filter: &DashboardFilter) -> Value {
+    json!({
+        "title": filter.title,
+        "by": filter.by,
+        "values": filter.values,
+        "has_more": filter.has_more,
+        "selected": filter.selected,
+    })
 }
 
 fn card_text(card: &CardResult) -> String {
@@ -181,7 +201,13 @@ fn word(name: &str) -> String {
 }
 
 fn cell_json(cell: &CardCell) -> Value {
-    let records = |records: &CardRecords| json!({ "count": records.count, "condition": parsed(&records.condition) });
+    let records = |records: &CardRecords| {
+        json!({
+            "count": records.count,
+            "condition": parsed(&records.condition),
+            "config": parsed(&records.config),
+        })
+    };
     json!({
         "value": cell.value,
         "unit": cell.value.map(|_| word(cell.unit().as_str_name())),
@@ -239,6 +265,7 @@ fn card_json(card: &CardResult) -> Value {
         "type": card.r#type,
         "error": non_empty(&card.error),
         "warnings": card.warnings,
+        "notes": card.notes,
         "metric": card.metric,
         "scope": card.scope,
         "row_heading": card.row_heading,

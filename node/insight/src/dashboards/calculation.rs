@@ -3,6 +3,8 @@
 use super::cards::{self, Table};
 use super::comparison::{Compare, Comparison};
 use super::definition::{Card, Kind};
+use super::emails;
+use super::formula::Term;
 use super::plan::{Plan, Setting};
 use super::unit::Unit;
 use sojourn_journey::expr::Formula;
@@ -15,7 +17,7 @@ pub(super) struct Calculation {
     unit: Unit,
     /// The formula, and its text.
     formula: Option<(Formula, String)>,
-    /// A plan for each term of the formula, or else the card's own.
+    /// A plan for each term of the formula or part of an emails card, or else the card's own.
     current: Vec<Plan>,
     /// The same plans for the earlier period. Empty without a comparison.
     earlier: Vec<Plan>,
@@ -31,10 +33,12 @@ impl Calculation {
         setting: &Setting,
         compare: Option<Compare>,
     ) -> Result<Calculation, String> {
-        let plan = Plan::new(api, card, setting)?;
+        let mut plan = Plan::new(api, card, setting)?;
+        plan.is_among_events = plan.card.terms.values().any(Term::counts_events);
         let card = &plan.card;
         let formula = super::formula::read(card)?;
         let current: Vec<Plan> = match &formula {
+            None if card.kind == Kind::Emails => emails::parts(&plan),
             None => vec![plan.clone()],
             Some(formula) => {
                 let terms = formula.names().iter().filter_map(|n| card.terms.get(n));
@@ -61,6 +65,11 @@ impl Calculation {
         })
     }
 
+    /// A card with the same data source and variables.
+    pub fn source(&self) -> Option<&Card> {
+        self.current.first().map(|plan| &plan.card)
+    }
+
     /// The number of requests.
     pub fn reports(&self) -> usize {
         self.current.len() + self.earlier.len()
@@ -81,6 +90,7 @@ impl Calculation {
                 let before = self.table(&self.earlier, earlier)?;
                 table = cards::compared(table, &before, comparison, plan)?;
                 let caveat = match self.current.iter().any(Plan::awaits_later_events) {
+                    true if self.kind == Kind::Emails => ", whose emails have had more time",
                     true => ", whose paths have had more time",
                     false => "",
                 };
@@ -109,6 +119,9 @@ impl Calculation {
         let mut tables = tables.map(|(plan, json)| cards::table(plan, json));
         match (&self.formula, plans.first()) {
             (Some((formula, text)), Some(plan)) => cards::combined(formula, text, plan, tables),
+            _ if self.kind == Kind::Emails => {
+                cards::emails(plans, &tables.collect::<Result<Vec<_>, _>>()?)
+            }
             _ => tables.next().ok_or("a report is missing")?,
         }
     }

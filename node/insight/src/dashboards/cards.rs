@@ -2,74 +2,74 @@
 
 mod attribution;
 mod cohort;
+mod emails;
 mod formula;
 mod funnel;
 mod headings;
+mod histogram;
 mod pivot;
 mod previous;
+mod remarks;
 mod table;
 mod text;
 
+pub(super) use emails::emails;
 pub(super) use formula::combined;
 pub(super) use previous::compared;
 pub(super) use table::{TOO_MANY_CELLS, Table};
 pub(super) use text::format;
 
 use super::calendar::Period;
-use super::definition::{Kind, PeriodOf};
+use super::conditions::Step;
+use super::definition::{CohortsOf, Kind, PeriodOf};
 use super::plan::Plan;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sojourn_paths::report::key::{self, Key};
+use sojourn_paths::report::types::Funnel;
 use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardRecords, CardUnit};
 
 /// The error for a card that needs a goal and has none.
 const NO_GOAL: &str =
     "this card needs a goal; set `goals` to the activities that count as a conversion";
 
-const CUT_OFF: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
-
 /// Builds a card's table from the JSON that its request returned.
 pub(super) fn table(plan: &Plan, json: &str) -> Result<Table, String> {
     let reports: Value = serde_json::from_str(json).map_err(|error| error.to_string())?;
     let mut table = match plan.card.kind {
-        Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => {
+        Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {
             pivot::table(plan, &read(&key::PIVOT, &reports)?)?
         }
-        Kind::Funnel => {
-            let modes = read(&key::FUNNEL, &reports)?;
-            funnel::table(plan, modes.first().ok_or("the funnel report is empty")?)
-        }
-        Kind::Cohort => cohort::table(plan, &read(&key::COHORTS, &reports)?)?,
+        Kind::Funnel => funnel::table(plan, &only_mode(&reports)?),
+        Kind::TimeToConvert => histogram::table(plan, &only_mode(&reports)?)?,
+        Kind::Cohort => cohort::table(plan, &read(&key::RETENTION, &reports)?)?,
         Kind::Attribution => attribution::table(plan, &read(&key::ATTRIBUTION, &reports)?),
     };
-    let card = &mut table.card;
-    // A journey's own goal is not a typo, even if nobody has reached it yet.
-    let is_goal = |name: &String| plan.default_goals.contains(name);
-    let warnings = read(&key::WARNINGS, &reports)?.into_iter();
-    let warnings = warnings.filter(|warning| !warning.name.as_ref().is_some_and(is_goal));
-    card.warnings
-        .extend(warnings.map(|warning| warning.message));
-    let is_cut =
-        plan.card.period_of == Some(PeriodOf::Events) && plan.setting.period != Period::default();
-    if is_cut && plan.card.needs_whole_paths() {
-        card.warnings.push(CUT_OFF.to_owned());
-    }
-    card.scope = scope(plan);
-    card.config = plan.selection().to_string();
+    remarks::add(&mut table, plan, read(&key::WARNINGS, &reports)?);
+    table.card.scope = scope(plan);
+    table.card.config = plan.config().to_string();
     Ok(table)
+}
+
+fn only_mode(reports: &Value) -> Result<Funnel, String> {
+    let mode = read(&key::FUNNEL, reports)?.into_iter().next();
+    mode.ok_or_else(|| "the funnel report is empty".to_owned())
 }
 
 /// Says what the card's period selects, and whether a filter narrows that further.
 fn scope(plan: &Plan) -> String {
-    let period = plan.setting.period;
-    let selected = match (plan.card.period_of, &plan.card.stages_of) {
+    let (card, period) = (&plan.card, plan.setting.period);
+    let selected = match (card.period_of(), card.kind) {
         _ if period == Period::default() => period.to_string(),
-        (Some(PeriodOf::Events), _) => format!("events {period}"),
-        (_, Some(_)) => format!("entered {period}"),
-        (_, None) => format!("started {period}"),
+        (PeriodOf::Events, Kind::Attribution) => format!("converted {period}"),
+        (PeriodOf::Events, Kind::Emails) => format!("sent {period}"),
+        (PeriodOf::Events, _) => format!("events {period}"),
+        (PeriodOf::Starts, _) if card.stages_of.is_some() && card.start.is_none() => {
+            format!("entered {period}")
+        }
+        (PeriodOf::Starts, _) => format!("started {period}"),
     };
-    match plan.card.filter.is_empty() {
+    match card.filter.is_empty() && card.conditions.is_empty() && plan.setting.filters.is_empty() {
         true => selected,
         false => format!("{selected}, filtered"),
     }
@@ -81,10 +81,25 @@ fn read<T: DeserializeOwned>(key: &Key<T>, reports: &Value) -> Result<T, String>
 
 /// What one path is called in a card's data source, in the plural.
 fn noun(plan: &Plan) -> &'static str {
-    match (&plan.card.stages_of, &plan.card.paths) {
+    let card = &plan.card;
+    let follows_customers = card.kind == Kind::Cohort && card.of != Some(CohortsOf::Paths);
+    match (&card.stages_of, &card.paths) {
         (Some(_), _) => "Entries",
-        (None, Some(_)) => "Paths",
-        (None, None) => "Customers",
+        (None, Some(_)) if !follows_customers => "Paths",
+        (None, _) => "Customers",
+    }
+}
+
+/// A step in words, such as `paid (amount at least 100)`.
+fn step_title(plan: &Plan, step: &Step) -> String {
+    let titles = Vec::from_iter(step.activities().iter().map(|name| plan.title(name)));
+    let activities = match titles.is_empty() {
+        true => "any activity".to_owned(),
+        false => titles.join(" or "),
+    };
+    match step.conditions() {
+        Some(conditions) => format!("{activities} ({})", conditions.describe()),
+        None => activities,
     }
 }
 
@@ -109,6 +124,7 @@ fn records(count: Option<u64>, condition: &Value) -> Option<CardRecords> {
     (count != Some(0)).then(|| CardRecords {
         count,
         condition: condition.to_string(),
+        config: String::new(),
     })
 }
 

@@ -1,13 +1,16 @@
 //! The dashboard file format, as described in docs/analytics.md.
 
 use super::comparison::Compare;
+use super::conditions::{self, Conditions, Step};
+use super::filters::Filter;
 use super::formula::Term;
-use super::syntax;
+use super::{emails, syntax};
 use crate::limits;
 use jiff::{Span, SpanRelativeTo};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use sojourn_paths::Property;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The attribution models that Path Finder computes, with their display names.
 pub(super) const MODELS: [(&str, &str); 7] = [
@@ -35,6 +38,8 @@ pub(crate) struct Dashboard {
     pub time_zone: Option<String>,
     pub compare: Option<Compare>,
     #[serde(default)]
+    pub filters: Vec<Filter>,
+    #[serde(default)]
     pub cards: Vec<Card>,
 }
 
@@ -51,13 +56,20 @@ pub(crate) struct Card {
     pub paths: Option<String>,
     pub stages_of: Option<String>,
     pub signals_of: Option<String>,
+    #[serde(default)]
+    pub messages: bool,
     pub version: Option<u32>,
     #[serde(default)]
     pub details: bool,
     #[serde(default, deserialize_with = "names")]
     pub hide: Vec<String>,
-    #[serde(default, deserialize_with = "conditions")]
+    #[serde(default, deserialize_with = "one_or_many")]
     pub filter: Vec<Value>,
+    #[serde(default, rename = "where")]
+    pub conditions: Conditions,
+    /// If the card stands for a term of a formula, that term's `where`.
+    #[serde(skip)]
+    pub term_conditions: Conditions,
     #[serde(default, deserialize_with = "names")]
     pub goals: Vec<String>,
     #[serde(default)]
@@ -78,14 +90,22 @@ pub(crate) struct Card {
     pub unit: Option<Value>,
 
     #[serde(default)]
-    pub steps: Vec<Names>,
+    pub steps: Vec<Step>,
     pub window: Option<String>,
     #[serde(default)]
     pub step_windows: Vec<Option<String>>,
     #[serde(default)]
     pub strict: bool,
+    pub split_at: Option<Value>,
+
     pub periods: Option<u32>,
+    pub of: Option<CohortsOf>,
+    pub start: Option<Step>,
+    #[serde(rename = "return")]
+    pub returning: Option<Step>,
+
     pub model: Option<String>,
+    pub channel: Option<String>,
     #[serde(default, deserialize_with = "names")]
     pub channels: Vec<String>,
 }
@@ -100,13 +120,14 @@ pub(crate) enum Kind {
     Funnel,
     Cohort,
     Attribution,
+    TimeToConvert,
+    Emails,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Metric {
     Paths,
-    /// The same as `Paths`, for the data sources that have one path per customer.
     Customers,
     Events,
     DropOffs,
@@ -123,6 +144,14 @@ pub(crate) enum Metric {
 pub(crate) enum PeriodOf {
     Starts,
     Events,
+}
+
+/// What a cohort card follows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CohortsOf {
+    Customers,
+    Paths,
 }
 
 /// One activity, or several.
@@ -149,7 +178,7 @@ pub(super) fn names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D
     Ok(Names::deserialize(from)?.all().to_vec())
 }
 
-fn conditions<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Value>, D::Error> {
+fn one_or_many<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Value>, D::Error> {
     Ok(match Value::deserialize(from)? {
         Value::Null => Vec::new(),
         Value::Array(all) => all,
@@ -175,7 +204,10 @@ impl Dashboard {
             ));
         }
         let periods = |card: &Card| 1 + usize::from(card.compared(dashboard.compare).is_some());
-        let reports = |card: &Card| card.terms.len().max(1) * periods(card);
+        let reports = |card: &Card| match card.kind {
+            Kind::Emails => emails::reports(card) * periods(card),
+            _ => card.terms.len().max(1) * periods(card),
+        };
         let reports: usize = dashboard.cards.iter().map(reports).sum();
         let limit = limits::DASHBOARD_REPORTS;
         if reports > limit {
@@ -183,21 +215,12 @@ impl Dashboard {
                 "the dashboard needs {reports} reports, one for each card or term in each period; the limit is {limit}"
             ));
         }
-        Ok(dashboard)
-    }
-
-    /// Whether the dashboard needs [`Feature::CardCalculations`](sojourn_journey::feature::Feature::CardCalculations).
-    /// Older nodes reject its keys even if they are empty, which only the dashboard's `text` shows.
-    pub fn has_calculations(&self, text: &str) -> bool {
-        let Ok(file) = serde_saphyr::from_str::<Value>(text) else {
-            return true;
-        };
-        let keys = ["compare", "formula", "terms", "unit"];
-        let has_key = |map: &Value| keys.iter().any(|key| map.get(*key).is_some());
-        let counts_customers = |card: &Card| card.metric == Some(Metric::Customers);
-        has_key(&file)
-            || file["cards"].as_array().into_iter().flatten().any(has_key)
-            || self.cards.iter().any(counts_customers)
+        if !text.contains("where") {
+            return Ok(dashboard);
+        }
+        let mut json = serde_json::json!(dashboard);
+        conditions::keep_spelling(&mut json, text);
+        serde_json::from_value(json).map_err(|error| error.to_string())
     }
 
     /// The display name.
@@ -227,16 +250,23 @@ impl Kind {
             Kind::Funnel => "funnel",
             Kind::Cohort => "cohort",
             Kind::Attribution => "attribution",
+            Kind::TimeToConvert => "time_to_convert",
+            Kind::Emails => "emails",
         }
     }
 }
 
 impl Card {
     pub fn metric(&self) -> Metric {
-        match self.metric {
-            None | Some(Metric::Customers) => Metric::Paths,
-            Some(metric) => metric,
-        }
+        self.metric.unwrap_or(Metric::Paths)
+    }
+
+    /// What the card's period selects. The events are the conversions for attribution, and the emails for an emails card.
+    pub fn period_of(&self) -> PeriodOf {
+        self.period_of.unwrap_or(match self.kind {
+            Kind::Attribution | Kind::Emails => PeriodOf::Events,
+            _ => PeriodOf::Starts,
+        })
     }
 
     /// What the card is compared with, given its dashboard's `compare`.
@@ -250,11 +280,34 @@ impl Card {
         self.by.iter().chain(&self.split).map(String::as_str)
     }
 
-    /// The variables that the card measures or groups by.
-    pub fn used_variables(&self) -> impl Iterator<Item = &str> {
-        let grouped = self.axes().filter_map(|axis| axis.strip_prefix("vars."));
+    /// The funnel's steps, or the cohort's start and return.
+    pub fn all_steps(&self) -> impl Iterator<Item = &Step> {
+        self.steps.iter().chain(&self.start).chain(&self.returning)
+    }
+
+    /// The card's `where`, and those of its steps and terms.
+    pub fn all_conditions(&self) -> impl Iterator<Item = &Conditions> {
+        let of_steps = self.all_steps().filter_map(Step::conditions);
+        let of_terms = self.terms.values().map(|term| &term.conditions);
+        let own = [&self.conditions, &self.term_conditions];
+        own.into_iter().chain(of_steps).chain(of_terms)
+    }
+
+    /// The properties that the card groups by or selects events by.
+    pub fn selecting_properties(&self) -> BTreeSet<Property> {
+        let groupings = self.axes().chain(self.channel.as_deref());
+        let groupings = groupings.filter_map(|name| name.parse().ok());
+        let tested = self.all_conditions().flat_map(Conditions::properties);
+        groupings.chain(tested).collect()
+    }
+
+    /// The same properties, and those that the card measures.
+    pub fn properties(&self) -> BTreeSet<Property> {
         let of_terms = self.terms.values().filter_map(|t| t.variable.as_deref());
-        grouped.chain(self.variable.as_deref()).chain(of_terms)
+        let measured = of_terms.chain(self.variable.as_deref());
+        let mut all = self.selecting_properties();
+        all.extend(measured.map(conditions::measured));
+        all
     }
 
     /// The title, cut to a length that suits an error message.
@@ -271,12 +324,19 @@ impl Card {
     pub fn needs_whole_paths(&self) -> bool {
         let of_paths =
             |axis: &str| axis.starts_with("begun_") || ["next", "first", "last"].contains(&axis);
-        let per_event = [Metric::Paths, Metric::Events, Metric::Sum, Metric::Mean];
+        let per_event = [
+            Metric::Paths,
+            Metric::Customers,
+            Metric::Events,
+            Metric::Sum,
+            Metric::Mean,
+        ];
+        let is_timeless = |key: &String| ["vars", "where", "version"].contains(&key.as_str());
         let mut conditions = self.filter.iter().filter_map(Value::as_object);
-        matches!(self.kind, Kind::Funnel | Kind::Cohort | Kind::Attribution)
+        matches!(self.kind, Kind::Funnel | Kind::TimeToConvert | Kind::Cohort)
             || !per_event.contains(&self.metric())
             || self.axes().any(of_paths)
-            || conditions.any(|keys| keys.keys().any(|key| key != "vars" && key != "version"))
+            || conditions.any(|keys| !keys.keys().all(is_timeless))
     }
 
     /// Whether a funnel's steps have a time limit.

@@ -4,7 +4,7 @@
 //! the same report again.
 
 use super::schedule::{Progress, Report, Schedule};
-use super::{email, now, recipients};
+use super::{Overrides, email, now, recipients};
 use crate::limits;
 use crate::notify;
 use crate::paths::PathsService;
@@ -32,7 +32,7 @@ pub(crate) struct Rendered {
     is_complete: bool,
 }
 
-/// Renders a saved dashboard for the time `at`. `overrides` are a period and a time zone, which may be empty.
+/// Renders a saved dashboard for the time `at`.
 ///
 /// # Errors
 /// The dashboard does not exist or cannot be computed.
@@ -40,10 +40,14 @@ pub(crate) async fn render(
     api: &PathsService,
     call: &CallContext,
     (workspace, name): (&str, &str),
-    overrides: (&str, &str),
+    overrides: Overrides<'_>,
     at: jiff::Timestamp,
 ) -> Result<Rendered, Status> {
     let dashboard = super::parse(super::saved(api, workspace, name)?).await?;
+    let overrides = Overrides {
+        only_selected: true,
+        ..overrides
+    };
     let result = super::run(api, call, workspace, dashboard, overrides, at).await?;
     let link = format!("{}/w/{workspace}/analytics/{name}", api.console_url);
     Ok(Rendered {
@@ -99,9 +103,14 @@ impl Job {
         };
         let call = CallContext::internal().lasting(limits::DEADLINE_MAX);
         let dashboard = (self.workspace.as_str(), self.name.as_str());
-        let message = match Box::pin(render(&self.api, &call, dashboard, ("", ""), report.due_at))
-            .await
-        {
+        let rendered = render(
+            &self.api,
+            &call,
+            dashboard,
+            Overrides::default(),
+            report.due_at,
+        );
+        let message = match Box::pin(rendered).await {
             Ok(rendered) if rendered.is_complete || report.attempts > PATIENT_ATTEMPTS => {
                 Ok(rendered.message)
             }

@@ -1,5 +1,5 @@
 //! Renders a computed dashboard as an email, in HTML and plain text. It uses tables and inline styles only, and names no
-//! customers unless a card groups by a variable that does.
+//! customers unless a card groups by a property that does.
 
 use crate::notify::Message;
 use sojourn_journey::template::escape_html;
@@ -27,6 +27,14 @@ pub(super) fn message(result: &RunDashboardResponse, link: &str) -> Message {
     let mut body = Body::default();
     body.line("h1", "margin:0;font-size:22px", &result.title);
     body.note(&format!("Period: {} ({})", result.period, result.time_zone));
+    for filter in result.filters.iter().filter(|one| !one.selected.is_empty()) {
+        let values = filter.selected.iter().map(|value| match value.as_str() {
+            "" => "not set",
+            value => value,
+        });
+        let values = Vec::from_iter(values).join(", ");
+        body.note(&format!("{}: {values}", filter.title));
+    }
     if !result.missing_shards.is_empty() {
         body.note("These numbers are incomplete, because some shards were unavailable.");
     }
@@ -88,8 +96,8 @@ impl Body {
             let (name, total) = (&term.name, value(total));
             self.note(&format!("{name}: {}, {total} in total", term.metric));
         }
-        for warning in &card.warnings {
-            self.note(&format!("Note: {warning}"));
+        for remark in card.warnings.iter().chain(&card.notes) {
+            self.note(&format!("Note: {remark}"));
         }
     }
 
@@ -99,8 +107,9 @@ impl Body {
         let headings: Vec<&CardHeading> = headings.map(|one| one.unwrap_or(&blank)).collect();
         let rows = selection(&headings, ROWS);
         let columns = selection(&Vec::from_iter(&card.columns), COLUMNS);
-        let has_bars =
-            card.columns.len() == 1 || (card.r#type == "funnel" && card.row_heading == "Step");
+        let has_bars = card.columns.len() == 1
+            || card.r#type == "time_to_convert"
+            || (card.r#type == "funnel" && card.row_heading == "Step");
         let bar = |at: usize| {
             let value = card.rows[at].cells.first().and_then(|cell| cell.value);
             value.filter(|_| has_bars && headings[at].kind() != CardHeadingKind::Total)

@@ -1,5 +1,6 @@
 //! The keys `formula` and `terms`. Each term is computed as a card of its own.
 
+use super::conditions::Conditions;
 use super::definition::{Card, Metric, names};
 use crate::limits;
 use serde::{Deserialize, Serialize};
@@ -20,15 +21,28 @@ pub(crate) struct Term {
         skip_serializing_if = "Vec::is_empty"
     )]
     activities: Vec<String>,
+    #[serde(
+        default,
+        rename = "where",
+        skip_serializing_if = "Conditions::is_empty"
+    )]
+    pub conditions: Conditions,
 }
 
 impl Term {
+    /// Whether it counts or sums single events, rather than paths.
+    pub fn counts_events(&self) -> bool {
+        let is_of_event = |name: &String| !self.activities.is_empty() || name.starts_with("event.");
+        self.metric == Some(Metric::Events) || self.variable.iter().any(is_of_event)
+    }
+
     /// A card that shows this term alone, with the source, filters and groupings of `card`.
     pub fn card(&self, card: &Card) -> Card {
         Card {
             metric: self.metric,
             variable: self.variable.clone(),
             activities: self.activities.clone(),
+            term_conditions: self.conditions.clone(),
             formula: None,
             terms: BTreeMap::new(),
             unit: None,

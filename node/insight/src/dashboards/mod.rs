@@ -6,9 +6,14 @@ mod calculation;
 mod calendar;
 mod cards;
 mod comparison;
+mod conditions;
+mod config;
 pub(crate) mod definition;
 pub(crate) mod delivery;
 mod email;
+mod emails;
+mod features;
+mod filters;
 mod formula;
 mod plan;
 pub(crate) mod recipients;
@@ -18,6 +23,7 @@ pub(crate) mod service;
 mod syntax;
 mod unit;
 mod validation;
+mod warming;
 
 pub(crate) use register::register;
 
@@ -25,6 +31,7 @@ use crate::limits;
 use calculation::Calculation;
 use calendar::Period;
 use definition::Dashboard;
+use filters::Menu;
 use jiff::Timestamp;
 use plan::Setting;
 use prost::Message as _;
@@ -75,30 +82,45 @@ pub(crate) fn time_zone(api: &ApiContext, workspace: &str, dashboard: &Dashboard
     name.map_or("UTC", String::as_str).to_owned()
 }
 
-/// Computes every card. A card that fails carries its own error. `period` and `zone`
-/// override the dashboard's unless they are empty. Periods such as `yesterday` count from `now`.
+/// The choices of one run. Where they are empty, the dashboard's defaults apply.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Overrides<'a> {
+    pub period: &'a str,
+    pub time_zone: &'a str,
+    pub filters: &'a [v1::DashboardSelection],
+    /// Omits the filters in which nothing is selected, whose menus an email does not need.
+    pub only_selected: bool,
+}
+
+/// Computes every card. A card that fails carries its own error. Periods such as `yesterday` count from `now`.
 ///
 /// # Errors
-/// The period or time zone is invalid, or Path Finder is unavailable.
+/// The period, time zone or a filter is invalid, or Path Finder is unavailable.
 pub(crate) async fn run(
     api: &crate::paths::PathsService,
     call: &CallContext,
     workspace: &str,
     dashboard: Dashboard,
-    (period, zone): (&str, &str),
+    overrides: Overrides<'_>,
     now: Timestamp,
 ) -> Result<v1::RunDashboardResponse, Status> {
-    let zone_name = match zone {
+    let zone_name = match overrides.time_zone {
         "" => time_zone(api, workspace, &dashboard),
         name => name.to_owned(),
     };
     let zone = calendar::zone(&zone_name).map_err(|why| errors::invalid_field("time_zone", why))?;
-    let period = match period {
+    let period = match overrides.period {
         "" => dashboard.period.as_deref().unwrap_or("all"),
         period => period,
     };
     let period = Period::read(period, zone.to_datetime(now).date());
     let period = period.map_err(|why| errors::invalid_field("period", why))?;
+    let mut filters =
+        filters::read(&dashboard).map_err(|why| errors::invalid_field("text", why))?;
+    filters::select(&mut filters, overrides.filters)
+        .map_err(|why| errors::invalid_field("filters", why))?;
+    filters.retain(|filter| !(overrides.only_selected && filter.values.is_empty()));
+    let selected = filters.iter().filter(|filter| !filter.values.is_empty());
     let response = v1::RunDashboardResponse {
         title: dashboard.title().to_owned(),
         time_zone: zone_name.clone(),
@@ -112,6 +134,7 @@ pub(crate) async fn run(
         period,
         until: None,
         now,
+        filters: selected.cloned().collect(),
     };
     let context = api.clone();
     let planned = reading(move || {
@@ -124,11 +147,17 @@ pub(crate) async fn run(
             };
             (blank, Calculation::new(&context, card, &setting, compare))
         });
-        Ok(plans.collect::<Vec<_>>())
+        let planned: Vec<Planned> = plans.collect();
+        let menus = filters.iter().map(|filter| {
+            let cards = calculations(&planned).filter_map(Calculation::source);
+            Menu::new(filter, &setting.workspace, cards)
+        });
+        let menus: Vec<Menu> = menus.collect();
+        Ok((planned, menus))
     });
-    let planned = planned.await?;
+    let (planned, menus) = planned.await?;
     let mut results = Vec::new();
-    for reports in batches(&planned) {
+    for reports in batches(&planned, &menus) {
         let request = v1::PathReportsRequest {
             workspace: workspace.to_owned(),
             reports,
@@ -136,17 +165,22 @@ pub(crate) async fn run(
         let reports = crate::paths::reports(api, call, request);
         results.extend(Box::pin(reports).await?.results);
     }
-    reading(move || Ok(assemble(response, planned, results))).await
+    reading(move || Ok(assemble(response, planned, menus, results))).await
 }
 
 /// A card's title and type, and how to compute the rest.
 type Planned = (v1::CardResult, Result<Calculation, String>);
 
-/// The cards' requests, in as few calls as possible. Those of one card stay together, so that they see the same events.
-fn batches(planned: &[Planned]) -> Vec<Vec<v1::PathReportRequest>> {
+fn calculations(planned: &[Planned]) -> impl Iterator<Item = &Calculation> {
+    planned.iter().filter_map(|(_, one)| one.as_ref().ok())
+}
+
+/// The requests of the menus and then of the cards, in as few calls as possible. Those of one card stay together, so that
+/// they see the same events.
+fn batches(planned: &[Planned], menus: &[Menu]) -> Vec<Vec<v1::PathReportRequest>> {
     let mut batches: Vec<Vec<_>> = Vec::new();
-    for calculation in planned.iter().filter_map(|(_, one)| one.as_ref().ok()) {
-        let requests = calculation.requests();
+    let of_menus = menus.iter().map(|menu| menu.requests.clone());
+    for requests in of_menus.chain(calculations(planned).map(Calculation::requests)) {
         match batches.last_mut() {
             Some(batch) if batch.len() + requests.len() <= limits::REPORTS_PER_REQUEST => {
                 batch.extend(requests);
@@ -157,13 +191,19 @@ fn batches(planned: &[Planned]) -> Vec<Vec<v1::PathReportRequest>> {
     batches
 }
 
-/// Adds the cards to a response. `results` has one entry for each of their requests.
+/// Adds the filters and cards to a response. `results` has one entry for each of their requests.
 fn assemble(
     mut response: v1::RunDashboardResponse,
     planned: Vec<Planned>,
+    menus: Vec<Menu>,
     results: Vec<v1::PathReportResult>,
 ) -> v1::RunDashboardResponse {
     let mut results = results.into_iter();
+    for menu in menus {
+        let own = results.by_ref().take(menu.requests.len());
+        response.filters.push(menu.result(own));
+    }
+    let unknown = filters::unknown_values(&response.filters);
     let mut room = limits::DASHBOARD_RESULT_BYTES;
     for (blank, calculation) in planned {
         let card = calculation.and_then(|calculation| {
@@ -176,7 +216,8 @@ fn assemble(
                 response.dropped = response.dropped.max(report.dropped);
                 reports.push(report.report);
             }
-            let card = calculation.result(&reports)?;
+            let mut card = calculation.result(&reports)?;
+            card.warnings.extend(unknown.iter().cloned());
             room = room
                 .checked_sub(card.encoded_len())
                 .ok_or(cards::TOO_MANY_CELLS)?;

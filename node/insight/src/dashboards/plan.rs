@@ -1,22 +1,19 @@
-//! Turns a card into a request for a Path Finder report.
+//! Looks up a card's data source, and fixes the period and filters for which it is computed.
 
 use super::calendar::Period;
 use super::comparison::Comparison;
-use super::definition::{Card, Kind, Metric, PeriodOf, seconds};
+use super::definition::{Card, Kind, Metric, PeriodOf};
+use super::filters::Selection;
 use crate::paths;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use serde_json::{Value, json};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_node_journeys::journeys;
 use sojourn_node_runtime::context::ApiContext;
-use sojourn_paths::report::key;
+use sojourn_paths::Property;
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
-
-/// Reports that depend on the time get it rounded down to this many seconds, so that their results can be cached.
-const CLOCK_STEP_SECONDS: i64 = 300;
 
 /// What all cards of one run share.
 #[derive(Clone, Debug)]
@@ -28,6 +25,8 @@ pub(super) struct Setting {
     /// The instant at which an earlier period is cut, on its last day.
     pub until: Option<Timestamp>,
     pub now: Timestamp,
+    /// The dashboard's filters in which a value is selected.
+    pub filters: Vec<Selection>,
 }
 
 /// A valid card, with everything needed to request its report and present the result.
@@ -40,6 +39,10 @@ pub(super) struct Plan {
     titles: BTreeMap<String, String>,
     /// The goals taken from the journey because the card names none.
     pub default_goals: BTreeSet<String>,
+    /// Whether the card's `activities` are purchases, each of which counts in the row of the last email before it.
+    pub follows_emails: bool,
+    /// Whether it is a term of a formula in which some term counts events. All terms then read variables at each event.
+    pub is_among_events: bool,
 }
 
 /// Checks that a card's data source and variables exist in a workspace.
@@ -47,20 +50,42 @@ pub(super) struct Plan {
 /// # Errors
 /// Names the first one that does not.
 pub(crate) fn check_source(api: &ApiContext, workspace: &str, card: &Card) -> Result<(), String> {
-    if let Some(journey) = card.stages_of.as_ref().or(card.signals_of.as_ref()) {
-        journeys::published(api, workspace, journey).map_err(message)?;
-    }
     let mut known: Vec<String> = card.variables.keys().cloned().collect();
+    if let Some(name) = card.stages_of.as_ref().or(card.signals_of.as_ref()) {
+        let journey = journeys::published(api, workspace, name).map_err(message)?;
+        let versions = journey.versions.values();
+        let versions = versions.filter_map(|version| version.compiled.as_ref().ok());
+        if card.stages_of.is_some() {
+            let variables = versions.flat_map(|compiled| &compiled.variables);
+            known.extend(variables.map(|variable| variable.name.clone()));
+        }
+    }
     if let Some(name) = &card.paths {
         let definition = paths::definitions::get(api, workspace, name).map_err(message)?;
         known.extend(definition.variables);
     }
-    let mut used = card.used_variables();
-    match used.find(|name| !known.iter().any(|known| known == name)) {
-        None => Ok(()),
-        Some(name) => Err(format!(
-            "the variable {name:?} is not defined; add it to the card's `variables` or to its path definition"
-        )),
+    for property in card.properties() {
+        if let Property::Variable(name) = property
+            && !known.contains(&name)
+        {
+            return Err(format!(
+                "the variable {name:?} is not defined; add it to the card's `variables` or to its path definition, or use event.{name} for a field of the event"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// A request that names only a card's data source.
+pub(super) fn source(card: &Card, workspace: &str) -> v1::PathReportRequest {
+    v1::PathReportRequest {
+        workspace: workspace.to_owned(),
+        definition: card.paths.clone().unwrap_or_default(),
+        journey: card.stages_of.clone().unwrap_or_default(),
+        version: card.version.unwrap_or_default(),
+        model: card.signals_of.clone().unwrap_or_default(),
+        messages: card.messages || card.kind == Kind::Emails,
+        ..Default::default()
     }
 }
 
@@ -78,6 +103,8 @@ impl Plan {
             setting: setting.clone(),
             titles: BTreeMap::new(),
             default_goals: BTreeSet::new(),
+            follows_emails: false,
+            is_among_events: false,
         };
         if let Some(period) = &plan.card.period {
             let today = setting.zone.to_datetime(setting.now).date();
@@ -106,16 +133,38 @@ impl Plan {
         plan
     }
 
+    /// Whether the report must read variables at each event. For sums and means, it decides that itself.
+    pub fn counts_events(&self) -> bool {
+        self.card.metric() == Metric::Events
+            || self.follows_emails
+            || (self.is_among_events && self.card.variable.is_none())
+    }
+
     /// Whether the numbers may still change as the selected paths continue, which favours an earlier period.
     pub fn awaits_later_events(&self) -> bool {
         let card = &self.card;
-        if card.period_of == Some(PeriodOf::Events) {
-            return false;
+        if card.period_of() == PeriodOf::Events {
+            return card.kind == Kind::Emails;
         }
-        let is_fixed =
-            |axis: &str| axis.starts_with("begun_") || ["first", "version"].contains(&axis);
-        let counts_starts = card.metric() == Metric::Paths
-            && !matches!(card.kind, Kind::Funnel | Kind::Attribution)
+        let is_of_customer = |property: &Property| matches!(property, Property::Customer(_));
+        let is_fixed = |axis: &str| {
+            axis.starts_with("begun_")
+                || axis.starts_with("customer.")
+                || ["first", "version"].contains(&axis)
+        };
+        let counts_starts = matches!(card.metric(), Metric::Paths | Metric::Customers)
+            && !matches!(
+                card.kind,
+                Kind::Funnel | Kind::TimeToConvert | Kind::Attribution
+            )
+            && card
+                .all_conditions()
+                .all(|one| one.properties().all(|p| is_of_customer(&p)))
+            && self
+                .setting
+                .filters
+                .iter()
+                .all(|one| is_of_customer(&one.property))
             && card.activities.is_empty()
             && card.filter.is_empty()
             && card.axes().all(is_fixed);
@@ -145,124 +194,5 @@ impl Plan {
     /// An activity's display name.
     pub fn title<'a>(&'a self, activity: &'a str) -> &'a str {
         self.titles.get(activity).map_or(activity, String::as_str)
-    }
-
-    /// The name of the card's report, which is also the key of its configuration.
-    fn report(&self) -> &'static str {
-        match self.card.kind {
-            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => key::PIVOT.name(),
-            Kind::Funnel => key::FUNNEL.name(),
-            Kind::Cohort => key::COHORTS.name(),
-            Kind::Attribution => key::ATTRIBUTION.name(),
-        }
-    }
-
-    pub fn request(&self) -> v1::PathReportRequest {
-        let card = &self.card;
-        let mut config = self.selection();
-        config[self.report()] = match card.kind {
-            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => self.pivot(),
-            Kind::Funnel => {
-                let mut funnel = self.funnel();
-                funnel["mode"] = json!(match (card.strict, card.has_window()) {
-                    (true, _) => "strict",
-                    (false, true) => "window",
-                    (false, false) => "loose",
-                });
-                set(&mut funnel, "by", json!(card.split));
-                set(&mut funnel, "over", json!(card.by));
-                funnel
-            }
-            Kind::Cohort => {
-                json!({ "period": self.cohort_unit(), "periods": card.periods.unwrap_or(8) })
-            }
-            Kind::Attribution => self.attribution(),
-        };
-        v1::PathReportRequest {
-            workspace: self.setting.workspace.clone(),
-            report: format!("{},{}", self.report(), key::WARNINGS.name()),
-            config: config.to_string(),
-            definition: card.paths.clone().unwrap_or_default(),
-            journey: card.stages_of.clone().unwrap_or_default(),
-            version: card.version.unwrap_or_default(),
-            model: card.signals_of.clone().unwrap_or_default(),
-            ..Default::default()
-        }
-    }
-
-    /// The part of the configuration that the card's report shares with the lists behind its cells.
-    pub fn selection(&self) -> Value {
-        let (card, setting) = (&self.card, &self.setting);
-        let mut config = json!({ "time_zone": setting.zone_name });
-        let mut filter = card.filter.clone();
-        let (from, to) = setting.period.bounds(&setting.zone);
-        let to = setting.until.or(to);
-        let mut range = json!({});
-        set(&mut range, "from", json!(from));
-        set(&mut range, "to", json!(to));
-        match card.period_of {
-            _ if from.or(to).is_none() => {}
-            Some(PeriodOf::Events) => config["during"] = range,
-            Some(PeriodOf::Starts) | None => filter.push(json!({ "begun": range })),
-        }
-        set(&mut config, "filter", json!(filter));
-        set(&mut config, "hide", json!(card.hide));
-        set(&mut config, "goals", json!(card.goals));
-        set(&mut config, "goals", json!(self.default_goals));
-        set(&mut config, "variables", json!(card.variables));
-        set(&mut config, "measure", json!(card.variable));
-        set(&mut config, "details", json!(card.details));
-        if card.kind == Kind::Funnel && card.has_window() {
-            let second = setting.now.as_second();
-            let as_of = Timestamp::from_second(second - second % CLOCK_STEP_SECONDS);
-            config["as_of"] = json!(as_of.unwrap_or(setting.now));
-        }
-        config
-    }
-
-    fn pivot(&self) -> Value {
-        let card = &self.card;
-        let mut pivot = json!({
-            // A number is the grand total of any table, and this one has the fewest rows.
-            "rows": card.by.as_deref().unwrap_or("version"),
-            "timings": matches!(card.metric(), Metric::Wait | Metric::Duration),
-        });
-        set(&mut pivot, "columns", json!(card.split));
-        set(&mut pivot, "activities", json!(card.activities));
-        pivot
-    }
-
-    /// The keys that a funnel's report shares with its conditions.
-    pub fn funnel(&self) -> Value {
-        let mut funnel = json!({ "steps": self.card.steps });
-        set(&mut funnel, "window_s", window(&self.card.window));
-        let windows = self.card.step_windows.iter().map(window);
-        if self.card.has_window() {
-            set(&mut funnel, "step_windows_s", windows.collect());
-        }
-        funnel
-    }
-
-    pub fn cohort_unit(&self) -> &str {
-        self.card.by.as_deref().unwrap_or("week")
-    }
-
-    /// The keys that an attribution report shares with its conditions.
-    pub fn attribution(&self) -> Value {
-        let mut attribution = json!({});
-        set(&mut attribution, "channels", json!(self.card.channels));
-        set(&mut attribution, "window_s", window(&self.card.window));
-        attribution
-    }
-}
-
-fn window(text: &Option<String>) -> Value {
-    json!(text.as_deref().and_then(|text| seconds(text).ok()))
-}
-
-/// Sets a key, unless the value is null, false or empty.
-pub(super) fn set(object: &mut Value, key: &str, value: Value) {
-    if super::definition::is_set(&value) {
-        object[key] = value;
     }
 }

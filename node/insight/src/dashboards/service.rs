@@ -2,13 +2,12 @@
 
 use crate::dashboards::definition::Dashboard;
 use crate::dashboards::schedule::{Schedule, Timing};
-use crate::dashboards::{self, delivery, recipients};
+use crate::dashboards::{self, Overrides, delivery, features, recipients};
 use crate::limits;
 use crate::notify;
 use futures::future::join_all;
 use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, TextKind, Texts};
-use sojourn_journey::feature::Feature;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::journeys::drafts::{self, Saving};
 use sojourn_node_runtime::errors;
@@ -66,10 +65,10 @@ impl DashboardsService {
         let by = actor(&request.actor)?;
         let dashboard = dashboards::parse(request.text.clone()).await?;
         let text = request.text.clone();
-        let examined = reading(move || Ok((dashboard.has_calculations(&text), dashboard)));
-        let (has_calculations, dashboard) = examined.await?;
-        if has_calculations {
-            self.api.require(Feature::CardCalculations)?;
+        let examined = reading(move || Ok((features::needed(&dashboard, &text), dashboard)));
+        let (features, dashboard) = examined.await?;
+        for feature in features {
+            self.api.require(feature)?;
         }
         let name = dashboard.dashboard.clone();
         let draft = CatalogDraft {
@@ -170,7 +169,12 @@ impl DashboardsService {
             request.text.clone()
         };
         let dashboard = dashboards::parse(text).await?;
-        let overrides = (request.period.as_str(), request.time_zone.as_str());
+        let overrides = Overrides {
+            period: &request.period,
+            time_zone: &request.time_zone,
+            filters: &request.filters,
+            ..Default::default()
+        };
         dashboards::run(
             &self.paths,
             &call,
@@ -193,7 +197,12 @@ impl DashboardsService {
         let schedule = stored_schedule(&api.catalog.state(), space, name);
         let approved = schedule.map(|one| one.guests).unwrap_or_default();
         recipients::authorize(&api.catalog.access(), &call.caller, space, &to, &approved)?;
-        let overrides = (request.period.as_str(), request.time_zone.as_str());
+        let overrides = Overrides {
+            period: &request.period,
+            time_zone: &request.time_zone,
+            filters: &request.filters,
+            ..Default::default()
+        };
         let rendered = Box::pin(delivery::render(
             &self.paths,
             &call,

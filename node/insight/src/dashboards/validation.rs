@@ -1,12 +1,13 @@
 //! The checks of a dashboard that do not depend on its workspace.
 
 use super::calendar::{self, Grain, Period};
-use super::definition::{Card, Dashboard, Kind, MODELS, Metric, seconds};
-use super::formula;
+use super::conditions::{Conditions, Step};
+use super::definition::{Card, CohortsOf, Dashboard, Kind, MODELS, Metric, seconds};
 use super::unit::Unit;
+use super::{filters, formula};
 use crate::limits;
 use sojourn_journey::marks::Sources;
-use sojourn_paths::{By, Query};
+use sojourn_paths::{By, Property, Query};
 use sojourn_proto::v1::CardUnit;
 
 /// Whether a period is valid, and whether it has a start, does not depend on the day.
@@ -20,6 +21,7 @@ impl Dashboard {
         if let Some(name) = &self.time_zone {
             calendar::zone(name)?;
         }
+        filters::read(self)?;
         self.cards.iter().zip(1..).try_for_each(|(card, number)| {
             let named = |why| format!("card {number} ({}): {why}", card.short_title());
             card.validate().map_err(named)
@@ -32,16 +34,23 @@ impl Kind {
     fn accepts(self, key: &str) -> bool {
         let is_chart = matches!(self, Kind::Bar | Kind::Line | Kind::Pivot);
         let has_metric = is_chart || self == Kind::Number;
+        let has_steps = matches!(self, Kind::Funnel | Kind::TimeToConvert);
+        let has_value = matches!(self, Kind::Attribution | Kind::Emails);
         match key {
-            "activities" | "formula" | "terms" => has_metric,
+            "paths" | "stages_of" | "signals_of" | "filter" | "hide" | "goals" | "period_of" => {
+                self != Kind::Emails
+            }
+            "formula" | "terms" => has_metric,
+            "activities" => has_metric || self == Kind::Emails,
             "metric" => has_metric || self == Kind::Cohort,
-            "variable" | "unit" => has_metric || self == Kind::Attribution,
-            "by" => is_chart || matches!(self, Kind::Funnel | Kind::Cohort),
+            "variable" | "unit" => has_metric || has_value,
+            "by" => is_chart || matches!(self, Kind::Funnel | Kind::Cohort | Kind::Emails),
             "split" => is_chart || self == Kind::Funnel,
-            "steps" | "step_windows" | "strict" => self == Kind::Funnel,
-            "window" => matches!(self, Kind::Funnel | Kind::Attribution),
-            "periods" => self == Kind::Cohort,
-            "model" | "channels" => self == Kind::Attribution,
+            "split_at" => self == Kind::Funnel,
+            "steps" | "step_windows" | "strict" => has_steps,
+            "window" => has_steps || has_value,
+            "periods" | "of" | "start" | "return" => self == Kind::Cohort,
+            "model" | "channel" | "channels" => self == Kind::Attribution,
             _ => true,
         }
     }
@@ -61,15 +70,21 @@ impl Card {
         check_period(self.period.as_deref())?;
         self.validate_comparison()?;
         self.validate_unit()?;
+        self.all_conditions().try_for_each(Conditions::validate)?;
         let windows = self.step_windows.iter().flatten();
         for window in windows.chain(&self.window) {
             seconds(window)?;
         }
         match self.kind {
             Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => self.validate_metric(),
-            Kind::Funnel => self.validate_funnel(),
+            Kind::Funnel | Kind::TimeToConvert => self.validate_funnel(),
+            Kind::Emails => self.validate_emails(),
             Kind::Cohort => self.validate_cohort(),
             Kind::Attribution => {
+                if let Some(channel) = &self.channel {
+                    let property = channel.parse::<Property>();
+                    property.map_err(|why| format!("`channel`: {why}"))?;
+                }
                 let names = MODELS.map(|(name, _)| name);
                 require(
                     self.model.as_deref().is_none_or(|m| names.contains(&m)),
@@ -82,8 +97,8 @@ impl Card {
     fn validate_source(&self) -> Result<(), String> {
         let sources = [&self.paths, &self.stages_of, &self.signals_of];
         require(
-            sources.into_iter().flatten().count() <= 1,
-            "a card has one data source; keep only one of `paths`, `stages_of` and `signals_of`",
+            sources.into_iter().flatten().count() + usize::from(self.messages) <= 1,
+            "a card has one data source; keep only one of `paths`, `stages_of`, `signals_of` and `messages`",
         )?;
         let needs_stages =
             self.version.is_some() || self.details || self.axes().any(|axis| axis == "version");
@@ -120,10 +135,10 @@ impl Card {
             return Ok(());
         }
         let unit = Unit::read(self.unit.as_ref())?;
-        if self.kind == Kind::Attribution {
+        if matches!(self.kind, Kind::Attribution | Kind::Emails) {
             return require(
                 self.variable.is_some(),
-                "an attribution card's `unit` is that of its `variable`; add one, or remove `unit`",
+                "this card's `unit` is that of its `variable`; add one, or remove `unit`",
             );
         }
         let (own, advice) = match self.metric() {
@@ -149,19 +164,10 @@ impl Card {
                 valid.map_err(|why| format!("term {name}: {why}"))
             });
         }
-        self.validate_customers()?;
         let is_measured = matches!(self.metric(), Metric::Sum | Metric::Mean);
         require(
             is_measured == self.variable.is_some(),
             "`variable` names what the metrics `sum` and `mean` measure; set both keys or neither",
-        )
-    }
-
-    fn validate_customers(&self) -> Result<(), String> {
-        require(
-            self.metric != Some(Metric::Customers)
-                || (self.paths.is_none() && self.stages_of.is_none()),
-            "a customer can have several paths in this data source, so the metric `customers` is not available; use `paths`",
         )
     }
 
@@ -181,9 +187,12 @@ impl Card {
 
     fn validate_funnel(&self) -> Result<(), String> {
         let (steps, limit) = (self.steps.len(), limits::FUNNEL_CARD_STEPS);
+        let least = 1 + usize::from(self.kind == Kind::TimeToConvert);
         require(
-            (1..=limit).contains(&steps) && self.steps.iter().all(|s| !s.all().is_empty()),
-            &format!("a funnel needs 1 to {limit} `steps`, each with at least one activity"),
+            (least..=limit).contains(&steps) && !self.steps.iter().any(Step::is_empty),
+            &format!(
+                "the card needs {least} to {limit} `steps`, each with an activity or a `where`"
+            ),
         )?;
         require(
             self.step_windows.is_empty() || self.step_windows.len() + 1 == steps,
@@ -201,25 +210,71 @@ impl Card {
             self.by.iter().all(|by| Grain::named(by).is_some()),
             "a funnel's `by` must be day, week, month, quarter or year",
         )?;
-        let can_split = |split: &String| {
-            split.starts_with("vars.") || ["version", "first", "last"].contains(&split.as_str())
+        let split = self.split.as_deref();
+        let has_property = split.is_some_and(|split| split.parse::<Property>().is_ok());
+        require(
+            has_property || matches!(split, None | Some("version" | "first" | "last")),
+            "a funnel's `split` must be version, first, last or a property, such as event.source or vars.plan",
+        )?;
+        let Some(at) = &self.split_at else {
+            return Ok(());
         };
         require(
-            self.split.iter().all(can_split),
-            "a funnel's `split` must be vars.NAME, version, first or last",
+            has_property,
+            "`split_at` chooses the step at which a property is read; name one in `split`, or remove `split_at`",
+        )?;
+        let is_step = at
+            .as_u64()
+            .is_some_and(|at| (1..=steps as u64).contains(&at));
+        require(
+            is_step || at == "first" || at == "last",
+            &format!("`split_at` must be first, last or the number of a step, from 1 to {steps}"),
+        )
+    }
+
+    fn validate_emails(&self) -> Result<(), String> {
+        let is_row = |by: &String| by == "message" || by == "journey" || Grain::named(by).is_some();
+        require(
+            self.by.iter().all(is_row),
+            "an emails card's `by` must be message, journey, day, week, month, quarter or year",
+        )?;
+        require(
+            self.variable.is_some() != self.activities.is_empty(),
+            "revenue needs the purchase in `activities` and its amount in `variable`; set both keys or neither",
+        )?;
+        require(
+            self.variable.is_some() || self.window.is_none(),
+            "`window` limits the revenue that follows an email; add `activities` and `variable`, or remove it",
         )
     }
 
     fn validate_cohort(&self) -> Result<(), String> {
         require(
-            matches!(self.by.as_deref(), None | Some("week" | "month")),
-            "a cohort card's `by` must be week or month",
+            matches!(self.by.as_deref(), None | Some("day" | "week" | "month")),
+            "a cohort card's `by` must be day, week or month",
         )?;
+        let metric = self.metric();
         require(
-            matches!(self.metric(), Metric::Paths | Metric::Conversion),
+            matches!(
+                metric,
+                Metric::Paths | Metric::Customers | Metric::Conversion
+            ),
             "a cohort card's `metric` must be paths or conversion",
         )?;
-        self.validate_customers()?;
+        let follows_customers =
+            metric == Metric::Customers || self.of == Some(CohortsOf::Customers);
+        require(
+            !follows_customers || (self.stages_of.is_none() && self.of != Some(CohortsOf::Paths)),
+            "a cohort card with `stages_of` or `of: paths` follows paths, so it cannot count customers",
+        )?;
+        require(
+            !self.all_steps().any(Step::is_empty),
+            "`start` and `return` each need an activity or a `where`",
+        )?;
+        require(
+            metric != Metric::Conversion || self.returning.is_none(),
+            "`return` does not apply to the metric conversion; name the conversion in `goals`",
+        )?;
         let limit = limits::COHORT_CARD_PERIODS;
         require(
             self.periods
@@ -233,7 +288,7 @@ fn require(holds: bool, otherwise: &str) -> Result<(), String> {
     holds.then_some(()).ok_or_else(|| otherwise.to_owned())
 }
 
-fn check_title(title: &str) -> Result<(), String> {
+pub(super) fn check_title(title: &str) -> Result<(), String> {
     let limit = limits::TITLE_BYTES;
     require(
         !title.trim().is_empty() && title.len() <= limit && !title.contains(char::is_control),

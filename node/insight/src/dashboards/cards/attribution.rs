@@ -2,6 +2,8 @@
 
 use super::table::{Key, Table};
 use super::{cell, count, heading, named, records, total};
+use crate::dashboards::conditions::short_name;
+use crate::dashboards::config::set;
 use crate::dashboards::definition::MODELS;
 use crate::dashboards::plan::Plan;
 use serde_json::{Value, json};
@@ -11,7 +13,8 @@ use sojourn_proto::v1::{CardCell, CardHeading, CardHeadingKind, CardResult, Card
 pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     let model = plan.card.model.as_deref().unwrap_or("linear");
     let credited = |channel: Option<&str>| {
-        let mut credited = plan.attribution();
+        let mut credited = plan.touches();
+        set(&mut credited, "by", json!(plan.card.channel));
         credited["channel"] = json!(channel);
         credited["model"] = json!(model);
         json!({ "credited": credited })
@@ -43,7 +46,10 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
         let condition = credited(Some(channel.as_str()));
         let paths = records(is_whole.then_some(credit.round() as u64), &condition);
         rows.push(row(
-            named(plan.title(channel)),
+            named(match plan.card.channel {
+                Some(_) => channel.as_str(),
+                None => plan.title(channel),
+            }),
             cell(Some(credit), CardUnit::Number, paths),
             &condition,
             values.and_then(|values| values.models.get(model)?.get(channel).copied()),
@@ -60,7 +66,7 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
             values.and_then(|values| values.unattributed),
         ));
     }
-    let converted = json!({ "converted": true });
+    let converted = json!({ "credited": { "all": true } });
     // The report's totals cover only the conversions that have a channel.
     let attributed = report.conversions as u64;
     let conversions = count(attributed + unattributed, &converted);
@@ -69,14 +75,18 @@ pub(super) fn table(plan: &Plan, report: &Attribution) -> Table {
     keys.push(Key::Total);
 
     let variable = plan.card.variable.iter();
-    let value = variable.map(|variable| named(format!("Sum of {variable}")));
+    let value = variable.map(|variable| named(format!("Sum of {}", short_name(variable))));
     let name = MODELS.iter().find(|(key, _)| *key == model);
     let card = CardResult {
         metric: format!(
             "Conversions by channel, {} model",
             name.map_or(model, |(_, name)| *name)
         ),
-        row_heading: "Channel".to_owned(),
+        row_heading: plan
+            .card
+            .channel
+            .as_deref()
+            .map_or_else(|| "Channel".to_owned(), short_name),
         columns: std::iter::once(named("Conversions")).chain(value).collect(),
         rows,
         ..Default::default()

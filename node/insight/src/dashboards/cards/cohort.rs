@@ -1,15 +1,17 @@
-//! Cohort cards: for paths that started in the same week or month, the share that is active or converts in each later one.
+//! Cohort cards: for those who started in the same day, week or month, the share that returns or converts in each later one.
 
 use super::headings;
 use super::table::{Key, Table};
-use super::{NO_GOAL, count, named, noun, share};
+use super::{NO_GOAL, count, heading, named, noun, share, step_title};
 use crate::dashboards::calendar::Grain;
-use crate::dashboards::definition::Metric;
+use crate::dashboards::config::set;
+use crate::dashboards::definition::{CohortsOf, Metric};
 use crate::dashboards::plan::Plan;
 use jiff::Timestamp;
-use serde_json::json;
-use sojourn_paths::report::types::Cohort;
-use sojourn_proto::v1::{CardCell, CardResult, CardRow};
+use serde_json::{Value, json};
+use sojourn_paths::Property;
+use sojourn_paths::report::types::{Cohort, Retention};
+use sojourn_proto::v1::{CardCell, CardHeadingKind, CardResult, CardRow};
 
 /// A cohort's counts and bounds for the periods that have started.
 struct Progress<'a> {
@@ -41,33 +43,24 @@ impl<'a> Progress<'a> {
     }
 }
 
-pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<Table, String> {
+pub(super) fn table(plan: &Plan, report: &Retention) -> Result<Table, String> {
     let (unit, metric) = (plan.cohort_unit(), plan.card.metric());
-    let (verb, selects) = match metric {
-        Metric::Conversion => ("converting", "converted_at"),
-        _ => ("active", "touching"),
-    };
-    let cohorts = report.iter().map(|cohort| Progress::new(cohort, metric));
-    let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
-    let periods = cohorts
+    let cohorts = report
+        .cohorts
         .iter()
-        .map(|cohort| cohort.counts.len())
-        .max()
-        .unwrap_or_default();
+        .map(|cohort| Progress::new(cohort, metric));
+    let cohorts = cohorts.collect::<Result<Vec<_>, _>>()?;
+    let periods = cohorts.iter().map(|cohort| cohort.counts.len()).max();
+    let periods = periods.unwrap_or_default();
     let row = |cohort: &Progress<'_>| {
         let bounds = cohort.bounds;
-        let range = |at: usize| json!({ "from": bounds[at], "to": bounds[at + 1] });
-        let (size, members) = (cohort.size, json!({ "begun": range(0) }));
-        let cell = |at: usize| {
-            let Some(paths) = cohort.counts.get(at) else {
-                return CardCell::default();
-            };
-            let mut condition = members.clone();
-            condition[selects] = range(at);
-            CardCell {
+        let members = members(plan, json!({ "from": bounds[0], "to": bounds[1] }));
+        let cell = |at: usize| match cohort.counts.get(at) {
+            Some(paths) => CardCell {
                 incomplete: at >= cohort.complete,
-                ..share((*paths, &condition), (size, &members))
-            }
+                ..returned(plan, at, *paths, (cohort.size, &members))
+            },
+            None => CardCell::default(),
         };
         let start = bounds[0]
             .as_ref()
@@ -75,20 +68,102 @@ pub(super) fn table(plan: &Plan, report: &[Cohort]) -> Result<Table, String> {
             .unwrap_or_default();
         let day = plan.setting.zone.to_datetime(start).date();
         let grain = Grain::named(unit).unwrap_or(Grain::Week);
-        let cells = std::iter::once(count(size, &members)).chain((0..periods).map(cell));
+        let cells = std::iter::once(count(cohort.size, &members)).chain((0..periods).map(cell));
         CardRow {
             heading: Some(headings::period(plan, grain, day)),
             cells: cells.collect(),
         }
     };
+    let mut rows: Vec<CardRow> = cohorts.iter().map(row).collect();
+    let mut notes = Vec::new();
+    if !rows.is_empty() {
+        rows.push(average(plan, report, periods));
+        notes.push(format!(
+            "the average for each {unit} pools the cohorts that have completed it"
+        ));
+    }
+    if plan.card.paths.is_some() && plan.card.of == Some(CohortsOf::Paths) {
+        notes.push(
+            "a customer who returns after their path has ended joins a new cohort".to_owned(),
+        );
+    }
+    let filters = plan.setting.filters.iter().map(|one| one.property.clone());
+    for property in plan.card.conditions.properties().chain(filters) {
+        if matches!(property, Property::Event(_) | Property::Variable(_)) {
+            notes.push(format!(
+                "{} start at their first event with the selected {property}, even if they were active earlier",
+                noun(plan).to_lowercase()
+            ));
+        }
+    }
     let later = (0..periods).map(|at| named(format!("{} {at}", headings::title(unit))));
+    let keys = (Key::ordinals(rows.len()), Key::ordinals(1 + periods));
     let card = CardResult {
-        metric: format!("{} {verb} in each {unit} after their start", noun(plan)),
+        metric: label(plan),
         row_heading: headings::title(&format!("begun_{unit}")),
         columns: std::iter::once(named(noun(plan))).chain(later).collect(),
-        rows: cohorts.iter().map(row).collect(),
+        rows,
+        notes,
         ..Default::default()
     };
-    let keys = (Key::ordinals(cohorts.len()), Key::ordinals(1 + periods));
     Ok(Table::new(card, keys, Vec::new()))
+}
+
+fn label(plan: &Plan) -> String {
+    let card = &plan.card;
+    let counted = match (card.metric(), &card.returning) {
+        (Metric::Conversion, _) => "converting".to_owned(),
+        (_, Some(step)) => format!("returning ({})", step_title(plan, step)),
+        (_, None) => "active".to_owned(),
+    };
+    let start = match &card.start {
+        Some(step) => format!("start ({})", step_title(plan, step)),
+        None => "start".to_owned(),
+    };
+    let (noun, unit) = (noun(plan), plan.cohort_unit());
+    format!("{noun} {counted} in each {unit} after their {start}")
+}
+
+/// The last row: everyone, and each period's share among the cohorts that the report pools for it.
+fn average(plan: &Plan, report: &Retention, periods: usize) -> CardRow {
+    let cell = |at: usize| {
+        let Some(period) = report.average.get(at) else {
+            return CardCell::default();
+        };
+        let paths = match plan.card.metric() {
+            Metric::Conversion => period.converted.unwrap_or_default(),
+            _ => period.active,
+        };
+        let members = members(plan, json!({ "to": period.started_before }));
+        CardCell {
+            incomplete: !period.complete,
+            ..returned(plan, at, paths, (period.size, &members))
+        }
+    };
+    let everyone = report.cohorts.iter().map(|cohort| cohort.size).sum();
+    let everyone = count(everyone, &members(plan, Value::Null));
+    CardRow {
+        heading: Some(heading("Average", CardHeadingKind::Total)),
+        cells: std::iter::once(everyone)
+            .chain((0..periods).map(cell))
+            .collect(),
+    }
+}
+
+/// The condition for those whose start event is in a time range.
+fn members(plan: &Plan, range: Value) -> Value {
+    let mut cohort = plan.cohorts();
+    set(&mut cohort, "in", range);
+    json!({ "cohort": cohort })
+}
+
+/// The share of some members that counts in a later period.
+fn returned(plan: &Plan, period: usize, paths: u64, members: (u64, &Value)) -> CardCell {
+    let key = match plan.card.metric() {
+        Metric::Conversion => "converted_in",
+        _ => "active_in",
+    };
+    let mut condition = members.1.clone();
+    condition["cohort"][key] = json!(period);
+    share((paths, &condition), members)
 }

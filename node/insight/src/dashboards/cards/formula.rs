@@ -7,7 +7,7 @@ use crate::limits;
 use sojourn_journey::expr::Formula;
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardTerm, CardUnit};
 
-const UNKNOWN: &str = "some cells are blank, because a term has too many groups to list them all; add a filter or shorten the period";
+pub(super) const UNKNOWN: &str = "some cells are blank, because there are too many groups to list them all; add a filter or shorten the period";
 
 /// `terms` has a table for each name in the formula, and `plan` is that of any term.
 pub(in crate::dashboards) fn combined(
@@ -43,7 +43,7 @@ pub(in crate::dashboards) fn combined(
     let row = |row: usize| (0..columns.0.len()).map(|column| at(row, column)).collect();
     let cells = (0..rows.0.len()).map(row).collect();
 
-    let mut warnings = warnings(formula, &tables);
+    let mut warnings = remarks(formula, &tables, |card| &card.warnings);
     let mut all = places.iter().flat_map(|(a, b)| a.iter().chain(b));
     if all.any(|place| *place == Place::Unknown) {
         warnings.push(UNKNOWN.to_owned());
@@ -60,6 +60,7 @@ pub(in crate::dashboards) fn combined(
         card: CardResult {
             metric: text,
             warnings,
+            notes: remarks(formula, &tables, |card| &card.notes),
             terms: terms.collect(),
             ..shared.unwrap_or_default()
         },
@@ -98,16 +99,20 @@ fn gaps(axis: &Axis, plan: &Plan) -> Vec<(Key, CardHeading)> {
     missing
 }
 
-/// The terms' warnings. Each names its term, unless all terms have it.
-fn warnings(formula: &Formula, tables: &[Table]) -> Vec<String> {
+/// The terms' warnings or notes. Each names the terms that have it, unless all do.
+fn remarks(formula: &Formula, tables: &[Table], of: fn(&CardResult) -> &[String]) -> Vec<String> {
     let mut found = Vec::new();
-    for (name, table) in formula.names().iter().zip(tables) {
-        for warning in &table.card.warnings {
-            if !tables.iter().all(|t| t.card.warnings.contains(warning)) {
-                found.push(format!("in the term {name}, {warning}"));
-            } else if !found.contains(warning) {
-                found.push(warning.clone());
-            }
+    for remark in tables.iter().flat_map(|table| of(&table.card)) {
+        let terms = formula.names().iter().zip(tables);
+        let terms = terms.filter(|(_, table)| of(&table.card).contains(remark));
+        let names = Vec::from_iter(terms.map(|(name, _)| name.as_str()));
+        let text = match names.as_slice() {
+            all if all.len() == tables.len() => remark.clone(),
+            [one] => format!("in the term {one}, {remark}"),
+            several => format!("in several terms ({}), {remark}", several.join(", ")),
+        };
+        if !found.contains(&text) {
+            found.push(text);
         }
     }
     found

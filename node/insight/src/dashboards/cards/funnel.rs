@@ -2,8 +2,9 @@
 
 use super::headings;
 use super::table::{Key, Table};
-use super::{cell, count, named, noun, records, share, total};
-use crate::dashboards::plan::{Plan, set};
+use super::{cell, count, named, noun, records, share, step_title, total};
+use crate::dashboards::config::set;
+use crate::dashboards::plan::Plan;
 use serde_json::{Value, json};
 use sojourn_paths::report::types::{AxisEntry, Funnel};
 use sojourn_proto::v1::{CardCell, CardHeading, CardResult, CardRow, CardUnit};
@@ -36,11 +37,13 @@ impl<'a> Counts<'a> {
 
     /// The condition for paths in a `state` at a step, counted from 0.
     fn condition(&self, state: &str, step: usize) -> Value {
-        let mut funnel = self.plan.funnel();
-        funnel[state] = json!(step + 1);
-        set(&mut funnel, "strict", json!(self.plan.card.strict));
-        set(&mut funnel, "at", json!(Vec::from_iter(self.group)));
-        json!({ "funnel": funnel })
+        let mut condition = self.plan.at_step(state, step);
+        set(
+            &mut condition["funnel"],
+            "at",
+            json!(Vec::from_iter(self.group)),
+        );
+        condition
     }
 
     fn reached(&self, step: usize) -> CardCell {
@@ -54,7 +57,7 @@ impl<'a> Counts<'a> {
         )
     }
 
-    /// The paths that got no further than one of `steps`. With a window, those that still have time come first.
+    /// The paths that got no further than one of `steps`. Those that can still continue come first, if that is known.
     fn stopped(&self, steps: std::ops::Range<usize>) -> Vec<CardCell> {
         let at_any = |state: &str| {
             let each: Vec<Value> = steps.clone().map(|at| self.condition(state, at)).collect();
@@ -64,7 +67,7 @@ impl<'a> Counts<'a> {
             }
         };
         let stopped = self.reached[steps.start].saturating_sub(self.reached[steps.end]);
-        if !self.plan.card.has_window() {
+        if !self.plan.card.has_window() && self.plan.card.stages_of.is_none() {
             return vec![count(stopped, &at_any("stopped"))];
         }
         let waiting: u64 = self.in_progress[steps.clone()].iter().sum();
@@ -77,10 +80,7 @@ impl<'a> Counts<'a> {
 
 pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
     let card = &plan.card;
-    let steps = card.steps.iter().map(|step| {
-        let titles: Vec<&str> = step.all().iter().map(|name| plan.title(name)).collect();
-        named(titles.join(" or "))
-    });
+    let steps = card.steps.iter().map(|step| named(step_title(plan, step)));
     let steps: Vec<CardHeading> = steps.collect();
     let last = steps.len() - 1;
     let reached = report.steps.iter().map(|step| step.reached);
@@ -89,10 +89,11 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
         .iter()
         .map(|step| step.in_progress.flatten().unwrap_or_default());
     let overall = Counts::new(plan, reached.collect(), in_progress.collect(), None);
-    // Without a window, nobody is ever out of time.
-    let stopped = match card.has_window() {
-        true => vec![named("Still in time"), named("Dropped off")],
-        false => vec![named("No further yet")],
+    // Without a window, only the end of an execution shows that a path will get no further.
+    let stopped = match (card.has_window(), &card.stages_of) {
+        (true, _) => vec![named("Still in time"), named("Dropped off")],
+        (false, Some(_)) => vec![named("In progress"), named("Dropped off")],
+        (false, None) => vec![named("No further yet")],
     };
     let metric = format!("{} reaching each step", noun(plan));
 
@@ -157,10 +158,27 @@ pub(super) fn table(plan: &Plan, report: &Funnel) -> Table {
         metric,
         row_heading: headings::title(axis),
         columns: columns.chain(stopped).collect(),
+        notes: split_note(plan).into_iter().collect(),
         rows,
         ..Default::default()
     };
     let keys = (headings::keys(&groups), Key::ordinals(result.columns.len()));
     let nobody = Counts::new(plan, Vec::new(), Vec::new(), None);
     Table::new(result, keys, row(total(), &nobody).cells)
+}
+
+/// Says at which step the property in `split` is read.
+fn split_note(plan: &Plan) -> Option<String> {
+    let split = plan.card.split.as_deref()?;
+    // These have the same value at every step.
+    if !(split.starts_with("event.") || split.starts_with("vars.")) {
+        return None;
+    }
+    Some(match &plan.card.split_at {
+        Some(Value::Number(step)) => format!(
+            "{split} is read at step {step}, so it is not set for paths that stopped earlier"
+        ),
+        Some(at) if at == "last" => format!("{split} is read at the last step that has a value"),
+        _ => format!("{split} is read at the first step that has a value"),
+    })
 }

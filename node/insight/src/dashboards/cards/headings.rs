@@ -3,11 +3,13 @@
 use super::table::Key;
 use super::{heading, named};
 use crate::dashboards::calendar::{Grain, midnight};
+use crate::dashboards::conditions::short_name;
 use crate::dashboards::plan::Plan;
 use crate::limits;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use serde_json::{Value, json};
+use sojourn_paths::Property;
 use sojourn_paths::report::types::AxisEntry;
 use sojourn_proto::v1::{CardHeading, CardHeadingKind};
 
@@ -31,14 +33,18 @@ pub(super) struct Group {
     pub at: Value,
 }
 
+pub(super) fn is_property(axis: &str) -> bool {
+    axis.parse::<Property>().is_ok()
+}
+
 /// The name of a grouping.
 pub(super) fn title(axis: &str) -> String {
     let unit = |name: &str| match name {
         "weekday" => "day of the week".to_owned(),
         name => name.to_owned(),
     };
-    if let Some(variable) = axis.strip_prefix("vars.") {
-        return variable.to_owned();
+    if is_property(axis) {
+        return short_name(axis);
     }
     let words = match (axis, axis.strip_prefix("begun_")) {
         (_, Some(name)) => format!("start {}", unit(name)),
@@ -158,8 +164,8 @@ fn category(plan: &Plan, axis: &str, key: &AxisEntry) -> CardHeading {
         return heading(label, CardHeadingKind::Remainder);
     };
     named(match axis {
-        _ if axis.starts_with("vars.") && name.is_empty() => "Not set".to_owned(),
-        _ if axis.starts_with("vars.") => name.to_owned(),
+        _ if is_property(axis) && name.is_empty() => "Not set".to_owned(),
+        _ if is_property(axis) => name.to_owned(),
         "version" => format!("Version {name}"),
         "hour" | "begun_hour" => format!("{name}:00"),
         "weekday" | "begun_weekday" => {

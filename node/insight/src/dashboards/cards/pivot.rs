@@ -3,10 +3,12 @@
 use super::headings::{self, Group};
 use super::table::Table;
 use super::{NO_GOAL, cell, count, named, noun, records, share, total};
+use crate::dashboards::conditions::{Conditions, short_name};
 use crate::dashboards::definition::Metric;
-use crate::dashboards::plan::{Plan, set};
+use crate::dashboards::plan::Plan;
 use serde_json::{Value, json};
-use sojourn_paths::report::types::{AxisEntry, Pivot, PivotCell};
+use sojourn_paths::Property;
+use sojourn_paths::report::types::{AmountRule, AxisEntry, Pivot, PivotCell};
 use sojourn_proto::v1::{CardCell, CardResult, CardRow, CardUnit};
 
 pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
@@ -48,7 +50,11 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
         row_heading: card.by.as_deref().map(headings::title).unwrap_or_default(),
         columns: headings.chain([last]).collect(),
         rows: rows.iter().map(Some).chain([None]).map(row).collect(),
-        warnings: warnings(plan, overall),
+        warnings: without_amounts(plan, report)
+            .into_iter()
+            .chain(narrowed(plan))
+            .collect(),
+        notes: notes(plan, report),
         metric,
         ..Default::default()
     };
@@ -61,9 +67,10 @@ pub(super) fn table(plan: &Plan, report: &Pivot) -> Result<Table, String> {
 }
 
 fn label(plan: &Plan) -> String {
-    let variable = plan.card.variable.as_deref().unwrap_or_default();
+    let variable = short_name(plan.card.variable.as_deref().unwrap_or_default());
     let metric = match plan.card.metric() {
-        Metric::Paths | Metric::Customers => noun(plan).to_owned(),
+        Metric::Paths => noun(plan).to_owned(),
+        Metric::Customers => "Customers".to_owned(),
         Metric::Events => "Events".to_owned(),
         Metric::DropOffs => "Drop-offs".to_owned(),
         Metric::Conversion => "Conversion rate".to_owned(),
@@ -73,7 +80,9 @@ fn label(plan: &Plan) -> String {
         Metric::Mean => format!("Mean of {variable}"),
     };
     let activities = plan.card.activities.iter();
-    let titles: Vec<&str> = activities.map(|name| plan.title(name)).collect();
+    let mut titles: Vec<&str> = activities.map(|name| plan.title(name)).collect();
+    let conditions = plan.card.term_conditions.describe();
+    titles.extend(Some(conditions.as_str()).filter(|text| !text.is_empty()));
     match titles.is_empty() {
         true => metric,
         false => format!("{metric} ({})", titles.join(", ")),
@@ -87,8 +96,9 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
             return Value::Null;
         }
         let at: Vec<&Value> = groups.iter().flatten().map(|group| &group.at).collect();
-        let mut cell = json!({ "at": at, "metric": metric });
-        set(&mut cell, "activities", json!(plan.card.activities));
+        let mut cell = plan.counted();
+        cell["at"] = json!(at);
+        cell["metric"] = json!(metric);
         json!({ "cell": cell })
     };
     let paths = found.map_or(0, |found| found.cases);
@@ -100,13 +110,25 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
         )
     };
     match plan.card.metric() {
-        Metric::Paths | Metric::Customers => count(paths, &condition("cases")),
+        Metric::Paths => count(paths, &condition("cases")),
+        Metric::Customers => {
+            let records = records(Some(paths), &condition("cases"));
+            let customers = found.map_or(0, |found| found.customers) as f64;
+            cell(Some(customers), CardUnit::Count, records)
+        }
         Metric::Events => {
             let records = records(Some(paths), &condition("times"));
             let events = found.map_or(0, |found| found.times) as f64;
             cell(Some(events), CardUnit::Count, records)
         }
-        Metric::DropOffs => count(found.map_or(0, |found| found.ended), &condition("ended")),
+        Metric::DropOffs => {
+            let ended = found.map_or(0, |found| found.ended);
+            let mut condition = condition("ended");
+            if plan.card.stages_of.is_some() {
+                condition["open"] = json!(false);
+            }
+            count(ended.saturating_sub(in_progress(plan, found)), &condition)
+        }
         Metric::Conversion => share(
             (
                 found.and_then(|found| found.converted).unwrap_or_default(),
@@ -136,23 +158,87 @@ fn measure(plan: &Plan, found: Option<&PivotCell>, groups: [Option<&Group>; 2]) 
     }
 }
 
-/// Warns about the paths that a sum or mean leaves out.
-fn warnings(plan: &Plan, overall: Option<&PivotCell>) -> Vec<String> {
-    let card = &plan.card;
-    let (Some(variable), Some(overall)) = (&card.variable, overall) else {
-        return Vec::new();
-    };
-    let mut warnings = Vec::new();
-    let (paths, valued) = (
-        overall.cases,
-        overall.value.as_ref().map_or(0, |amounts| amounts.n),
-    );
-    let noun = noun(plan).to_lowercase();
-    if valued < paths {
-        warnings.push(format!(
-            "{variable} is missing or not a number for {} of {paths} {noun}, which are left out",
-            paths - valued
-        ));
+/// The executions that are still running in a cell, and so have not dropped off.
+fn in_progress(plan: &Plan, found: Option<&PivotCell>) -> u64 {
+    let found = found.filter(|_| plan.card.stages_of.is_some());
+    found
+        .and_then(|found| found.in_progress)
+        .unwrap_or_default()
+}
+
+/// Warns about the paths that a sum or mean leaves out. If it adds up events, the report counts those itself.
+fn without_amounts(plan: &Plan, report: &Pivot) -> Option<String> {
+    let (variable, overall) = (plan.card.variable.as_ref()?, report.all.all.as_ref()?);
+    let paths = overall.cases;
+    let valued = overall.value.as_ref().map_or(0, |amounts| amounts.n);
+    (valued < paths && report.amount_rule == Some(AmountRule::Path)).then(|| {
+        format!(
+            "{variable} is missing or not a number for {} of {paths} {}, which are left out",
+            paths - valued,
+            noun(plan).to_lowercase()
+        )
+    })
+}
+
+/// Warns that a condition on events drops whole paths. If only purchases have a currency, selecting one leaves only buyers,
+/// all of whom have converted.
+fn narrowed(plan: &Plan) -> Option<String> {
+    let (card, metric) = (&plan.card, plan.card.metric());
+    if matches!(metric, Metric::Events | Metric::Sum | Metric::Mean) || !card.activities.is_empty()
+    {
+        return None;
     }
-    warnings
+    let filters = plan.setting.filters.iter().map(|one| one.property.clone());
+    // A card that counts paths with its own `where` is meant to do this.
+    let own = card.all_conditions().flat_map(Conditions::properties);
+    let own = own.filter(|_| matches!(metric, Metric::Conversion | Metric::DropOffs));
+    let property = filters
+        .chain(own)
+        .find(|property| matches!(property, Property::Event(_)))?;
+    let event = if metric == Metric::DropOffs {
+        "whose last event has"
+    } else {
+        "with an event that has"
+    };
+    Some(format!(
+        "only {} {event} the selected {property} are counted",
+        noun(plan).to_lowercase()
+    ))
+}
+
+/// Says where amounts come from, when variables are read, and how many executions are not drop-offs yet.
+fn notes(plan: &Plan, report: &Pivot) -> Vec<String> {
+    let card = &plan.card;
+    let mut notes = Vec::new();
+    if let Some(name) = card.variable.as_deref().filter(|_| !plan.follows_emails) {
+        notes.extend(match report.amount_rule {
+            Some(AmountRule::Path) => Some(format!("each path adds its newest {name} once")),
+            Some(AmountRule::Own) => Some(format!("each event adds its own {name}")),
+            Some(AmountRule::Mixed) => Some(format!(
+                "each event adds its own {name}, if its activity carries one"
+            )),
+            // The report explains this rule, with the number of events.
+            Some(AmountRule::Carried) | None => None,
+        });
+    }
+    let counts_events = plan.counts_events()
+        || report
+            .amount_rule
+            .is_some_and(|rule| rule != AmountRule::Path);
+    let mut properties = card.selecting_properties();
+    let filters = plan.setting.filters.iter();
+    properties.extend(filters.map(|filter| filter.property.clone()));
+    properties.retain(|property| matches!(property, Property::Variable(_)));
+    notes.extend(properties.iter().map(|variable| match counts_events {
+        true => format!("{variable} is its value at the time of each event"),
+        false => format!("{variable} is the newest value of each path"),
+    }));
+    let running = report.all.all.as_ref().and_then(|all| all.in_progress);
+    if let Some(running) = running.filter(|count| *count > 0 && card.metric() == Metric::DropOffs) {
+        notes.push(match card.stages_of {
+            Some(_) => format!("entries that are still in progress ({running}) are not drop-offs"),
+            None => format!("drop-offs include paths that have not ended yet ({running})"),
+        });
+    }
+    notes
 }

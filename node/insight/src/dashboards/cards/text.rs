@@ -2,6 +2,7 @@
 //! has a unit or a formula.
 
 use crate::dashboards::definition::Kind;
+use crate::dashboards::emails::REVENUE_COLUMN;
 use crate::dashboards::unit::Unit;
 use crate::limits;
 use sojourn_journey::template::amount;
@@ -10,9 +11,13 @@ use std::collections::BTreeMap;
 
 /// Sets the formats of a card's columns and terms, and the texts of its cells.
 pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Unit) {
-    // An attribution card's unit is that of its value, which is in the second column.
-    let is_attribution = kind == Kind::Attribution;
-    let has_unit = |column: usize| !is_attribution || column == 1;
+    // On these cards, the unit is that of one column.
+    let value_column = match kind {
+        Kind::Attribution => Some(1),
+        Kind::Emails => Some(REVENUE_COLUMN),
+        _ => None,
+    };
+    let has_unit = |column: usize| value_column.is_none_or(|only| column == only);
     // Programs read these texts, so cards that use neither keep writing each number on its own.
     let is_plain = *unit == Unit::default() && card.terms.is_empty();
     let mut columns = vec![Values::default(); card.columns.len()];
@@ -30,7 +35,12 @@ pub(in crate::dashboards) fn format(card: &mut CardResult, kind: Kind, unit: &Un
         }
     }
     // Columns with the same unit show the same metric, so they share a format too.
-    let group = |column: usize| (columns[column].unit, is_attribution.then_some(column));
+    let group = |column: usize| {
+        (
+            columns[column].unit,
+            (kind == Kind::Attribution).then_some(column),
+        )
+    };
     let mut decimals = BTreeMap::new();
     for (column, values) in columns.iter().enumerate() {
         let shared: &mut Values = decimals.entry(group(column)).or_default();
@@ -126,7 +136,7 @@ fn set_text(cell: &mut CardCell, format: Option<&CardFormat>) {
     cell.text = written.unwrap_or_default();
 }
 
-fn plain_text(value: f64, unit: CardUnit) -> String {
+pub(super) fn plain_text(value: f64, unit: CardUnit) -> String {
     match unit {
         CardUnit::Share => format!("{}%", decimal(value * 100.0, 1)),
         CardUnit::Seconds => {

@@ -1,6 +1,7 @@
 dashboard: sales
 title: Sales overview
 period: 90d
+filters: [{ title: City, by: customer.city }]
 cards:
   - { title: New prospects, type: number, paths: home_buyers }
   - { title: Homes sold, type: number, paths: home_buyers, activities: Bought, period_of: events }
@@ -78,3 +79,6 @@ cards:
     channels: [Brochure, Webinar attended, Consultation, Enquiry]
   - { title: Prospects who stay active, type: cohort, wide: true, paths: home_buyers, by: week }
   - { title: Time per loan stage, type: pivot, wide: true, stages_of: home_loan, metric: wait, by: activity, split: begun_month }
+  - { title: Time from enquiry to viewing, type: time_to_convert, paths: home_buyers, steps: [Enquiry, Viewing] }
+  - { title: Viewings after an enquiry, type: cohort, paths: home_buyers, by: week, periods: 4, start: Enquiry, return: Viewing }
+  - { title: Emails, type: emails, wide: true }

@@ -1,0 +1,109 @@
+//! Emails cards: how many emails were sent, what became of them, and the revenue that followed.
+
+use super::formula::UNKNOWN;
+use super::table::{Axis, Key, Place, Table};
+use super::{cell, headings, named};
+use crate::dashboards::conditions::short_name;
+use crate::dashboards::emails::{RATES, window};
+use crate::dashboards::plan::Plan;
+use sojourn_proto::v1::{CardCell, CardResult, CardUnit};
+
+const UNOPENED: &str = "no opens or clicks were recorded; check that `email.tracking` is on";
+
+/// `tables` has the table of each of the card's [`parts`](crate::dashboards::emails::parts), whose plans are `plans`.
+pub(in crate::dashboards) fn emails(plans: &[Plan], tables: &[Table]) -> Result<Table, String> {
+    let (Some(plan), Some(sent), Some(last)) = (plans.last(), tables.first(), tables.last()) else {
+        return Err("a report is missing".to_owned());
+    };
+    let card = &plan.card;
+    let mut rows = Axis::default();
+    for table in tables {
+        rows.merge(table.rows.0.iter().cloned());
+    }
+    let places = Vec::from_iter(tables.iter().map(|table| table.rows.places(&rows)));
+    let row = |at: usize| cells(tables, |part| places[part][at]);
+    let all: Vec<Vec<CardCell>> = (0..rows.0.len()).map(row).collect();
+
+    let mut columns = vec![named("Sent")];
+    columns.extend(RATES.iter().map(|(heading, ..)| named(*heading)));
+    let mut notes = vec![
+        "rates are shares of the emails that were sent, except that the bounce rate also includes those that failed"
+            .to_owned(),
+    ];
+    if let Some(variable) = &card.variable {
+        columns.extend([named("Conversions"), named("Revenue")]);
+        notes.push(format!(
+            "revenue is the {} of each {}, credited to the customer's last email if that was at most {} earlier, whether or not they opened it",
+            short_name(variable),
+            card.activities.join(" or "),
+            window(card)
+        ));
+    }
+    notes.extend(last.card.notes.iter().cloned());
+    // The other parts would only repeat these, or report that no email has failed.
+    let mut warnings = sent.card.warnings.clone();
+    let of_revenue = last.card.warnings.iter();
+    warnings.extend(
+        of_revenue
+            .filter(|one| !sent.card.warnings.contains(one))
+            .cloned(),
+    );
+    if places.iter().flatten().any(|at| *at == Place::Unknown) {
+        warnings.push(UNKNOWN.to_owned());
+    }
+    if all.last().is_some_and(|total| total[1].value == Some(0.0)) {
+        warnings.push(UNOPENED.to_owned());
+    }
+    let row_heading = match card.by.as_deref().unwrap_or_default() {
+        "event.full_name" => "Message".to_owned(),
+        "event.journey" => "Journey".to_owned(),
+        unit => headings::title(unit),
+    };
+    Ok(Table {
+        card: CardResult {
+            metric: "Emails and their outcomes".to_owned(),
+            row_heading,
+            warnings,
+            notes,
+            ..sent.card.clone()
+        },
+        columns: Axis(
+            Key::ordinals(columns.len())
+                .into_iter()
+                .zip(columns)
+                .collect(),
+        ),
+        rows,
+        cells: all,
+        empty: cells(tables, |_| Place::Empty),
+    })
+}
+
+/// One row, given its place in each table.
+fn cells(tables: &[Table], row: impl Fn(usize) -> Place) -> Vec<CardCell> {
+    let find = |part: usize, column: &Key| {
+        let table = &tables[part];
+        let found = table.cell(row(part), table.columns.finder()(column));
+        found.cloned().unwrap_or_default()
+    };
+    let mut cells = vec![find(0, &Key::Total)];
+    for (part, table) in tables.iter().enumerate() {
+        let mut total = find(part, &Key::Total);
+        if part >= RATES.len() {
+            // A purchase may come after the card's period, where the card's own configuration would not find it.
+            if let Some(records) = &mut total.records {
+                records.config.clone_from(&table.card.config);
+            }
+            cells.push(total);
+            continue;
+        }
+        let counted = find(part, &Key::Value("1".to_owned()));
+        let both = counted.value.zip(total.value.filter(|all| *all > 0.0));
+        let rate = both.map(|(counted, all)| counted / all);
+        cells.push(CardCell {
+            base: total.records,
+            ..cell(rate, CardUnit::Share, counted.records)
+        });
+    }
+    cells
+}

@@ -1,0 +1,77 @@
+//! The notes and warnings that any type of card can have.
+
+use super::table::Table;
+use crate::dashboards::calendar::Period;
+use crate::dashboards::definition::{Kind, PeriodOf};
+use crate::dashboards::emails;
+use crate::dashboards::filters::Selection;
+use crate::dashboards::plan::Plan;
+use sojourn_paths::Property;
+use sojourn_paths::report::types::WarningRow;
+
+const CUT_OFF: &str = "events outside the period are ignored, so this card and its filters see only part of some paths";
+
+/// `reported` are the warnings of the card's report.
+pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
+    let mut cells = table.cells.iter().flatten();
+    let is_empty = cells.all(|cell| cell.records.is_none() && cell.base.is_none());
+    let (card, filters) = (&mut table.card, &plan.setting.filters);
+    for warning in reported {
+        let is_about = |name: &str| warning.name.as_deref() == Some(name);
+        // Names that the user did not write are not typos, even if the log does not have them yet.
+        let is_built_in = plan.default_goals.iter().any(|goal| is_about(goal))
+            || (plan.card.kind == Kind::Emails
+                && (is_about(emails::SENT) || plan.card.axes().any(is_about)));
+        let filter = filters.iter().find(|one| is_about(&one.property.key()));
+        let lacking = |whose: &str, filter: &Selection| {
+            format!(
+                "the filter {} needs {}, but {whose}",
+                filter.title, filter.property
+            )
+        };
+        match (warning.kind.as_str(), filter) {
+            _ if is_built_in => {}
+            ("carried_amount", _) => card.notes.push(warning.message),
+            ("unknown_variable", Some(filter)) => {
+                let whose = "this card's data source does not have it";
+                card.warnings.push(lacking(whose, filter));
+            }
+            ("missing_property", Some(filter)) => {
+                card.warnings.push(lacking(tested(plan.card.kind), filter));
+            }
+            _ => card.warnings.push(warning.message),
+        }
+    }
+    let is_cut =
+        plan.card.period_of() == PeriodOf::Events && plan.setting.period != Period::default();
+    if is_cut && plan.card.kind != Kind::Attribution && plan.card.needs_whole_paths() {
+        card.warnings.push(CUT_OFF.to_owned());
+    }
+
+    if is_empty && !plan.follows_emails && !plan.card.conditions.is_empty() {
+        card.notes.push(format!(
+            "nothing was counted with {}; values must match exactly",
+            plan.card.conditions.describe()
+        ));
+    }
+    let mut properties = plan.card.properties();
+    properties.extend(filters.iter().map(|filter| filter.property.clone()));
+    for property in properties {
+        if matches!(property, Property::Customer(_)) {
+            card.notes.push(format!(
+                "{property} is the customer's present value, even for earlier events"
+            ));
+        }
+    }
+}
+
+/// Says that the events to which a card applies its filters lack a property.
+fn tested(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot => "the counted events do not have it",
+        Kind::Funnel | Kind::TimeToConvert => "the first step does not have it",
+        Kind::Cohort => "the start event does not have it",
+        Kind::Attribution => "conversions do not have it",
+        Kind::Emails => "emails do not have it",
+    }
+}

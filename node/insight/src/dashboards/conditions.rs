@@ -1,0 +1,144 @@
+//! The key `where`, and the steps of funnels and cohorts, which may have one.
+
+use super::definition::Names;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sojourn_paths::Property;
+use std::collections::BTreeMap;
+
+/// The values that an event's properties must have, as they were written.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Conditions(pub BTreeMap<String, Value>);
+
+impl Conditions {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn properties(&self) -> impl Iterator<Item = Property> {
+        self.0.keys().filter_map(|name| name.parse().ok())
+    }
+
+    pub fn validate(&self) -> Result<(), String> {
+        if let Some((name, _)) = self.0.iter().find(|(_, wanted)| *wanted == "") {
+            return Err(format!(
+                "where: {name}: empty text never matches; use null for a missing value"
+            ));
+        }
+        let read = serde_json::from_value::<sojourn_paths::Where>(serde_json::json!(self));
+        read.map(drop).map_err(|error| error.to_string())
+    }
+
+    /// The conditions in words, such as `amount at least 100, currency EUR`.
+    pub fn describe(&self) -> String {
+        let each = self.0.iter();
+        let each = each.map(|(name, wanted)| format!("{} {}", short_name(name), describe(wanted)));
+        Vec::from_iter(each).join(", ")
+    }
+}
+
+fn describe(wanted: &Value) -> String {
+    match wanted {
+        Value::Null => "not set".to_owned(),
+        Value::String(text) => text.clone(),
+        Value::Array(all) => Vec::from_iter(all.iter().map(describe)).join(" or "),
+        Value::Object(_) => match (&wanted["min"], &wanted["max"]) {
+            (Value::Null, Value::Null) => "any number".to_owned(),
+            (min, Value::Null) => format!("at least {min}"),
+            (Value::Null, max) => format!("at most {max}"),
+            (min, max) => format!("{min} to {max}"),
+        },
+        Value::Bool(_) | Value::Number(_) => wanted.to_string(),
+    }
+}
+
+/// A property's name without its prefix. Any other name is returned as it is.
+pub(super) fn short_name(name: &str) -> String {
+    match name.parse() {
+        Ok(Property::Event(name) | Property::Customer(name) | Property::Variable(name)) => name,
+        Ok(Property::Group { split, .. }) => split,
+        Err(_) => name.to_owned(),
+    }
+}
+
+/// The property that the key `variable` names. A variable may be named without its prefix.
+pub(super) fn measured(name: &str) -> Property {
+    let bare = |_| Property::Variable(name.to_owned());
+    name.parse().unwrap_or_else(bare)
+}
+
+/// The events that count as a step of a funnel, or as the start or return of a cohort.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(
+    untagged,
+    expecting = "expected an activity, a list of activities, or the keys `is` and `where`; put quotes around a name that looks like a number"
+)]
+pub(crate) enum Step {
+    Named(Names),
+    Matching(Matching),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Matching {
+    /// The default is any activity.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    is: Option<Names>,
+    #[serde(default, rename = "where")]
+    conditions: Conditions,
+}
+
+impl Step {
+    pub fn activities(&self) -> &[String] {
+        match self {
+            Step::Named(names) => names.all(),
+            Step::Matching(step) => step.is.as_ref().map_or(&[], Names::all),
+        }
+    }
+
+    pub fn conditions(&self) -> Option<&Conditions> {
+        match self {
+            Step::Named(_) => None,
+            Step::Matching(step) => Some(&step.conditions).filter(|all| !all.is_empty()),
+        }
+    }
+
+    /// Whether it names neither an activity nor a condition, or has an empty list of activities.
+    pub fn is_empty(&self) -> bool {
+        let is_any = matches!(self, Step::Matching(Matching { is: None, .. }));
+        self.activities().is_empty() && !(is_any && self.conditions().is_some())
+    }
+}
+
+/// Replaces every `where` in `dashboard` with a reading of `text` in which `NO` and `007` are texts, as they are in journeys.
+/// The rest of the file keeps YAML's older rules, so that `wide: yes` stays valid.
+pub(super) fn keep_spelling(dashboard: &mut Value, text: &str) {
+    let mut options = serde_saphyr::Options::default();
+    options.strict_booleans = true;
+    options.leading_zero_numbers_as_strings = true;
+    options.underscored_numbers_as_strings = true;
+    if let Ok(strict) = serde_saphyr::from_str_with_options::<Value>(text, options) {
+        copy_conditions(dashboard, &strict);
+    }
+}
+
+fn copy_conditions(to: &mut Value, from: &Value) {
+    match to {
+        Value::Object(entries) => {
+            for (key, value) in entries {
+                match &from[key] {
+                    strict @ Value::Object(_) if key == "where" => value.clone_from(strict),
+                    strict => copy_conditions(value, strict),
+                }
+            }
+        }
+        Value::Array(items) => {
+            for (at, item) in items.iter_mut().enumerate() {
+                // A single condition may be written without its list.
+                copy_conditions(item, from.get(at).unwrap_or(from));
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,189 @@
+//! Writes the Path Finder configuration of a card. The lists of records behind its cells use the same one.
+
+use super::definition::{Kind, Metric, PeriodOf, is_set, seconds};
+use super::emails;
+use super::plan::Plan;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+use sojourn_paths::report::key;
+use sojourn_proto::v1;
+
+/// Reports that depend on the time get it rounded down to this many seconds, so that their results can be cached.
+const CLOCK_STEP_SECONDS: i64 = 300;
+
+impl Plan {
+    pub fn request(&self) -> v1::PathReportRequest {
+        let report = match self.card.kind {
+            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => key::PIVOT.name(),
+            Kind::Funnel | Kind::TimeToConvert => key::FUNNEL.name(),
+            Kind::Cohort => key::RETENTION.name(),
+            Kind::Attribution => key::ATTRIBUTION.name(),
+        };
+        v1::PathReportRequest {
+            report: format!("{report},{}", key::WARNINGS.name()),
+            config: self.config().to_string(),
+            ..super::plan::source(&self.card, &self.setting.workspace)
+        }
+    }
+
+    pub fn config(&self) -> Value {
+        let (card, setting) = (&self.card, &self.setting);
+        let mut config = json!({ "time_zone": setting.zone_name });
+        let mut filter = card.filter.clone();
+        match (card.kind, card.period_of()) {
+            // These reports apply the period themselves, to the email or to the start event.
+            _ if self.follows_emails => {}
+            (Kind::Cohort, PeriodOf::Starts) => {}
+            (_, PeriodOf::Starts) => filter.extend(self.range().map(|r| json!({ "begun": r }))),
+            (_, PeriodOf::Events) => set(&mut config, "during", json!(self.range())),
+        }
+        set(&mut config, "filter", json!(filter));
+        set(&mut config, "where", self.conditions());
+        set(&mut config, "hide", json!(card.hide));
+        set(&mut config, "goals", json!(card.goals));
+        set(&mut config, "goals", json!(self.default_goals));
+        set(&mut config, "variables", json!(card.variables));
+        set(&mut config, "measure", json!(card.variable));
+        set(&mut config, "details", json!(card.details));
+        if self.counts_events() {
+            config["counts"] = json!("events");
+        }
+        if card.kind == Kind::Funnel && card.has_window() {
+            let second = setting.now.as_second();
+            let as_of = Timestamp::from_second(second - second % CLOCK_STEP_SECONDS);
+            config["as_of"] = json!(as_of.unwrap_or(setting.now));
+        }
+        let (key, report) = match card.kind {
+            Kind::Number | Kind::Bar | Kind::Line | Kind::Pivot | Kind::Emails => {
+                ("pivot", self.pivot())
+            }
+            Kind::Funnel | Kind::TimeToConvert => ("funnel", self.funnel_report()),
+            Kind::Cohort => ("cohorts", self.cohorts()),
+            Kind::Attribution => {
+                let mut attribution = self.touches();
+                set(&mut attribution, "channel", json!(card.channel));
+                ("attribution", attribution)
+            }
+        };
+        config[key] = report;
+        config
+    }
+
+    /// The card's period, unless it is all time.
+    fn range(&self) -> Option<Value> {
+        let (from, to) = self.setting.period.bounds(&self.setting.zone);
+        let mut range = json!({});
+        set(&mut range, "from", json!(from));
+        set(&mut range, "to", json!(self.setting.until.or(to)));
+        Some(range).filter(is_set)
+    }
+
+    /// The card's `where`, that of its term and the dashboard's filters, which must all hold.
+    fn conditions(&self) -> Value {
+        let own = [&self.card.conditions, &self.card.term_conditions];
+        let own = own.into_iter().filter(|one| !one.is_empty());
+        let filters = self.setting.filters.iter().map(|one| one.conditions());
+        own.map(|one| json!(one)).chain(filters).collect()
+    }
+
+    fn pivot(&self) -> Value {
+        let card = &self.card;
+        let mut pivot = self.counted();
+        // A number is the grand total of any table, and this one has the fewest rows.
+        pivot["rows"] = json!(card.by.as_deref().unwrap_or("version"));
+        pivot["timings"] = json!(matches!(card.metric(), Metric::Wait | Metric::Duration));
+        set(&mut pivot, "columns", json!(card.split));
+        pivot
+    }
+
+    /// The keys that a pivot table shares with its conditions.
+    pub fn counted(&self) -> Value {
+        let mut counted = json!({});
+        set(&mut counted, "activities", json!(self.card.activities));
+        if self.follows_emails {
+            let mut after = json!({ "event": emails::SENT, "window_s": window(&self.card.window) });
+            set(&mut after, "at", json!(self.range()));
+            counted["after"] = after;
+        }
+        counted
+    }
+
+    fn funnel_report(&self) -> Value {
+        let card = &self.card;
+        let mut funnel = self.funnel();
+        funnel["mode"] = json!(match (card.strict, card.has_window()) {
+            (true, _) => "strict",
+            (false, true) => "window",
+            (false, false) => "loose",
+        });
+        set(&mut funnel, "by", json!(card.split));
+        set(&mut funnel, "over", json!(card.by));
+        let has_histogram = card.kind == Kind::TimeToConvert;
+        set(&mut funnel, "histogram", json!(has_histogram));
+        funnel
+    }
+
+    /// The keys that a funnel's report shares with its conditions.
+    fn funnel(&self) -> Value {
+        let mut funnel = json!({ "steps": self.card.steps });
+        set(&mut funnel, "window_s", window(&self.card.window));
+        let windows = self.card.step_windows.iter().map(window);
+        if self.card.has_window() {
+            set(&mut funnel, "step_windows_s", windows.collect());
+        }
+        set(&mut funnel, "split_at", json!(self.card.split_at));
+        funnel
+    }
+
+    /// The condition for paths in a `state` at a step of the funnel, counted from 0.
+    pub fn at_step(&self, state: &str, step: usize) -> Value {
+        let mut funnel = self.funnel();
+        funnel[state] = json!(step + 1);
+        set(&mut funnel, "strict", json!(self.card.strict));
+        json!({ "funnel": funnel })
+    }
+
+    pub fn cohort_unit(&self) -> &str {
+        self.card.by.as_deref().unwrap_or("week")
+    }
+
+    /// The keys of a retention report, which its conditions repeat.
+    pub fn cohorts(&self) -> Value {
+        let card = &self.card;
+        let periods = card.periods.unwrap_or(8);
+        let mut cohorts = json!({ "period": self.cohort_unit(), "periods": periods });
+        set(&mut cohorts, "of", json!(card.of));
+        set(&mut cohorts, "start", json!(card.start));
+        set(&mut cohorts, "return", json!(card.returning));
+        if card.period_of() == PeriodOf::Starts {
+            set(&mut cohorts, "started", json!(self.range()));
+        }
+        cohorts
+    }
+
+    /// The keys that an attribution report shares with its conditions.
+    pub fn touches(&self) -> Value {
+        let mut touches = json!({});
+        set(&mut touches, "channels", json!(self.card.channels));
+        // Every event of an email has these properties, even if it bounced.
+        let channel = self.card.channel.as_deref().filter(|_| self.card.messages);
+        if self.card.channels.is_empty()
+            && channel.is_some_and(|name| emails::PROPERTIES.contains(&name))
+        {
+            touches["channels"] = json!([emails::CLICKED]);
+        }
+        set(&mut touches, "window_s", window(&self.card.window));
+        touches
+    }
+}
+
+fn window(text: &Option<String>) -> Value {
+    json!(text.as_deref().and_then(|text| seconds(text).ok()))
+}
+
+/// Sets a key, unless the value is null, false or empty.
+pub(super) fn set(object: &mut Value, key: &str, value: Value) {
+    if is_set(&value) {
+        object[key] = value;
+    }
+}

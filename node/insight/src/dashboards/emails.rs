@@ -1,0 +1,78 @@
+//! The parts of an emails card. Each is a pivot table of the `messages` source, which docs/email.md describes.
+
+use super::definition::{Card, Metric};
+use super::plan::Plan;
+
+pub(super) const SENT: &str = "email.sent";
+const FAILED: &str = "email.failed";
+pub(super) const CLICKED: &str = "email.clicked";
+/// The properties that say which email an event is about.
+pub(super) const PROPERTIES: [&str; 6] = [
+    "event.journey",
+    "event.stage",
+    "event.broadcast",
+    "event.message",
+    "event.full_name",
+    "event.template",
+];
+/// The default time after an email in which a purchase counts.
+const WINDOW: &str = "7d";
+
+/// Each rate's heading, the property that is 1 for the emails that it counts, and the activities that it is a share of.
+/// An email that bounced was never sent.
+pub(super) const RATES: [(&str, &str, &[&str]); 4] = [
+    ("Open rate", "event.opened", &[SENT]),
+    ("Click rate", "event.clicked", &[SENT]),
+    ("Bounce rate", "event.bounced", &[SENT, FAILED]),
+    ("Unsubscribe rate", "event.unsubscribed", &[SENT]),
+];
+
+/// The position of the column with the revenue, which follows `Sent`, the rates and `Conversions`.
+pub(super) const REVENUE_COLUMN: usize = RATES.len() + 2;
+
+/// A plan for each of [`RATES`] and, if the card has a `variable`, for the number and the sum of the purchases.
+pub(super) fn parts(plan: &Plan) -> Vec<Plan> {
+    let card = &plan.card;
+    let by = match card.by.as_deref() {
+        None | Some("message") => "event.full_name",
+        Some("journey") => "event.journey",
+        Some(unit) => unit,
+    };
+    let events = Card {
+        by: Some(by.to_owned()),
+        metric: Some(Metric::Events),
+        variable: None,
+        window: Some(window(card).to_owned()),
+        ..card.clone()
+    };
+    let rates = RATES.iter().map(|(_, outcome, activities)| {
+        plan.with_card(Card {
+            split: Some((*outcome).to_owned()),
+            activities: activities.iter().map(|name| (*name).to_owned()).collect(),
+            ..events.clone()
+        })
+    });
+    let mut parts: Vec<Plan> = rates.collect();
+    if card.variable.is_some() {
+        // Both have the same configuration, so their report is computed once.
+        for metric in [Metric::Events, Metric::Sum] {
+            let mut part = plan.with_card(Card {
+                metric: Some(metric),
+                variable: card.variable.clone(),
+                ..events.clone()
+            });
+            part.follows_emails = true;
+            parts.push(part);
+        }
+    }
+    parts
+}
+
+/// The number of [`parts`].
+pub(super) fn reports(card: &Card) -> usize {
+    RATES.len() + 2 * usize::from(card.variable.is_some())
+}
+
+pub(super) fn window(card: &Card) -> &str {
+    card.window.as_deref().unwrap_or(WINDOW)
+}

@@ -1,0 +1,68 @@
+//! The features that a dashboard needs before it can be saved, because older nodes could not read it.
+
+use super::conditions::{Step, measured};
+use super::definition::{Card, Dashboard, Kind, Metric};
+use serde_json::Value;
+use sojourn_journey::feature::Feature;
+use sojourn_paths::Property;
+
+const CALCULATION_KEYS: [&str; 4] = ["compare", "formula", "terms", "unit"];
+const PROPERTY_KEYS: [&str; 8] = [
+    "filters", "where", "split_at", "channel", "of", "start", "return", "messages",
+];
+
+/// Older nodes reject a key even if it is empty, which only the dashboard's `text` shows.
+pub(super) fn needed(dashboard: &Dashboard, text: &str) -> Vec<Feature> {
+    let file = serde_saphyr::from_str::<Value>(text).ok();
+    let has_any = |keys: &[&str]| {
+        file.as_ref().is_none_or(|file| {
+            let cards = file["cards"].as_array().into_iter().flatten();
+            let mut maps = cards.chain([file]);
+            maps.any(|map| keys.iter().any(|key| map.get(*key).is_some()))
+        })
+    };
+    let cards = || dashboard.cards.iter();
+    let mut needed = Vec::new();
+    if has_any(&PROPERTY_KEYS) || cards().any(uses_properties) {
+        needed.push(Feature::EventProperties);
+    }
+    if has_any(&CALCULATION_KEYS) || cards().any(|card| card.metric() == Metric::Customers) {
+        needed.push(Feature::CardCalculations);
+    }
+    needed
+}
+
+/// Whether a card has a new value in one of the older keys.
+fn uses_properties(card: &Card) -> bool {
+    let is_prefixed = |name: &String| measured(name) != Property::Variable(name.clone());
+    let is_new = |property: &Property| !matches!(property, Property::Variable(_));
+    matches!(card.kind, Kind::TimeToConvert | Kind::Emails)
+        || (card.kind == Kind::Cohort && card.by.as_deref() == Some("day"))
+        || card.steps.iter().any(|s| matches!(s, Step::Matching(_)))
+        || card.variable.iter().any(is_prefixed)
+        || card.properties().iter().any(is_new)
+        || card.filter.iter().any(is_new_condition)
+}
+
+fn is_new_condition(condition: &Value) -> bool {
+    const KEYS: [&str; 7] = ["where", "cohort", "split_at", "took", "after", "by", "all"];
+    let is_new = |(key, value): (&String, &Value)| {
+        let mut items = value.as_array().into_iter().flatten();
+        match key.as_str() {
+            "vars" => false,
+            "metric" => value == "customers",
+            "steps" => items.any(Value::is_object),
+            "at" => items.any(|pair| pair[0].as_str().is_some_and(is_new_axis)),
+            key => KEYS.contains(&key) || is_new_condition(value),
+        }
+    };
+    match condition {
+        Value::Object(entries) => entries.iter().any(is_new),
+        Value::Array(items) => items.iter().any(is_new_condition),
+        _ => false,
+    }
+}
+
+fn is_new_axis(axis: &str) -> bool {
+    axis.contains('.') && !axis.starts_with("vars.")
+}
