@@ -1,9 +1,9 @@
 // Dashboards. The expected records are worked out here from the raw events, independently of the server.
-import { join } from "node:path";
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import type { Card, Compare, Metric } from "../src/api/dashboards";
 import { sharedBrowser } from "./browser";
+import { fitsPhone, picture } from "./screens";
 import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { publish, run, send } from "./world";
@@ -119,18 +119,6 @@ async function opens(user: User, link: Locator, expected: readonly Path[], what:
   await user.page.goBack();
 }
 
-async function picture(user: User, name: string) {
-  if (process.env.PICTURES)
-    await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
-}
-
-async function fitsPhone(user: User, name: string) {
-  await user.page.setViewportSize({ width: 390, height: 844 });
-  await expect.poll(() => user.page.evaluate(() => document.documentElement.scrollWidth), { message: name }).toBe(390);
-  await picture(user, `${name}-phone`);
-  await user.page.setViewportSize({ width: 1280, height: 800 });
-}
-
 const metrics: Metric[] = ["paths", "events", "drop_offs", "conversion", "wait", "duration", "sum", "mean"];
 const units = ["hour", "weekday", "day", "week", "month", "quarter", "year"];
 const axes = ["activity", "next", "first", "last", "vars.plan", ...units, ...units.map((unit) => `begun_${unit}`)];
@@ -234,7 +222,7 @@ test("a number on every type of card opens exactly the records that it counted",
 
   const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
   await opens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
-  const newest = card(user, "Cohorts").locator("tbody tr").last().getByRole("cell");
+  const newest = card(user, "Cohorts").locator("tbody tr").nth(-2).getByRole("cell");
   expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100.0 %*", "", ""]);
 
   const lastTouch = ({ events }: Path) => events.findLast(({ name }) => name === "ad" || name === "mail")?.name;
@@ -319,8 +307,8 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
 
   await user.click(user.button("Add card"));
   await user.type("Revenue");
-  await field("Metric").selectOption({ label: "Sum of a variable" });
-  await field("Variable").selectOption({ label: "amount (signal field)" });
+  await field("Metric").selectOption({ label: "Sum of a property" });
+  await field("Property").selectOption({ label: "amount (latest value)" });
   const total = paths.reduce((sum, { amount = 0 }) => sum + amount, 0).toLocaleString("en");
   await dialog.getByText(total).waitFor();
   await field("Metric").selectOption({ label: "Formula…" });
@@ -372,12 +360,12 @@ test("a marketer builds a dashboard, changes its period and order, and emails it
   const tabs = user.page.getByRole("navigation", { name: "Dashboards" }).getByRole("link");
   await expect.poll(() => tabs.first().textContent()).toBe("Weekly sales");
 
-  await user.click(user.button("Email"));
+  await user.click(user.button(/^Email$/));
   await user.type("board@example.com");
   await confirm("Send now");
   const { messages } = await api.templates.listInbox({ workspace });
   expect(messages.map(({ email }) => email?.subject)).toEqual(["Weekly sales: all time"]);
-  await user.click(user.button("Email"));
+  await user.click(user.button(/^Email$/));
   await user.type("board@example.com");
   await dialog.getByRole("button", { name: "Weekly" }).click();
   await field("Day").selectOption({ label: "Friday" });

@@ -66,6 +66,8 @@ export interface PathsPlace {
   details?: boolean;
   /** The journey whose signals are shown, and no others; the view of conformance compares with its ways. */
   model?: string;
+  /** All signals, together with events for the emails that customers were sent. */
+  messages?: boolean;
   /** Activities that are left out; `bank.*` is all that begin so. */
   hide?: string[];
   /** Conditions of docs/paths.md as JSON, all of which the paths fulfil. */
@@ -107,8 +109,11 @@ export interface PathsPlace {
   rows?: string;
   columns?: string;
   figure?: PathFigure;
-  /** The variable that a sum or mean measures. */
+  /** The property or variable that a sum or mean measures. */
   variable?: string;
+  /** The activities that Explore counts, and the conditions on their events, as JSON. */
+  count?: string[];
+  where?: string;
   /** The report configuration, as JSON, that selects the paths behind a number in Analytics. `label` names the number. */
   config?: string;
   label?: string;
@@ -126,8 +131,8 @@ export type Route =
   // `title`: of a definition that is being created
   | { page: "definition"; name: string; title?: string }
   | { page: "export"; journey?: string }
-  // Without a name: the first dashboard. `period` and `zone` override its own.
-  | { page: "analytics"; name?: string; period?: string; zone?: string }
+  // Without a name: the first dashboard. `period` and `zone` override its own. `filter`: chosen values, as `Country=NL`.
+  | { page: "analytics"; name?: string; period?: string; zone?: string; filter?: string[] }
   // figures that somebody saved, of paths that began in a time
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
@@ -216,7 +221,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "analytics":
       return [
         place.name === undefined ? "/analytics" : `/analytics/${name(place.name)}`,
-        pairsOf({ period: place.period, zone: place.zone }),
+        pairsOf({ period: place.period, zone: place.zone, filter: place.filter }),
       ];
     case "dashboard":
       return ["/dashboard", pairsOf({ since: place.since, until: place.until })];
@@ -344,6 +349,7 @@ const readPaths = (taker: Taker): PathsPlace => ({
   version: taker.whole("version"),
   details: taker.one("details", ["yes"]) && true,
   model: taker.text("model"),
+  messages: taker.one("messages", ["yes"]) && true,
   hide: taker.all("hide"),
   only: taker.all("only"),
   since: taker.text("since"),
@@ -372,6 +378,8 @@ const readPaths = (taker: Taker): PathsPlace => ({
   columns: taker.text("columns"),
   figure: taker.one("figure", pathFigures),
   variable: taker.text("variable"),
+  count: taker.all("count"),
+  where: taker.text("where"),
   config: taker.text("config"),
   label: taker.text("label"),
 });
@@ -425,7 +433,13 @@ function known(path: string[], taker: Taker): Route | undefined {
   if (first === "records" && second === undefined) return { ...readPaths(taker), page: "records" };
   if (first === "records" && second === "export") return { page: "export", journey: taker.text("journey") };
   if (first === "analytics")
-    return { page: "analytics", name: second, period: taker.text("period"), zone: taker.text("zone") };
+    return {
+      page: "analytics",
+      name: second,
+      period: taker.text("period"),
+      zone: taker.text("zone"),
+      filter: taker.all("filter"),
+    };
   if (first === "dashboard" && second === undefined)
     return { page: "dashboard", since: taker.text("since"), until: taker.text("until") };
   if (first === "journeys" && second === undefined) return { page: "journeys" };

@@ -5,18 +5,46 @@ import { type AskOptions, keyOf, queries, useAnswer, useRead } from "./read";
 
 export * from "./generated/sojourn/v1/dashboards_pb";
 
-export type CardType = "number" | "bar" | "line" | "pivot" | "funnel" | "cohort" | "attribution";
+export type CardType =
+  "number" | "bar" | "line" | "pivot" | "funnel" | "time_to_convert" | "cohort" | "attribution" | "emails";
 export type Metric =
   "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
 
 export type Compare = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
 
+/** Both limits are included. */
+export interface Range {
+  min?: number;
+  max?: number;
+}
+/** `null` matches events without the property. */
+export type Wanted = string | number | boolean | null | Range;
+/** Conditions by property, such as `event.currency`. A list matches any of its entries. */
+export type Where = Readonly<Record<string, Wanted | readonly Wanted[]>>;
+
+type Activities = string | readonly string[];
+/** An event of a funnel or cohort. */
+export type Step = Activities | { is?: Activities; where?: Where };
+
+/** A menu above a dashboard's cards. */
+export interface Filter {
+  title: string;
+  by: string;
+}
+
+/** The values chosen in a filter. The empty string means "not set". */
+export interface Selection {
+  title: string;
+  values: string[];
+}
+
 /** The measure of a card, or of one term in its formula. */
 export interface Term {
   metric?: Metric;
   variable?: string;
   activities?: readonly string[];
+  where?: Where;
 }
 
 export interface Card extends Term {
@@ -26,6 +54,7 @@ export interface Card extends Term {
   paths?: string;
   stages_of?: string;
   signals_of?: string;
+  messages?: boolean;
   version?: number;
   details?: boolean;
   hide?: readonly string[];
@@ -40,13 +69,18 @@ export interface Card extends Term {
   unit?: Unit;
   by?: string;
   split?: string;
-  steps?: readonly (string | readonly string[])[];
+  split_at?: "first" | "last" | number;
+  steps?: readonly Step[];
   window?: string;
   step_windows?: readonly (string | null)[];
   strict?: boolean;
   periods?: number;
+  of?: "customers" | "paths";
+  start?: Step;
+  return?: Step;
   model?: string;
   channels?: readonly string[];
+  channel?: string;
 }
 
 export interface Definition {
@@ -54,6 +88,7 @@ export interface Definition {
   period?: string;
   time_zone?: string;
   compare?: Compare;
+  filters?: readonly Filter[];
   cards: readonly Card[];
 }
 
@@ -61,6 +96,8 @@ export interface Definition {
 export const mostCards = 50;
 /** The most terms that a formula can have. */
 export const mostTerms = 8;
+/** The most filters that a dashboard can have. */
+export const mostFilters = 8;
 
 export const definitionOf = ({ definition }: Dashboard): Definition =>
   (JSON.parse(definition) as Definition | null) ?? { cards: [] };
@@ -73,11 +110,17 @@ interface Run {
   period?: string;
   timeZone?: string;
   compare?: Compare;
+  filters?: readonly Filter[];
+  selections?: Selection[];
 }
 
 /** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
-export function useCards({ workspace, cards, period, timeZone, compare }: Run, options: AskOptions = {}) {
-  const request = { workspace, text: JSON.stringify({ dashboard: "cards", compare, cards }), period, timeZone };
+export function useCards(
+  { workspace, cards, period, timeZone, compare, filters, selections }: Run,
+  options: AskOptions = {},
+) {
+  const text = JSON.stringify({ dashboard: "cards", compare, filters, cards });
+  const request = { workspace, text, period, timeZone, filters: selections };
   const run = async (signal: AbortSignal) => ({
     cards,
     result: await call(Dashboards.method.run, request, signal, 30_000),

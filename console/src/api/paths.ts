@@ -25,6 +25,7 @@ interface Request {
   journey: string;
   version: number;
   model: string;
+  messages: boolean;
   audience: string;
 }
 
@@ -50,6 +51,8 @@ export interface Whose {
   version?: number;
   /** Only the signals that this journey names. */
   model?: string;
+  /** All signals, together with events for the emails that customers were sent. */
+  messages?: boolean;
   /** What happened in the stages is an activity, too. */
   details?: boolean;
   /** Without the events of these activities. */
@@ -99,6 +102,7 @@ export function reportRequest(whose: Whose, names: readonly string[], config: ob
     journey: stages,
     version: stages === "" ? 0 : version,
     model,
+    messages: whose.messages === true,
     audience,
   };
 }

@@ -56,7 +56,7 @@ const depths = [
   ["reached", "reached"],
   ["stopped", "got no further than"],
   ["lost", "dropped off after"],
-  ["in_progress", "still within the window after"],
+  ["in_progress", "in progress after"],
 ] as const;
 
 export function FunnelWords({ funnel, names }: { funnel: NonNullable<Condition["funnel"]>; names: Names }) {
@@ -95,7 +95,7 @@ export function CellWords({ condition, names }: { condition: Condition; names: N
       {credited && `${creditWords(credited, names)} `}
       {converted !== undefined && (converted ? "converted " : "not converted ")}
       {condition.converted_with_value && "with an amount "}
-      {open !== undefined && (open ? "still open " : "ended ")}
+      {open !== undefined && (open ? "in progress " : "ended ")}
       {ranges.map(
         ([words, span]) =>
           span && (

@@ -16,7 +16,20 @@ const some = 100;
 const most = 5_000;
 
 function command(
-  { only, hide = [], since, until, during, of, stages, version, details, model, audience }: ViewProps["place"],
+  {
+    only,
+    hide = [],
+    since,
+    until,
+    during,
+    of,
+    stages,
+    version,
+    details,
+    model,
+    messages,
+    audience,
+  }: ViewProps["place"],
   top: number,
 ): string {
   const conditions = conditionsOf({ only, since, until });
@@ -28,6 +41,7 @@ function command(
     stages && version && ` --journey-version ${version}`,
     stages && details && " --details",
     model && ` --model ${quoted(model)}`,
+    messages && " --messages",
     audience && ` --audience ${quoted(audience)}`,
     events.from && ` --events-since ${events.from}`,
     events.to && ` --events-until ${events.to}`,

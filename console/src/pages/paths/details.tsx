@@ -80,7 +80,11 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
     [names.unit, share(own.cases), { has: name }],
     ["Event count", number(own.events)],
     ["Start here", share(log.start_activities[name]), { begins: name }],
-    ["End here", share(log.end_activities[name]), { ends: name }],
+    [
+      place.stages === undefined ? "End here" : "Ended or waiting here",
+      share(log.end_activities[name]),
+      { ends: name },
+    ],
   ];
   const select = ({ from, to }: Edge) => change({ at: from, next: to });
   const near = (key: "from" | "to", other: "from" | "to") =>

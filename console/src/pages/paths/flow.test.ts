@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Link } from "../../api/path-reports";
-import { flowOf, OPEN, OTHER, OVER, placed } from "./flow";
+import { flowOf, OPEN, OTHER, OVER, placed, withOpen } from "./flow";
 import { END } from "./names";
 
 const wide = { columns: 9, rows: 7, share: 0.02 };
@@ -77,7 +77,7 @@ test("entries that wait in a stage are in progress, not ended", () => {
     [2, "paid", "__END__", 5],
   ];
   const limits = { columns: 9, rows: 9, share: 0 };
-  expect(flowOf(links, limits, ["cart"]).columns.slice(1)).toEqual([
+  expect(flowOf(withOpen(links, [[1, "cart", END, 3]]), limits).columns.slice(1)).toEqual([
     [
       { name: "paid", count: 5 },
       { name: OPEN, count: 3 },
@@ -86,6 +86,10 @@ test("entries that wait in a stage are in progress, not ended", () => {
       { name: OVER, count: 5 },
       { name: OPEN, count: 3 },
     ],
+  ]);
+  expect(withOpen(links, [[1, "cart", END, 2]]).slice(1, 3)).toEqual([
+    [1, "cart", END, 1],
+    [1, "cart", OPEN, 2],
   ]);
   expect(flowOf(links, limits).columns.at(-1)).toEqual([{ name: OVER, count: 8 }]);
 });

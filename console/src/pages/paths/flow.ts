@@ -6,7 +6,7 @@ import { END, START } from "./names";
 /** What is no activity: those gathered, and those whose path has ended (or, backwards, had not begun). */
 export const OTHER = "\nother";
 export const OVER = "\nover";
-/** Entries that are still in a stage of their journey. Like ended paths, they stay until the last column. */
+/** Paths that have not ended yet. Like ended paths, they stay until the last column. */
 export const OPEN = "\nopen";
 
 const resting = [OPEN, OVER];
@@ -69,14 +69,20 @@ function gathered(counts: ReadonlyMap<string, number>, { rows, share }: Limits):
   return new Set(small.length > 1 ? small : []);
 }
 
-/** A path whose last step is one of `openStages` is in progress, not ended. */
-export function flowOf(steps: readonly Link[], limits: Limits, openStages: readonly string[] = []): Flow {
-  const links = steps.map(([step, from, to, count]): Link => [
-    step,
-    from,
-    to === END && openStages.includes(from) ? OPEN : to,
-    count,
-  ]);
+/** Splits each link to the end of a path into those who have ended and those who are `open`, which leads to `OPEN`. */
+export function withOpen(links: readonly Link[], open: readonly Link[]): Link[] {
+  const counts = new Map(open.map(([step, from, , count]) => [`${step} ${from}`, count]));
+  return links.flatMap(([step, from, to, count]) => {
+    const waiting = (to === END && counts.get(`${step} ${from}`)) || 0;
+    const parts: Link[] = [
+      [step, from, to, count - waiting],
+      [step, from, OPEN, waiting],
+    ];
+    return parts.filter((part) => part[3] > 0);
+  });
+}
+
+export function flowOf(links: readonly Link[], limits: Limits): Flow {
   const known = links.reduce((most, [step]) => Math.max(most, step + 1), 0);
   const counts = countsOf(links, Math.min(limits.columns, known));
   // nothing happens any more where all have ended

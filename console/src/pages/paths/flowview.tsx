@@ -7,7 +7,7 @@ import { number } from "../../words/numbers";
 import type { Link } from "../../api/path-reports";
 import { usePathReports } from "../../api/paths";
 import { customersBehind } from "./behind";
-import { type Box, type Flow, flowOf, isActivity, OPEN, OVER, placed, type Ribbon } from "./flow";
+import { type Box, type Flow, flowOf, isActivity, OPEN, OVER, placed, type Ribbon, withOpen } from "./flow";
 import { END, type Names, portion, START } from "./names";
 import own from "./flow.module.css";
 import style from "./paths.module.css";
@@ -134,7 +134,7 @@ function FlowTable({
     {
       key: "to",
       title: "To",
-      render: ([, from, to]) => (to === END && names.openStages.includes(from) ? "in progress" : name(to)),
+      render: ([, , to]) => (to === OPEN ? "in progress" : name(to)),
     },
     {
       key: "customers",
@@ -166,15 +166,21 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
   const frame = useRef<HTMLDivElement>(null);
   const width = (usePane(frame)?.width ?? 0) - 32;
   const report = reportOf(place);
-  const read = usePathReports(place, [report], { anchor_from: from, anchor_to: to });
+  const read = usePathReports(place, [report, "in_progress"], { anchor_from: from, anchor_to: to });
   const links = useMemo(() => {
     const answer = read.data?.reports[report];
-    return answer && ("links" in answer ? answer.links : answer);
+    const open = report === "paths_to" ? [] : (read.data?.reports.in_progress[report] ?? []);
+    return answer && withOpen("links" in answer ? answer.links : answer, open);
   }, [read.data, report]);
   const flow = useMemo(() => {
     const columns = Math.max(3, Math.floor(width / COLUMN));
-    return links && flowOf(links, { columns, rows: 7, share: 0.02 }, names.openStages);
-  }, [links, width, names]);
+    return links && flowOf(links, { columns, rows: 7, share: 0.02 });
+  }, [links, width]);
+  const behind = ([step, a, b]: Link) => {
+    const isSplit = b === OPEN || (b === END && Boolean(read.data?.reports.in_progress.cases));
+    const link = [step, a, b === OPEN ? END : b] as const;
+    return customersBehind(place, { flow: { report, anchor: to ?? from, link }, ...(isSplit && { open: b === OPEN }) });
+  };
   const follow = (value: string) => {
     const [way, ...name] = value.split(" ");
     change(
@@ -224,13 +230,7 @@ export function FlowView({ place, ranked, names, change }: ViewProps) {
           <Shown read={read}>
             {() =>
               as === "table" ? (
-                <FlowTable
-                  links={links ?? []}
-                  names={names}
-                  behind={([step, a, b]) =>
-                    customersBehind(place, { flow: { report, anchor: to ?? from, link: [step, a, b] } })
-                  }
-                />
+                <FlowTable links={links ?? []} names={names} behind={behind} />
               ) : (
                 flow &&
                 width > 0 && (

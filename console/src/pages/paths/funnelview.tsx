@@ -32,13 +32,14 @@ interface RowProps {
   first: number;
   names: Names;
   last: boolean;
+  hasWindow: boolean;
   move: (to: number) => void;
   remove: () => void;
   /** The condition of those who reached this step, or who stopped at it. */
   behind: (far: Depth) => WorkspaceRoute;
 }
 
-function Row({ row, number: at, first, names, last, move, remove, behind }: RowProps) {
+function Row({ row, number: at, first, names, last, hasWindow, move, remove, behind }: RowProps) {
   const name = row.step[0] ?? "";
   const title = names.title(name);
   const { reached, dropped, from_prev: before, from_first: begun } = row;
@@ -84,7 +85,7 @@ function Row({ row, number: at, first, names, last, move, remove, behind }: RowP
           {waiting > 0 && (
             <>
               <Link to={behind({ in_progress: at })} className="plain-link" title="View customers">
-                {names.count(waiting)} still within the window
+                {names.count(waiting)} {hasWindow ? "still within the window" : "in progress"}
               </Link>
               , {portion(waiting, reached)}.
             </>
@@ -141,6 +142,7 @@ export function FunnelView({ place, ranked, names, change }: ViewProps) {
                     number={at + 1}
                     first={rows[0]?.reached ?? 0}
                     names={names}
+                    hasWindow={mode === "window"}
                     last={at === rows.length - 1}
                     move={(to) => set(moved(steps, at, to))}
                     behind={(far) => customersBehind(place, { funnel: { ...asked, ...far } })}

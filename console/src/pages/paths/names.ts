@@ -11,8 +11,6 @@ export interface Ends {
   converted: readonly string[];
   /** Ends with any other outcome. */
   lost: readonly string[];
-  /** Stages in which an entry is still in progress. */
-  open: readonly string[];
 }
 
 export interface Names {
@@ -22,8 +20,6 @@ export interface Names {
   /** A colour, as in styles; the same one everywhere. */
   colour: (name: string) => string;
   outcome: (name: string) => "converted" | "lost" | undefined;
-  /** A path whose last step is one of these is in progress. */
-  openStages: readonly string[];
   /** What is counted: "Customers", "Paths" if some customers have several, or a journey's "Entries". */
   unit: string;
   /** "5 customers", "6 entries". */
@@ -53,7 +49,6 @@ export function namesOf(
   return {
     prefix,
     outcome,
-    openStages: ends?.open ?? [],
     title: (name) => stages?.get(name) ?? (name.startsWith(prefix) ? name.slice(prefix.length) : name),
     unit: stages ? "Entries" : severalPaths ? "Paths" : "Customers",
     count: (paths) => (stages ? many(paths, "entry", "entries") : many(paths, severalPaths ? "path" : "customer")),

@@ -8,24 +8,38 @@ import { journeyTitle } from "../../words/states";
 
 /** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */
 export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "paths" | "records" }> }) {
-  const { workspace, view, of = "", stages = "", model = "", version, details, since, until, during, audience } = place;
+  const {
+    workspace,
+    view,
+    of = "",
+    stages = "",
+    model = "",
+    messages,
+    version,
+    details,
+    since,
+    until,
+    during,
+    audience,
+  } = place;
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const versions = journeys.find(({ name }) => name === stages)?.versions ?? [];
-  if (definitions.length === 0 && journeys.length === 0 && of + stages + model === "") return null;
+  if (definitions.length === 0 && journeys.length === 0 && of + stages + model === "" && !messages) return null;
   // one that was deleted is still in the address
   const known = <T extends { name: string }>(all: readonly T[], name: string) =>
     name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
   // what is chosen there is of other activities
-  const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model">) =>
+  const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model" | "messages">) =>
     go({ page: place.page, workspace, view, since, until, during, audience, ...next });
   return (
     <>
       <Picker
         label="Data source"
-        value={stages ? `stages ${stages}` : of ? `of ${of}` : model ? `model ${model}` : ""}
+        value={stages ? `stages ${stages}` : of ? `of ${of}` : model ? `model ${model}` : messages ? "messages" : ""}
         options={[
           { value: "", label: "All signals" },
+          { value: "messages", label: "All signals and emails" },
           ...known(definitions, of).map((one) => ({
             value: `of ${one.name}`,
             label: ("title" in one && one.title) || one.name,
@@ -44,7 +58,7 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
         ]}
         choose={(value) => {
           const [key, name] = value.split(" ");
-          show(key ? { [key]: name } : {});
+          show(key ? { [key]: name ?? true } : {});
         }}
       />
       {versions.length > 1 && (

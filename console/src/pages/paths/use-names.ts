@@ -4,18 +4,17 @@ import { useTitles } from "../../api/titles";
 import { type Ends, type Names, namesOf } from "./names";
 import type { ViewProps } from "./view";
 
-function endsOf(report: ReportResponse, isWhole: boolean): Ends {
+function endsOf(report: ReportResponse): Ends {
   const converted = conversionSteps(report);
   const ended = report.outcomes.map(({ status, stage, outcome }) =>
     status === Status.COMPLETED ? stage : [statusWord(status), outcome].filter(Boolean).join(": "),
   );
-  const open = report.stages.filter(({ stage, end }) => isWhole && !end && !ended.includes(stage));
-  return { converted, lost: ended.filter((step) => !converted.includes(step)), open: open.map(({ stage }) => stage) };
+  return { converted, lost: ended.filter((step) => !converted.includes(step)) };
 }
 
 /** Labels for the activities of a report. The stages of a journey go by their titles. */
 export function useNames(
-  { workspace, stages, details, hide, during, config }: ViewProps["place"],
+  { workspace, stages }: ViewProps["place"],
   activities: readonly string[],
   severalPaths = false,
 ): Names {
@@ -25,9 +24,7 @@ export function useNames(
     { workspace, journey: stages },
     { when: stages !== undefined, every: 30_000 },
   ).data;
-  // If steps are added or left out, the last one no longer says where an entry is now.
-  const isWhole = !details && hide === undefined && during === undefined && config === undefined;
-  const endsKey = JSON.stringify(report ? endsOf(report, isWhole) : null);
+  const endsKey = JSON.stringify(report ? endsOf(report) : null);
   // Serialised, so that the map is laid out again only when a label changes.
   const key = JSON.stringify(
     activities.map((name) => [name, stages === undefined ? name : titles.stage(stages, name)]),

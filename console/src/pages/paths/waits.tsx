@@ -1,6 +1,6 @@
 // Where paths end, and where customers wait.
 import { Link } from "../../address";
-import { type Column, Panel, Picker, Quiet, Shown, Table } from "../../components";
+import { type Column, Panel, Picker, Shown, Table } from "../../components";
 import { number } from "../../words/numbers";
 import type { Reports, Wait } from "../../api/path-reports";
 import { usePathReports } from "../../api/paths";
@@ -14,23 +14,34 @@ import type { ViewProps } from "./view";
 interface End {
   name: string;
   cases: number;
+  /** The paths that have ended here. */
   ends: number;
-  /** Those of `ends` who did not convert, if there is a goal. */
-  lost?: number;
+  /** The paths that are still here. */
+  open: number;
+  /** Those of `ends` that did not convert. */
+  lost: number;
 }
 
 const endsOf = (dropoff: Reports["dropoff"]): End[] =>
   Object.entries(dropoff)
-    .map(([name, figures]) => ({ name, ...figures }))
-    .filter(({ ends }) => ends > 0)
-    .toSorted((a, b) => b.ends - a.ends);
+    .filter(([, { ends }]) => ends > 0)
+    .toSorted(([, a], [, b]) => b.ends - a.ends)
+    .map(([name, { cases, ends, in_progress: open = 0, dropped, lost }]) => ({
+      name,
+      cases,
+      ends: ends - open,
+      open,
+      lost: dropped ?? lost ?? ends,
+    }));
 
 function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }) {
   const { place, ranked, names, change } = props;
   const { goal } = place;
   const rows = endsOf(dropoff);
   const all = ranked.log.summary.cases;
-  const most = rows[0]?.ends ?? 1;
+  const most = Math.max(1, ...rows.map(({ ends }) => ends));
+  const hasOpen = rows.some(({ open }) => open > 0);
+  const closed = hasOpen ? { open: false } : {};
   const columns: Column<End>[] = [
     {
       key: "activity",
@@ -45,11 +56,11 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
     },
     {
       key: "ends",
-      title: names.openStages.length > 0 ? "Entries" : "Ended here",
+      title: "Ended here",
       number: true,
       render: ({ name, ends }) => (
         <Share of={ends / most}>
-          <Behind place={place} of={{ ends: name }}>
+          <Behind place={place} of={{ ends: name, ...closed }}>
             {number(ends)}
           </Behind>{" "}
           <small>{portion(ends, all)}</small>
@@ -61,18 +72,30 @@ function Ends({ dropoff, ...props }: ViewProps & { dropoff: Reports["dropoff"] }
       key: "rate",
       title: "Drop-off rate",
       number: true,
-      render: ({ name, ends, lost = ends, cases }) =>
-        names.openStages.includes(name) ? <Quiet>In progress</Quiet> : portion(lost, cases),
+      render: ({ lost, cases }) => portion(lost, cases),
       saved: [["Reached", ({ cases }) => cases]],
     },
   ];
+  if (hasOpen) {
+    columns.splice(1, 0, {
+      key: "open",
+      title: "In progress",
+      number: true,
+      render: ({ name, open }) => (
+        <Behind place={place} of={{ ends: name, open: true }}>
+          {number(open)}
+        </Behind>
+      ),
+      saved: [["In progress", ({ open }) => open]],
+    });
+  }
   if (goal !== undefined) {
     columns.push({
       key: "lost",
       title: "Not converted",
       number: true,
-      render: ({ name, lost = 0 }) => (
-        <Behind place={place} of={{ ends: name, lacks: goal }}>
+      render: ({ name, lost }) => (
+        <Behind place={place} of={{ ends: name, lacks: goal, ...closed }}>
           {number(lost)}
         </Behind>
       ),

@@ -26,7 +26,7 @@ export default function AddToDashboard({
   const act = async () => {
     const card = cardOf(title.trim(), { ...place, since: undefined, until: undefined });
     delete card.period;
-    if (!dashboard) return create(workspace, all ?? [], newTitle.trim(), card);
+    if (!dashboard) return create(workspace, all ?? [], newTitle.trim(), { period: "all", cards: [card] });
     await save(workspace, dashboard, { add: card });
     return go({ page: "analytics", name });
   };

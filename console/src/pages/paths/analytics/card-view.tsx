@@ -6,9 +6,10 @@ import { colourOf, Legend, type Series } from "../../../components/chart/axes";
 import { Bars } from "../../../components/chart/bars";
 import { Lines } from "../../../components/chart/lines";
 import { many } from "../../../words/numbers";
+import { sentence } from "../../../words/states";
 import { periodName, withDates } from "../../../words/times";
 import style from "./analytics.module.css";
-import { isTime } from "./cards";
+import { isProperty, isTime } from "./cards";
 import { CardTable, Change, type Computed, Figure, isTotal, labelOf, linkOf, shareStyle, Terms, Value } from "./cells";
 import { format, formatIn, tick } from "./formats";
 
@@ -18,7 +19,9 @@ const mostSeries = 5;
 const mostBars = 12;
 
 /** The indexes of the columns that a chart draws, and how many it leaves out. */
-function seriesOf({ result }: Computed) {
+function seriesOf({ card, result }: Computed) {
+  // After the number sent, an emails card has its four rates.
+  if (card.type === "emails") return { shown: [1, 2, 3, 4], isCut: false };
   const all = [...result.columns.entries()].filter(([, heading]) => !isTotal(heading));
   const named = all.filter(([, { kind }]) => kind !== CardHeadingKind.REMAINDER).map(([at]) => at);
   const isOverTime = all.some(([, { kind }]) => kind === CardHeadingKind.TIME);
@@ -33,7 +36,8 @@ function OverTime(of: Computed) {
   // The remainder is not a period, so it is never a point on the axis.
   const rows = result.rows.filter(({ heading }) => !isTotal(heading) && heading?.kind !== CardHeadingKind.REMAINDER);
   const { shown, isCut } = seriesOf(of);
-  const unit = result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT;
+  const isRates = card.type === "emails";
+  const unit = isRates ? CardUnit.SHARE : (result.rows.at(-1)?.cells.at(-1)?.unit ?? CardUnit.COUNT);
   const series: Series[] = shown.map((at) => ({
     name: labelOf(result.columns[at], card.split),
     values: rows.map(({ cells }) => cells[at]?.value ?? null),
@@ -53,14 +57,14 @@ function OverTime(of: Computed) {
   // Without the year, a period that spans several would be ambiguous.
   const isOneYear = new Set(rows.map(({ heading }) => heading?.label.slice(0, 4))).size <= 1;
   const ticks = isOneYear ? short : rows.map(({ heading }) => labelOf(heading, card.by).replace("Week of ", ""));
-  const Chart = card.type === "line" ? Lines : Bars;
+  const Chart = card.type === "bar" ? Bars : Lines;
   return (
     <>
       <Chart
-        label={`${result.metric}, as ${card.type}s`}
+        label={`${result.metric}, as ${card.type === "bar" ? "bars" : "lines"}`}
         places={ticks}
         series={series}
-        words={(value) => formatIn(card, value, unit, result.columns.at(-1)?.format)}
+        words={(value) => formatIn(card, value, unit, result.columns.at(isRates ? 1 : -1)?.format)}
         tick={(value) => tick(value, unit)}
         partial={rows.map(({ heading }) => heading?.incomplete === true)}
         href={(index, place) => {
@@ -185,9 +189,70 @@ function SplitFunnel(of: Computed) {
   );
 }
 
+/** The time to convert has a row for each range of times, which starts with its count and share. The total has the median too. */
+function Histogram(of: Computed) {
+  const { columns } = of.result;
+  const all = of.result.rows.find(({ heading }) => isTotal(heading));
+  const rows = of.result.rows.filter(({ heading }) => !isTotal(heading));
+  const highest = Math.max(1, ...rows.map(({ cells }) => cells[0]?.value ?? 0));
+  return (
+    <>
+      <dl className={`${style.bars} ${style.histogram}`}>
+        {rows.map((row) => (
+          <div key={row.heading?.label}>
+            <dt>{row.heading?.label}</dt>
+            <dd>
+              <div>
+                <i style={{ ...colourOf(0), ...shareStyle((row.cells[0]?.value ?? 0) / highest) }} />
+                <span>
+                  <Value of={of} row={row} at={0} />
+                  {Boolean(row.cells[1]?.value) && (
+                    <Quiet> ({format(row.cells[1]?.value ?? 0, CardUnit.SHARE, columns[1]?.format)})</Quiet>
+                  )}
+                  <Change of={of} row={row} at={0} />
+                </span>
+              </div>
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {all && (
+        <p className={`${style.note} ${style.details}`}>
+          {[0, 3].map((at) => (
+            <span key={at}>
+              {columns[at]?.label}: <Value of={of} row={all} at={at} />
+            </span>
+          ))}
+        </p>
+      )}
+    </>
+  );
+}
+
+/** The average of all cohorts, which is the last row. Its first cell is their size, and the others are the periods. */
+function Curve(of: Computed) {
+  const { rows, columns, metric } = of.result;
+  const row = rows.find(({ heading }) => isTotal(heading));
+  const cells = row?.cells.slice(1) ?? [];
+  if (!row || cells.filter(({ value }) => value !== undefined).length < 2) return null;
+  return (
+    <Lines
+      label={`${metric}, as a curve`}
+      places={columns.slice(1).map(({ label }) => label)}
+      series={[{ name: labelOf(row.heading), values: cells.map(({ value }) => value ?? null) }]}
+      words={(value) => format(value, CardUnit.SHARE, columns[1]?.format)}
+      tick={(value) => tick(value, CardUnit.SHARE)}
+      partial={cells.map(({ incomplete }) => incomplete)}
+      href={(_, at) => linkOf({ of, row, at: at + 1 })}
+    />
+  );
+}
+
 /** Whether a card is drawn, so that its table is a second view. */
 export const isDrawn = ({ type, by }: Computed["card"]) =>
-  type === "bar" || type === "line" || (type === "funnel" && by === undefined);
+  ["bar", "line", "time_to_convert"].includes(type) ||
+  (type === "funnel" && by === undefined) ||
+  (type === "emails" && isTime(by));
 
 function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   const { card, result } = of;
@@ -216,12 +281,14 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   if (asTable || !isDrawn(card)) {
     return (
       <>
+        {card.type === "cohort" && <Curve {...of} />}
         <CardTable {...of} />
         {hasIncomplete && <p className={style.note}>* Incomplete period.</p>}
       </>
     );
   }
   if (card.type === "funnel") return card.split === undefined ? <Funnel {...of} /> : <SplitFunnel {...of} />;
+  if (card.type === "time_to_convert") return <Histogram {...of} />;
   if (!isTime(card.by)) return <BarList {...of} />;
   return (
     <>
@@ -233,7 +300,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
 
 /** `bare` leaves out the line that says what is counted, for pages whose controls say it. */
 export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bare?: boolean }) {
-  const { error, warnings, metric, scope, comparison } = props.result;
+  const { error, warnings, notes, metric, scope, comparison } = props.result;
   if (error !== "") {
     return (
       <div className={style.padded}>
@@ -250,6 +317,11 @@ export function CardView({ bare, ...props }: Computed & { asTable?: boolean; bar
       )}
       <Body {...props} />
       {comparison && <p className={style.note}>{withDates(comparison.text)}.</p>}
+      {notes.map((note) => (
+        <p key={note} className={style.note}>
+          {isProperty(note) ? `${note}.` : sentence(note)}
+        </p>
+      ))}
       {warnings.map((warning) => (
         <p key={warning} className={`${style.note} ${style.warning}`}>
           Note: {warning}.

@@ -1,12 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/dashboards";
-import { finished } from "./cards";
+import { finished, missing } from "./cards";
 import { savedColumns } from "./cells";
 import { edited } from "./edits";
+import { pairsOf, selectionsOf } from "./filters";
 import { changeOf, format } from "./formats";
 import { renamed } from "./measure-fields";
 import { cardOf } from "./places";
+import { fieldName, typedProperty } from "./properties";
 
 const revenue: Card = {
   title: "Revenue",
@@ -43,6 +45,30 @@ test("a formula keeps its terms' variables, and a unit stays only where it fits"
   expect(renamed(card, "a", "paid")).toEqual({ formula: "paid / ab", terms: { paid: terms.a, ab: {} } });
   expect(finished({ ...card, terms: undefined })).not.toHaveProperty("unit");
   expect(Object.keys(finished({ ...card, type: "cohort" }))).toEqual(["title", "type", "by", "period_of"]);
+});
+
+test("conditions keep their variables, and an unfinished one holds the card back", () => {
+  const funnel: Card = { ...revenue, type: "funnel", steps: ["a", { is: "b", where: { "vars.total": { min: 0 } } }] };
+  expect(finished(funnel).variables).toEqual({ total: "signal.data.total" });
+  expect(finished(funnel, ["vars.plan"]).variables).toEqual(revenue.variables);
+  expect(missing(funnel)).toEqual([]);
+  expect(missing({ ...revenue, where: { "event.a": null } })).toEqual([]);
+  for (const unfinished of [[], {}]) {
+    const where = { "event.a": unfinished };
+    for (const keys of [{ where }, { steps: [{ where }] }, { return: { where } }, { terms: { a: { where } } }])
+      expect(missing({ ...funnel, formula: "a", ...keys })).toEqual(["a value for each condition"]);
+  }
+});
+
+test("properties are named from catalogue paths and typed text", () => {
+  expect(['["Due date"]', 'cart["Net total"].eur'].map(fieldName)).toEqual(["Due date", "cart.Net total.eur"]);
+  expect(["item.sku", "customer.plan"].map(typedProperty)).toEqual(["event.item.sku", "customer.plan"]);
+});
+
+test("an address keeps the chosen values of the filters that exist", () => {
+  const selections = selectionsOf([{ title: "Plan", by: "vars.plan" }], ["Plan=a=b", "Plans=c", "Plan="]);
+  expect(selections).toEqual([{ title: "Plan", values: ["a=b", ""] }]);
+  expect(pairsOf(selections)).toEqual(["Plan=a=b", "Plan="]);
 });
 
 test("a column has one format, and a download has its plain numbers", () => {

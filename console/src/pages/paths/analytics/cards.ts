@@ -1,5 +1,5 @@
 // The choices that cards offer, and the rules that keep a card valid while it is edited.
-import type { Card, CardType, Metric, Term, Unit } from "../../../api/dashboards";
+import type { Card, CardType, Metric, Range, Step, Term, Unit, Where } from "../../../api/dashboards";
 
 type Options<T extends string = string> = readonly (readonly [value: T, label: string])[];
 
@@ -9,8 +9,10 @@ export const types: Options<CardType> = [
   ["line", "Line"],
   ["pivot", "Table"],
   ["funnel", "Funnel"],
-  ["cohort", "Cohorts"],
+  ["time_to_convert", "Time to convert"],
+  ["cohort", "Retention"],
   ["attribution", "Attribution"],
+  ["emails", "Emails"],
 ];
 
 /** What one path is called in a data source. */
@@ -19,13 +21,14 @@ export const nounOf = ({ stages_of, paths }: Pick<Card, "stages_of" | "paths">) 
 
 export const metricsOf = (card: Pick<Card, "stages_of" | "paths">): Options<Metric> => [
   ["paths", nounOf(card)],
+  ...(card.stages_of || card.paths ? ([["customers", "Customers"]] as const) : []),
   ["events", "Events"],
   ["drop_offs", "Drop-offs"],
   ["conversion", "Conversion rate"],
   ["wait", "Median time to next activity"],
   ["duration", "Median duration"],
-  ["sum", "Sum of a variable"],
-  ["mean", "Mean of a variable"],
+  ["sum", "Sum of a property"],
+  ["mean", "Mean of a property"],
 ];
 
 export const calendarUnits: Options = [
@@ -87,25 +90,67 @@ export const periods: Options = [
 
 export const isTime = (axis = "") => timeUnits.some(([unit]) => axis === unit || axis === `begun_${unit}`);
 export const variableOf = (axis = "") => (axis.startsWith("vars.") ? axis.slice(5) : undefined);
-export const canSplitFunnel = (axis: string) => /^(vars\.|(first|last|version)$)/.test(axis);
+export const isProperty = (axis = "") => /^(event|customer|group|vars)\./.test(axis);
+/** A card's `variable` as a property. */
+export const measuredProperty = (variable: string | undefined) =>
+  variable === undefined || isProperty(variable) ? variable : `vars.${variable}`;
+export const canSplitFunnel = (axis: string) => isProperty(axis) || ["first", "last", "version"].includes(axis);
+export const hasEmails = ({ type, messages }: Card) => type === "emails" || messages === true;
+export const hasSteps = ({ type }: Card) => type === "funnel" || type === "time_to_convert";
+export const isRange = (wanted: Where[string]): wanted is Range =>
+  typeof wanted === "object" && wanted !== null && !Array.isArray(wanted);
+
+/** The keys that give another type of card the same data source. */
+export function sourceKeysOf(card: Card): Partial<Card> {
+  const { paths, stages_of, signals_of } = card;
+  return hasEmails(card) ? { messages: true } : { paths, stages_of, signals_of };
+}
+
+export interface StepParts {
+  is: readonly string[];
+  where?: Where;
+}
+
+export function partsOf(step: Step = []): StepParts {
+  if (typeof step === "string" || "length" in step) return { is: [step].flat() };
+  return { is: [step.is ?? []].flat(), where: step.where };
+}
+
+/** The shortest way to write a step. It is an empty list if it matches every event. */
+export function stepOf({ is, where }: StepParts): Step {
+  const [first] = is;
+  const names = first !== undefined && is.length === 1 ? first : is;
+  return where ? { ...(is.length > 0 && { is: names }), where } : names;
+}
+
 export const hasMetric = ({ type }: Card) => ["number", "bar", "line", "pivot"].includes(type);
 export const isMeasured = ({ metric }: Term) => metric === "sum" || metric === "mean";
 
 /** What a card measures: the terms of its formula, or else its own metric. */
 const termsOf = (card: Partial<Card>): Term[] => (card.terms ? Object.values(card.terms) : [card]);
 
-/** The variables that a card measures or groups by. */
-export const variablesOf = (card: Partial<Card>) => [
-  ...termsOf(card).map(({ variable }) => variable),
-  variableOf(card.by),
-  variableOf(card.split),
+/** All conditions of a card, including those of its terms and steps. */
+const conditionsOf = (card: Partial<Card>) =>
+  [
+    card,
+    ...Object.values(card.terms ?? {}),
+    ...[...(card.steps ?? []), card.start, card.return].map((step) => partsOf(step)),
+  ].flatMap(({ where }) => Object.entries(where ?? {}));
+
+/** The properties and axes that a card measures, groups by or tests. */
+export const propertiesOf = (card: Partial<Card>) => [
+  ...termsOf(card).map(({ variable }) => measuredProperty(variable)),
+  ...conditionsOf(card).map(([property]) => property),
+  card.by,
+  card.split,
+  card.channel,
 ];
 
 const isCount = ({ metric = "paths" }: Term) => ["paths", "customers", "events", "drop_offs"].includes(metric);
 
 /** The units that a card can have. Rates and times have their own. */
 export function unitsOf(card: Card): "any" | "suffix" | "none" {
-  if (card.type === "attribution") return card.variable ? "any" : "none";
+  if (card.type === "attribution" || card.type === "emails") return card.variable ? "any" : "none";
   if (!hasMetric(card)) return "none";
   if (card.terms || isMeasured(card)) return "any";
   return isCount(card) ? "suffix" : "none";
@@ -140,9 +185,16 @@ export const measureOf = (term: Term): Term =>
 /** The keys of a card's type, with defaults where they are required. */
 function ownKeys(card: Card): Partial<Card> {
   const { metric, formula, terms, variable, window, steps, strict } = card;
-  const [by, split] = [card.by, card.split].map((axis) => (axis === "version" && !card.stages_of ? undefined : axis));
+  const period = calendarUnits.some(([unit]) => unit === card.by) ? card.by : undefined;
+  const exists = (axis?: string) => (axis === "version" ? card.stages_of : axis !== "journey" && axis !== "message");
+  const [by, split] = [card.by, card.split].map((axis) => (exists(axis) ? axis : undefined));
   const measured = terms
-    ? { formula, terms: Object.fromEntries(Object.entries(terms).map(([name, term]) => [name, measureOf(term)])) }
+    ? {
+        formula,
+        terms: Object.fromEntries(
+          Object.entries(terms).map(([name, term]) => [name, withoutUnset({ ...measureOf(term), where: term.where })]),
+        ),
+      }
     : measureOf(card);
   switch (card.type) {
     case "number":
@@ -152,51 +204,75 @@ function ownKeys(card: Card): Partial<Card> {
       return { ...measured, by: by ?? "activity", split };
     case "line":
       return { ...measured, by: isTime(by) ? by : "week", split };
-    case "funnel": {
-      const over = calendarUnits.some(([unit]) => unit === by) ? by : undefined;
+    case "funnel":
+    case "time_to_convert": {
       const limits = !strict && card.step_windows?.some(Boolean) ? card.step_windows : undefined;
-      return {
+      const funnel = {
         steps,
         strict,
         window: strict ? undefined : window,
         step_windows: limits && steps?.slice(1).map((_, at) => limits[at] ?? null),
-        ...(split !== undefined && canSplitFunnel(split) ? { split } : { by: over }),
       };
+      if (card.type === "time_to_convert") return funnel;
+      if (split === undefined || !canSplitFunnel(split)) return { ...funnel, by: period };
+      const isStep = typeof card.split_at !== "number" || card.split_at <= (steps?.length ?? 0);
+      return { ...funnel, split, split_at: isProperty(split) && isStep ? card.split_at : undefined };
     }
     case "cohort":
       return {
-        by: by === "month" ? by : "week",
+        by: by === "day" || by === "month" ? by : "week",
         metric: metric === "conversion" ? metric : undefined,
         periods: card.periods,
+        of: card.paths ? card.of : undefined,
+        start: card.start,
+        return: metric === "conversion" ? undefined : card.return,
       };
     case "attribution":
-      return { model: card.model, channels: card.channels, window, variable };
+      return { model: card.model, channel: card.channel, channels: card.channels, window, variable };
+    case "emails":
+      return {
+        by: card.by === "journey" ? card.by : period,
+        ...(variable && { variable, activities: card.activities, window }),
+      };
   }
 }
 
-/** A draft as it is saved: without the keys and variables that its type doesn't use. */
-export function finished(draft: Card): Card {
-  const { title, type, wide, paths, stages_of, signals_of, version, details, hide, filter, goals, period } = draft;
-  const card: Card = { title, type, wide, paths, stages_of, signals_of, version, details, ...ownKeys(draft) };
-  const used = variablesOf(card);
-  const isUsed = (name: string) => used.includes(name) || JSON.stringify(filter ?? []).includes(JSON.stringify(name));
+/** A card's `period_of`, unless it is the default. An attribution card selects conversions by default. */
+function periodOf({ type, period_of }: Card) {
+  if (type === "emails") return undefined;
+  return type === "attribution" || period_of === "events" ? period_of : undefined;
+}
+
+/** A draft as it is saved: without the keys and variables that its type doesn't use. `kept` are properties that its dashboard needs. */
+export function finished(draft: Card, kept: readonly string[] = []): Card {
+  const { title, type, wide, paths, stages_of, signals_of, messages, version, details, where } = draft;
+  const { hide, filter, goals, period } = draft;
+  const source = type === "emails" ? {} : { paths, stages_of, signals_of, messages, version, details };
+  const card: Card = { title, type, wide, ...source, ...ownKeys(draft), where };
+  const used = [...propertiesOf(card), ...kept];
+  const isUsed = (name: string) =>
+    used.includes(`vars.${name}`) || JSON.stringify(filter ?? []).includes(JSON.stringify(name));
   return withoutUnset({
     ...card,
     unit: unitOf({ ...card, unit: draft.unit }),
-    goals,
-    hide,
-    filter,
+    ...(type !== "emails" && { goals, hide, filter }),
     variables: Object.fromEntries(Object.entries(draft.variables ?? {}).filter(([name]) => isUsed(name))),
     period,
-    period_of: draft.period_of === "events" ? draft.period_of : undefined,
+    period_of: periodOf(draft),
     compare: type === "cohort" ? undefined : draft.compare,
   });
 }
 
+const isUnfinished = (wanted: Where[string]) =>
+  isRange(wanted) ? (wanted.min ?? wanted.max) === undefined : [wanted].flat().length === 0;
+
 /** The choices that a card still needs before it can be computed. */
 export const missing = (card: Card): string[] => [
   ...(card.type === "funnel" && !card.steps?.length ? ["a step"] : []),
-  ...(termsOf(card).some((term) => isMeasured(term) && !term.variable) ? ["a variable"] : []),
+  ...(termsOf(card).some((term) => isMeasured(term) && !term.variable) ? ["a property"] : []),
+  ...(card.type === "time_to_convert" && (card.steps?.length ?? 0) < 2 ? ["two steps"] : []),
+  ...(card.type === "emails" && card.variable && !card.activities ? ["a purchase"] : []),
+  ...(conditionsOf(card).some(([, wanted]) => isUnfinished(wanted)) ? ["a value for each condition"] : []),
   ...(card.terms && !card.formula?.trim() ? ["a formula"] : []),
   ...(typeof card.unit === "object" && card.unit.suffix?.trim() === "" ? ["a suffix"] : []),
 ];

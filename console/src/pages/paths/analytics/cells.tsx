@@ -8,6 +8,7 @@ import {
   CardHeadingKind,
   type CardResult,
   type CardRow,
+  type DashboardFilter,
 } from "../../../api/dashboards";
 import { type Column, Quiet, Table } from "../../../components";
 import { many, number } from "../../../words/numbers";
@@ -20,6 +21,8 @@ import { recordsBehind } from "./places";
 export interface Computed {
   card: Card;
   result: CardResult;
+  /** The dashboard's filters, which the result already reflects. */
+  filters?: readonly DashboardFilter[];
 }
 
 /** A heading in the user's date and time formats. */
@@ -57,8 +60,12 @@ export function linkOf(number: NumberProps, records = cellOf(number)?.records): 
     return [isEarlier && heading.previousLabel ? periodName(heading.previousLabel) : labelOf(heading)];
   });
   const scope = withDates((isEarlier && result.comparison?.period) || result.scope);
-  const label = [card.title, ...new Set(parts), ...(term ? [term.name] : []), scope].join(" · ");
-  const config = isEarlier ? (term?.previousConfig ?? result.comparison?.config) : (term ?? result).config;
+  const chosen = (of.filters ?? [])
+    .filter(({ selected }) => selected.length > 0)
+    .map(({ title, selected }) => `${title}: ${selected.map((value) => value || "Not set").join(", ")}`);
+  const label = [card.title, ...new Set(parts), ...(term ? [term.name] : []), scope, ...chosen].join(" · ");
+  const shared = isEarlier ? (term?.previousConfig ?? result.comparison?.config) : (term ?? result).config;
+  const config = records?.config || shared;
   return records && config !== undefined ? recordsBehind(card, config, records, label) : undefined;
 }
 

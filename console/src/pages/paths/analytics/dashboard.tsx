@@ -15,9 +15,11 @@ import {
   useWrite,
 } from "../../../components";
 import style from "./analytics.module.css";
+import { sourceKeysOf } from "./cards";
 import { CardEditor } from "./editor";
 import { type Edit, save } from "./edits";
 import { EmailDialog } from "./email";
+import { pairsOf, selectionsOf } from "./filters";
 import { CardGrid } from "./grid";
 import { PeriodFields, ZoneField } from "./period";
 import { DeleteDashboard, NewDashboard, Settings } from "./settings";
@@ -34,6 +36,8 @@ type Open =
 function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; all: readonly Dashboard[] }) {
   const { workspace } = place;
   const { cards, ...defaults } = definitionOf(dashboard);
+  const { filters } = defaults;
+  const selections = selectionsOf(filters ?? [], place.filter);
   const [open, setOpen] = useState<Open>();
   const [isEditing, setEditing] = useState(false);
   const [warning, setWarning] = useState("");
@@ -53,8 +57,8 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
       needs="reports.write"
       disabled={cards.length >= mostCards}
       onClick={() => {
-        const { paths, stages_of, signals_of } = cards.at(-1) ?? {};
-        setOpen({ dialog: "add", card: { title: "", type: "number", paths, stages_of, signals_of } });
+        const last = cards.at(-1);
+        setOpen({ dialog: "add", card: { title: "", type: "number", ...(last && sourceKeysOf(last)) } });
       }}
     >
       Add card
@@ -124,7 +128,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
       {cards.length === 0 ? (
         <Panel>
           <Empty title="No cards yet" action={addCard}>
-            A card shows a number, chart, table, funnel, cohorts or attribution.
+            A card shows a number, chart, table, funnel, retention, attribution or email performance.
           </Empty>
         </Panel>
       ) : (
@@ -133,6 +137,9 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           cards={cards}
           {...when}
           compare={defaults.compare}
+          filters={filters}
+          selections={selections}
+          select={(next) => show({ filter: pairsOf(next) })}
           tools={isEditing ? tools : undefined}
         />
       )}
@@ -141,6 +148,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           workspace={workspace}
           {...when}
           compare={defaults.compare}
+          filtered={filters?.map(({ by }) => by) ?? []}
           initial={open.card}
           isNew={open.dialog === "add"}
           save={(card) =>
@@ -161,7 +169,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
           <p>The card is removed from this dashboard and its email reports.</p>
         </Decision>
       )}
-      {open?.dialog === "email" && <EmailDialog {...common} {...when} warn={setWarning} />}
+      {open?.dialog === "email" && <EmailDialog {...common} {...when} filters={selections} warn={setWarning} />}
       {open?.dialog === "settings" && <Settings {...common} all={all} remove={() => setOpen({ dialog: "delete" })} />}
       {open?.dialog === "delete" && <DeleteDashboard {...common} />}
     </>

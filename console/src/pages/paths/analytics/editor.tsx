@@ -3,21 +3,23 @@ import { useState } from "react";
 import { Journeys, useRead } from "../../../api";
 import { type Card, type Compare, type Term, useCards } from "../../../api/dashboards";
 import { usePathDefinitions } from "../../../api/paths";
-import { Button, Check, Chip, Choice, Decision, Panel, SelectField, Shown, TextField } from "../../../components";
+import { Check, Chip, Choice, Decision, Panel, SelectField, Shown, TextField } from "../../../components";
 import { list } from "../../../words/numbers";
 import { journeyTitle } from "../../../words/states";
 import { Worded } from "../conditions";
 import style from "./analytics.module.css";
 import { CardView } from "./card-view";
-import { canSelectEvents, finished, missing, types, variableOf, variablesOf } from "./cards";
+import { canSelectEvents, finished, hasSteps, missing, types, propertiesOf, variableOf } from "./cards";
 import { Activities, AddActivity, type FormProps, optionsOf, useKnown } from "./fields";
 import { CompareField, PeriodFields } from "./period";
+import { declaring } from "./properties";
 import { TypeFields } from "./type-fields";
+import { WhereFields } from "./where-fields";
 
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
 
 /** What remains of a term in another data source. */
-const portable = ({ metric }: Term): Term => ({ metric: metric === "customers" ? undefined : metric });
+const portable = ({ metric }: Term): Term => ({ metric });
 
 function Source({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {
   const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
@@ -28,7 +30,7 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
     ["Journey signals", journeys.map((one) => [`signals_of ${one.name}`, `Signals of ${journeyTitle(one)}`] as const)],
   ] as const;
   const key = sourceKeys.find((one) => card[one] !== undefined);
-  const value = key ? `${key} ${card[key]}` : "";
+  const value = key ? `${key} ${card[key]}` : card.messages ? "messages" : "";
   const isListed = !key || groups.some(([, options]) => options.some(([option]) => option === value));
   // Activities, variables and filters belong to the previous source, so they are dropped.
   const choose = ([chosen, name]: string[]) => {
@@ -37,11 +39,12 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
       card.terms && Object.fromEntries(Object.entries(card.terms).map(([term, one]) => [term, portable(one)]));
     const [by, split] = [card.by, card.split].map((axis) => (variableOf(axis) === undefined ? axis : undefined));
     const kept = { title, type, wide, period, period_of, compare, formula, terms, unit, by, split };
-    set({ ...kept, ...portable(card), ...(chosen && { [chosen]: name }) });
+    set({ ...kept, ...portable(card), ...(chosen && { [chosen]: name ?? true }) });
   };
   return (
     <SelectField label="Data source" value={value} onChange={({ target }) => choose(target.value.split(" "))}>
       <option value="">All signals</option>
+      <option value="messages">All signals and emails</option>
       {!isListed && <option value={value}>{card[key]}</option>}
       {groups.map(([group, options]) => (
         <optgroup key={group} label={group}>
@@ -54,18 +57,7 @@ function Source({ workspace, card, set }: { workspace: string; card: Card; set: 
 
 function Filters({ card, known, change }: FormProps) {
   const { filter = [] } = card;
-  const [name, setName] = useState("");
-  const [value, setValue] = useState("");
-  const add = (condition: object, variable?: string) => change({ filter: [...filter, condition], ...define(variable) });
-  const define = (variable?: string) => {
-    const from = known.variables.find((one) => one.name === variable)?.from;
-    return variable && from ? { variables: { ...card.variables, [variable]: from } } : {};
-  };
-  const addValue = () => {
-    add({ vars: { [name]: value.trim() || null } }, name);
-    setName("");
-    setValue("");
-  };
+  const add = (condition: object) => change({ filter: [...filter, condition] });
   return (
     <>
       {filter.length > 0 && (
@@ -85,31 +77,19 @@ function Filters({ card, known, change }: FormProps) {
           known={known}
           add={(lacks) => add({ lacks })}
         />
-        <SelectField label="Only paths where" value={name} onChange={({ target }) => setName(target.value)}>
-          <option value="">Choose a variable…</option>
-          {optionsOf(known.variables.map((one) => [one.name, one.label]))}
-        </SelectField>
-        {name !== "" && (
-          <div className={style.picked}>
-            <TextField
-              label="Equals"
-              hint="Leave empty for paths without a value."
-              value={value}
-              onChange={({ target }) => setValue(target.value)}
-              onKeyDown={(event) => {
-                if (event.key !== "Enter") return;
-                // Enter would otherwise save the card without this filter.
-                event.preventDefault();
-                addValue();
-              }}
-            />
-            <Button onClick={addValue}>Add filter</Button>
-          </div>
-        )}
       </div>
     </>
   );
 }
+
+/** The events that a card's own conditions apply to. */
+const whereHints: Partial<Record<Card["type"], string>> = {
+  funnel: "Applies to the first step.",
+  time_to_convert: "Applies to the first step.",
+  cohort: "Applies to the start event.",
+  attribution: "Applies to conversions.",
+  emails: "Applies to the emails.",
+};
 
 interface EditorProps {
   workspace: string;
@@ -118,30 +98,41 @@ interface EditorProps {
   period: string | undefined;
   timeZone: string | undefined;
   compare: Compare | undefined;
+  /** The properties of the dashboard's filters. */
+  filtered: readonly string[];
   save: (card: Card) => Promise<void>;
   close: () => void;
 }
 
-export function CardEditor({ workspace, initial, isNew, period, timeZone, compare, save, close }: EditorProps) {
+export function CardEditor({
+  workspace,
+  initial,
+  isNew,
+  period,
+  timeZone,
+  compare,
+  filtered,
+  save,
+  close,
+}: EditorProps) {
   const [draft, setDraft] = useState(initial);
   // Until the user decides, a new card selects whatever suits its metric.
   const [isChosen, setChosen] = useState(initial.title !== "");
   const card = finished(
     isChosen ? draft : { ...draft, period_of: canSelectEvents(finished(draft)) ? "events" : undefined },
+    filtered,
   );
   const known = useKnown(workspace, card);
-  const change = (next: Partial<Card>) => {
-    // Choosing a signal field defines a variable for it.
-    const used = variablesOf(next);
-    const fields = known.variables.flatMap(({ name, from }) => (from && used.includes(name) ? [[name, from]] : []));
-    setDraft({ ...card, variables: { ...card.variables, ...Object.fromEntries(fields) }, ...next });
-  };
+  const change = (next: Partial<Card>) =>
+    setDraft({ ...card, variables: declaring(card, propertiesOf(next), known.properties), ...next });
   const needs = missing(card);
   const preview = useCards(
     { workspace, cards: [{ ...card, title: "Preview", wide: undefined }], period, timeZone, compare },
     { when: needs.length === 0, every: false, keep: 2 },
   );
   const form = { card, known, change };
+  // Steps and start events have conditions of their own.
+  const hasOwnWhere = hasSteps(card) || card.type === "cohort";
   return (
     <Decision
       wide
@@ -161,28 +152,53 @@ export function CardEditor({ workspace, initial, isNew, period, timeZone, compar
           value={card.title}
           onChange={({ target }) => change({ title: target.value })}
         />
-        <Source workspace={workspace} card={card} set={setDraft} />
-        <SelectField
-          label="The period selects"
-          value={card.period_of ?? "starts"}
-          onChange={({ target }) => {
-            setChosen(true);
-            change({ period_of: target.value === "events" ? "events" : "starts" });
-          }}
-        >
-          <option value="events">Events that happened in it</option>
-          <option value="starts">Paths that started in it</option>
-        </SelectField>
+        {card.type !== "emails" && (
+          <>
+            <Source workspace={workspace} card={card} set={setDraft} />
+            <SelectField
+              label="The period selects"
+              value={card.period_of ?? (card.type === "attribution" ? "events" : "starts")}
+              onChange={({ target }) => {
+                setChosen(true);
+                change({ period_of: target.value === "events" ? "events" : "starts" });
+              }}
+            >
+              <option value="events">
+                {card.type === "attribution" ? "Conversions" : "Events"} that happened in it
+              </option>
+              <option value="starts">Paths that started in it</option>
+            </SelectField>
+          </>
+        )}
         {card.type !== "cohort" && (
           <CompareField ofCard value={card.compare} set={(next) => change({ compare: next })} />
         )}
       </div>
       <TypeFields {...form} />
+      {(!hasOwnWhere || card.where) && (
+        <div className={style.fields}>
+          <WhereFields
+            {...form}
+            label={card.terms ? "Where, in all terms" : "Where"}
+            hint={whereHints[card.type]}
+            value={card.where}
+            set={(where) => change({ where })}
+          />
+        </div>
+      )}
       <details className={style.more} open={initial.filter !== undefined || undefined}>
         <summary>Filters and more options</summary>
-        <Filters {...form} />
+        {card.type !== "emails" && <Filters {...form} />}
         <div className={style.fields}>
-          <Activities label="Ignore" none="Nothing" known={known} value={card.hide} set={(hide) => change({ hide })} />
+          {card.type !== "emails" && (
+            <Activities
+              label="Ignore"
+              none="Nothing"
+              known={known}
+              value={card.hide}
+              set={(hide) => change({ hide })}
+            />
+          )}
           <PeriodFields
             label="Period of this card"
             unset="Same as the dashboard"

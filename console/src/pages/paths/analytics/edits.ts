@@ -7,7 +7,7 @@ import { myName } from "../../../words/me";
 
 export type Edit =
   /** Sets top-level keys, and removes those that are `undefined`. */
-  | { set: Record<string, string | number | undefined> }
+  | { set: Record<string, unknown> }
   | { add: Card }
   | { replace: number; card: Card }
   | { remove: number }

@@ -7,6 +7,7 @@ import {
   Dashboards,
   type DashboardSchedule,
   refreshDashboards,
+  type Selection,
 } from "../../../api/dashboards";
 import {
   Button,
@@ -63,15 +64,24 @@ function Current({ schedule, stop }: { schedule: DashboardSchedule; stop: () => 
 interface EmailProps {
   workspace: string;
   dashboard: Dashboard;
-  /** The period and time zone on the screen, which an email sent now uses too. */
+  /** The period, time zone and filters on the screen, which an email sent now uses too. */
   period: string | undefined;
   timeZone: string | undefined;
+  filters: Selection[];
   /** Shows a warning after the dialog has closed. */
   warn: (text: string) => void;
   close: () => void;
 }
 
-export function EmailDialog({ workspace, dashboard: { name, schedule }, period, timeZone, warn, close }: EmailProps) {
+export function EmailDialog({
+  workspace,
+  dashboard: { name, schedule },
+  period,
+  timeZone,
+  filters,
+  warn,
+  close,
+}: EmailProps) {
   const [recipients, setRecipients] = useState(schedule?.to.join(", ") ?? "");
   const [every, setEvery] = useState((schedule?.every ?? "now") as Frequency);
   const [day, setDay] = useState(String(schedule?.day ?? 1));
@@ -79,7 +89,11 @@ export function EmailDialog({ workspace, dashboard: { name, schedule }, period, 
   const [zone, setZone] = useState(schedule?.timeZone);
   const to = recipients.split(/[\s,;]+/).filter(Boolean);
   const send = async () => {
-    const { deliveries } = await change(Dashboards.method.send, { workspace, name, to, period, timeZone }, 60_000);
+    const { deliveries } = await change(
+      Dashboards.method.send,
+      { workspace, name, to, period, timeZone, filters },
+      60_000,
+    );
     const failed = deliveries.filter(({ sent }) => !sent);
     if (failed.length === 0) return;
     // Sending again must not repeat the emails that arrived.
@@ -131,8 +145,8 @@ export function EmailDialog({ workspace, dashboard: { name, schedule }, period, 
       )}
       <p className={style.details}>
         {isNow
-          ? "The report covers the period that you are viewing."
-          : "Each report covers the dashboard’s default period. To report on the week or month that has just ended, choose it in Settings."}
+          ? "The report covers the period and filters that you are viewing."
+          : "Each report covers the dashboard’s default period, without filters. To report on the week or month that has just ended, choose it in Settings."}
       </p>
     </Decision>
   );

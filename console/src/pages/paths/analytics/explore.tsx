@@ -1,16 +1,19 @@
 // Explore: any metric of Path Finder's paths, as a table or as lines over time.
 import { lazy, Suspense, useState } from "react";
 import { pathFigures, type PathsPlace } from "../../../address";
-import { useCards } from "../../../api/dashboards";
-import { usePathDefinitions } from "../../../api/paths";
-import { Button, Choice, Notice, Panel, Picker, type PickerOption, Shown } from "../../../components";
+import { useCards, type Where } from "../../../api/dashboards";
+import { Button, Choice, Menu, Notice, Panel, Shown } from "../../../components";
+import { list } from "../../../words/numbers";
 import shared from "../paths.module.css";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
 import { CardView, ZoneNote } from "./card-view";
 import { isMeasured, metricsOf, missing } from "./cards";
-import { allowedAxes } from "./fields";
+import { PropertySelect, Select } from "./choosers";
+import { AmountField, axisOptions } from "./fields";
 import { axesOf, cardOf, figureMetrics } from "./places";
+import { undeclared, useProperties } from "./properties";
+import { AddWhere, WhereRows } from "./where-fields";
 
 const AddToDashboard = lazy(() => import("./add-to-dashboard"));
 
@@ -22,37 +25,27 @@ const questions: readonly (readonly [label: string, asks: Pick<PathsPlace, "rows
   ["Busiest hours", { rows: "hour", columns: "weekday", figure: "times" }],
 ];
 
-interface SelectProps {
-  label: string;
-  value: string | undefined;
-  set: (value: string | undefined) => void;
-  options: readonly PickerOption[];
-}
-
-const Select = ({ label, value = "", set, options }: SelectProps) => (
-  <span className={style.labelled}>
-    <span aria-hidden="true">{label}</span>
-    <Picker label={label} value={value} options={options} choose={(next) => set(next || undefined)} />
-  </span>
-);
-
 export function ExploreView({ place, ranked, names, change }: ViewProps) {
-  const { workspace, figure = "customers" } = place;
+  const { workspace, figure = "customers", count = [] } = place;
+  const counted = count.map(names.title).join(", ") || "All activities";
   const [isAdding, setAdding] = useState(false);
   const { rows, columns, canDraw } = axesOf(place);
   const card = cardOf("Explore", place);
   const isReady = missing(card).length === 0;
   const read = useCards({ workspace, cards: [card] }, { keep: 2, when: isReady });
-  const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
-  const defined = definitions.find(({ name }) => name === place.of)?.variables ?? [];
-  const variables = defined.map((name) => ({ name, label: name }));
-  const axes = allowedAxes(variables, (axis) => axis !== "version" || place.stages !== undefined).flatMap(
-    ([group, allowed]) => allowed.map(([value, label]) => ({ value, label, group })),
-  );
+  const known = { workspace, properties: undeclared(useProperties(workspace, [card])) };
+  const axes = axisOptions(known.properties, (axis) => axis !== "version" || place.stages !== undefined);
   const labels = new Map(metricsOf(card));
-  const figures = pathFigures.filter(
-    (one) => one === figure || defined.length > 0 || (one !== "sum" && one !== "mean"),
-  );
+  const where = {
+    card,
+    known,
+    value: card.where,
+    set: (next?: Where) => change({ where: next && JSON.stringify(next) }),
+  };
+  const toggle = (name: string) => {
+    const next = count.includes(name) ? count.filter((other) => other !== name) : [...count, name];
+    change({ count: next.length > 0 ? next : undefined });
+  };
   if (place.audience !== undefined) {
     return <Notice tone="warn">Explore cannot be limited to an audience. Choose All customers to continue.</Notice>;
   }
@@ -71,24 +64,25 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
       <div className={shared.bar}>
         <span className={shared.controls}>
           <Select
+            inToolbar
             label="Metric"
             value={figure}
             set={(to) => change({ figure: pathFigures.find((one) => one === to) })}
-            options={figures.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
+            options={pathFigures.map((one) => ({ value: one, label: labels.get(figureMetrics[one]) ?? one }))}
           />
           {isMeasured(card) && (
-            <Select
-              label="Variable"
+            <AmountField
+              inToolbar
+              label="Property"
+              none="Choose a property…"
+              known={known}
               value={place.variable}
               set={(variable) => change({ variable })}
-              options={[
-                { value: "", label: "Choose a variable…" },
-                ...defined.map((name) => ({ value: name, label: name })),
-              ]}
             />
           )}
           {figure === "goal" && (
             <Select
+              inToolbar
               label="Goal"
               value={place.goal}
               set={(goal) => change({ goal })}
@@ -98,12 +92,28 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
               ]}
             />
           )}
-          <Select label="Rows" value={rows} set={(to) => change({ rows: to })} options={axes} />
-          <Select
+          <span className={style.labelled}>
+            <span aria-hidden="true">Count only</span>
+            <Menu
+              label={`Count only: ${counted}`}
+              items={[...new Set([...ranked.activities, ...count])].map((name) => ({
+                label: names.title(name),
+                checked: count.includes(name),
+                run: () => toggle(name),
+              }))}
+            >
+              <span className={style.chosen}>{counted}</span>
+            </Menu>
+          </span>
+          <AddWhere inToolbar {...where} />
+          <PropertySelect inToolbar label="Rows" value={rows} set={(to) => change({ rows: to })} options={axes} />
+          <PropertySelect
+            inToolbar
             label="Columns"
+            none="None"
             value={columns}
             set={(to) => change({ columns: to ?? "none" })}
-            options={[{ value: "", label: "None" }, ...axes]}
+            options={axes}
           />
         </span>
         <span className={shared.controls}>
@@ -123,6 +133,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
           </Button>
         </span>
       </div>
+      <WhereRows {...where} />
       <Panel flush>
         {isReady ? (
           <Shown read={read} lines={8}>
@@ -134,7 +145,7 @@ export function ExploreView({ place, ranked, names, change }: ViewProps) {
             }) => shown && result && <CardView bare card={shown} result={result} />}
           </Shown>
         ) : (
-          <p className={style.nothing}>Choose a variable to measure.</p>
+          <p className={style.nothing}>Choose {list(missing(card))} to see the report.</p>
         )}
       </Panel>
       {isReady && read.data && <ZoneNote result={read.data.result} />}

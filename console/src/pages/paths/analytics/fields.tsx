@@ -1,28 +1,22 @@
-// The inputs of the card editor that choose among a workspace's activities and variables.
+// The inputs of the card editor that choose among a workspace's activities and properties.
 import type { ReactNode } from "react";
-import { fieldExpression, useCatalogue } from "../../../api/catalogue";
 import type { Card } from "../../../api/dashboards";
-import { usePathDefinitions, usePathReports } from "../../../api/paths";
-import { Chip, SelectField } from "../../../components";
-import { freeId, slug } from "../../../document/ids";
+import { usePathReports } from "../../../api/paths";
+import { Chip, type PickerOption, SelectField } from "../../../components";
 import type { Names } from "../names";
 import { useNames } from "../use-names";
 import style from "./analytics.module.css";
-import { axisGroups } from "./cards";
+import { axisGroups, measuredProperty, variableOf } from "./cards";
+import { PropertySelect, type SelectProps } from "./choosers";
 import { sourceOf } from "./places";
-
-export interface Variable {
-  name: string;
-  label: string;
-  /** The expression that defines it, unless the path definition does. */
-  from?: string;
-}
+import { type Property, useProperties } from "./properties";
 
 /** What a card's data source offers. */
 export interface Known {
+  workspace: string;
   activities: readonly string[];
   names: Names;
-  variables: readonly Variable[];
+  properties: readonly Property[];
 }
 
 export interface FormProps {
@@ -31,35 +25,11 @@ export interface FormProps {
   change: (next: Partial<Card>) => void;
 }
 
-/** The variables of the card and its path definition, followed by the fields of the signals received so far. */
-function useVariables(workspace: string, card: Card): Variable[] {
-  const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
-  const catalogue = useCatalogue(workspace).data;
-  const defined = definitions.find(({ name }) => name === card.paths)?.variables ?? [];
-  const variables: Variable[] = [
-    ...defined.filter((name) => card.variables?.[name] === undefined).map((name) => ({ name, label: name })),
-    ...Object.entries(card.variables ?? {}).map(([name, from]) => ({ name, label: name, from })),
-  ];
-  const data = (catalogue?.types ?? []).flatMap((type) => type.data);
-  const fields = [
-    ...data.map((field) => ({ ...field, root: "signal.data", what: "signal field" })),
-    ...(catalogue?.attributes ?? []).map((field) => ({ ...field, root: "signal.attributes", what: "attribute" })),
-  ];
-  for (const { path, kind, root, what } of fields) {
-    const from = fieldExpression("signal.data", path).replace("signal.data", root);
-    if (kind === "object" || kind === "list" || variables.some((one) => one.from === from)) continue;
-    const taken = variables.map(({ name }) => name);
-    const name = freeId(slug(path, "field"), taken);
-    variables.push({ name, label: `${path} (${what})`, from });
-  }
-  return variables;
-}
-
 export function useKnown(workspace: string, card: Card): Known {
   const place = { page: "paths", workspace, ...sourceOf(card) } as const;
   const counts = usePathReports(place, ["activities"], {}, { every: false }).data?.reports.activities ?? {};
   const activities = Object.keys(counts).toSorted((a, b) => (counts[b]?.cases ?? 0) - (counts[a]?.cases ?? 0));
-  return { activities, names: useNames(place, activities), variables: useVariables(workspace, card) };
+  return { workspace, activities, names: useNames(place, activities), properties: useProperties(workspace, [card]) };
 }
 
 export const optionsOf = (options: readonly (readonly [value: string, label: string])[]) =>
@@ -121,38 +91,54 @@ export function Activities({ none, value = [], set, ...field }: ActivitiesProps)
   );
 }
 
-interface VariableProps extends PickProps {
-  /** What no choice means. */
-  none: string;
-  value: string | undefined;
-  set: (name: string | undefined) => void;
+interface AmountProps extends Omit<SelectProps, "options"> {
+  known: Pick<Known, "properties">;
 }
 
-export const VariableField = ({ known, none, value = "", set, ...field }: VariableProps) => (
-  <SelectField {...field} value={value} onChange={({ target }) => set(target.value || undefined)}>
-    <option value="">{none}</option>
-    {optionsOf(known.variables.map((one) => [one.name, one.label]))}
-  </SelectField>
+/** Chooses a card's `variable`, in which a variable is written without `vars.`. */
+export const AmountField = ({ known, value, set, ...select }: AmountProps) => (
+  <PropertySelect
+    {...select}
+    value={measuredProperty(value)}
+    set={(next) => set(variableOf(next) ?? next)}
+    options={known.properties.filter((one) => !one.value.startsWith("group."))}
+  />
 );
 
-/** The groups of axes that `allows` accepts. */
-export function allowedAxes(variables: readonly Variable[], allows: (axis: string) => boolean) {
-  const own = variables.map(({ name, label }) => [`vars.${name}`, label] as const);
-  return [...axisGroups, ["Variables", own] as const]
-    .map(([group, axes]) => [group, axes.filter(([axis]) => allows(axis))] as const)
-    .filter(([, axes]) => axes.length > 0);
+/** The axes and properties that `allows` accepts. */
+export const axisOptions = (properties: readonly Property[], allows: (axis: string) => boolean): PickerOption[] =>
+  [
+    ...axisGroups.flatMap(([group, axes]) => axes.map(([value, label]) => ({ value, label, group }))),
+    ...properties,
+  ].filter(({ value }) => allows(value));
+
+const windows = [
+  ["1h", "1 hour"],
+  ["1d", "1 day"],
+  ["3d", "3 days"],
+  ["7d", "7 days"],
+  ["14d", "14 days"],
+  ["30d", "30 days"],
+  ["60d", "60 days"],
+  ["90d", "90 days"],
+  ["365d", "365 days"],
+] as const;
+
+interface WindowProps {
+  label: string;
+  /** What no choice means. */
+  none?: string;
+  value: string | null | undefined;
+  set: (window?: string) => void;
 }
 
-export function AxisOptions({
-  variables,
-  allows,
-}: {
-  variables: readonly Variable[];
-  allows: (axis: string) => boolean;
-}) {
-  return allowedAxes(variables, allows).map(([group, axes]) => (
-    <optgroup key={group} label={group}>
-      {optionsOf(axes)}
-    </optgroup>
-  ));
+export function Window(props: WindowProps) {
+  const value = props.value ?? "";
+  return (
+    <SelectField label={props.label} value={value} onChange={({ target }) => props.set(target.value || undefined)}>
+      <option value="">{props.none ?? "No limit"}</option>
+      {optionsOf(windows)}
+      {value !== "" && !windows.some(([window]) => window === value) && <option>{value}</option>}
+    </SelectField>
+  );
 }

@@ -1,10 +1,11 @@
 // Lays out cards, which are computed together.
 import { type ReactNode, useState } from "react";
-import { type Card, type Compare, useCards } from "../../../api/dashboards";
+import { type Card, type Compare, type Filter, type Selection, useCards } from "../../../api/dashboards";
 import { Button, Panel, Shown, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
 import { CardView, isDrawn, Omissions, ZoneNote } from "./card-view";
 import type { Computed } from "./cells";
+import { FilterBar } from "./filters";
 
 function CardPanel({ title, tools, ...of }: Computed & { title: ReactNode; tools: ReactNode }) {
   const [asTable, setAsTable] = useState(false);
@@ -29,6 +30,9 @@ interface GridProps {
   period: string | undefined;
   timeZone: string | undefined;
   compare?: Compare;
+  filters?: readonly Filter[];
+  selections?: Selection[];
+  select?: (selections: Selection[]) => void;
   /** A card's heading, if it is more than its title. */
   title?: (at: number) => ReactNode;
   /** Names the time zone, on a page that has no control for it. */
@@ -37,43 +41,55 @@ interface GridProps {
   tools?: (at: number) => ReactNode;
 }
 
-export function CardGrid({ title, tools, namesZone, ...run }: GridProps) {
+export function CardGrid({ title, tools, namesZone, select, ...run }: GridProps) {
   const read = useCards(run, { keep: 2 });
+  const { filters = [], selections = [] } = run;
   return (
-    <Shown read={read} lines={8}>
-      {({ cards, result }) => {
-        // While the cards are recomputed after an edit, the previous ones stay on the screen but cannot be edited.
-        const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
-        return (
-          <>
-            {read.error && <ErrorBox error={read.error} again={read.again} />}
-            <Omissions result={result} />
-            <div className={style.grid}>
-              {[...cards.entries()].map(([at, card]) => {
-                const computed = result.cards[at];
-                return (
-                  computed && (
-                    <CardPanel
-                      key={at}
-                      card={card}
-                      result={computed}
-                      title={(isCurrent && title?.(at)) || card.title}
-                      tools={
-                        tools && (
-                          <div className={style.tools} inert={!isCurrent}>
-                            {tools(at)}
-                          </div>
-                        )
-                      }
-                    />
-                  )
-                );
-              })}
-            </div>
-            {namesZone && <ZoneNote result={result} />}
-          </>
-        );
-      }}
-    </Shown>
+    <>
+      {select && filters.length > 0 && (
+        <FilterBar
+          filters={filters}
+          selections={selections}
+          offered={read.data?.result.filters ?? []}
+          select={select}
+        />
+      )}
+      <Shown read={read} lines={8}>
+        {({ cards, result }) => {
+          // While the cards are recomputed after an edit, the previous ones stay on the screen but cannot be edited.
+          const isCurrent = JSON.stringify(cards) === JSON.stringify(run.cards);
+          return (
+            <>
+              {read.error && <ErrorBox error={read.error} again={read.again} />}
+              <Omissions result={result} />
+              <div className={style.grid}>
+                {[...cards.entries()].map(([at, card]) => {
+                  const computed = result.cards[at];
+                  return (
+                    computed && (
+                      <CardPanel
+                        key={at}
+                        card={card}
+                        result={computed}
+                        filters={result.filters}
+                        title={(isCurrent && title?.(at)) || card.title}
+                        tools={
+                          tools && (
+                            <div className={style.tools} inert={!isCurrent}>
+                              {tools(at)}
+                            </div>
+                          )
+                        }
+                      />
+                    )
+                  );
+                })}
+              </div>
+              {namesZone && <ZoneNote result={result} />}
+            </>
+          );
+        }}
+      </Shown>
+    </>
   );
 }

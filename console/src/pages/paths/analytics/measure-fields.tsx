@@ -4,7 +4,8 @@ import { type Card, type Metric, mostTerms, type Term } from "../../../api/dashb
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { isMeasured, measureOf, metricsOf } from "./cards";
-import { Activities, type FormProps, optionsOf, VariableField } from "./fields";
+import { Activities, AmountField, type FormProps, optionsOf } from "./fields";
+import { WhereFields } from "./where-fields";
 
 interface TermProps extends Pick<FormProps, "card" | "known"> {
   term: Term;
@@ -13,13 +14,21 @@ interface TermProps extends Pick<FormProps, "card" | "known"> {
   toFormula?: () => void;
 }
 
+function amountHint({ variable = "event.", activities }: Term): string | undefined {
+  if (variable.startsWith("event.")) return "Each counted event adds its own value.";
+  if (variable.startsWith("customer.")) return "The customer’s current value.";
+  return activities
+    ? "Each amount counts at most once."
+    : "Each path adds its latest value. For revenue, count only the purchase.";
+}
+
 function TermFields({ card, known, term, set, toFormula }: TermProps) {
   const { metric = "paths", variable, activities } = term;
   return (
     <>
       <SelectField
         label="Metric"
-        value={metric === "customers" ? "paths" : metric}
+        value={metricsOf(card).some(([one]) => one === metric) ? metric : "paths"}
         onChange={({ target: { value } }) =>
           value === "formula" ? toFormula?.() : set({ ...term, metric: value as Metric })
         }
@@ -28,14 +37,10 @@ function TermFields({ card, known, term, set, toFormula }: TermProps) {
         {toFormula && <option value="formula">Formula…</option>}
       </SelectField>
       {isMeasured(term) && (
-        <VariableField
-          label="Variable"
-          none="Choose a variable…"
-          hint={
-            activities
-              ? "Each counted event adds its own value."
-              : "Each path adds its latest value. For revenue, count only the purchase."
-          }
+        <AmountField
+          label="Property"
+          none="Choose a property…"
+          hint={amountHint(term)}
           known={known}
           value={variable}
           set={(next) => set({ ...term, variable: next })}
@@ -92,6 +97,7 @@ function FormulaFields(props: FormProps) {
   const { card, known, change } = props;
   const { formula = "", terms = {} } = card;
   const entries = Object.entries(terms);
+  const [first] = Object.values(terms);
   const free = [..."abcdefgh"].find((name) => !Object.hasOwn(terms, name)) ?? "";
   return (
     <div className={style.formula}>
@@ -113,6 +119,12 @@ function FormulaFields(props: FormProps) {
               term={term}
               set={(next) => change({ terms: { ...terms, [name]: next } })}
             />
+            <WhereFields
+              card={card}
+              known={known}
+              value={term.where}
+              set={(where) => change({ terms: { ...terms, [name]: { ...term, where } } })}
+            />
           </div>
           <IconButton
             small
@@ -131,7 +143,12 @@ function FormulaFields(props: FormProps) {
         >
           Add term
         </Button>
-        <Button small onClick={() => change({ formula: undefined, terms: undefined, ...entries[0]?.[1] })}>
+        <Button
+          small
+          onClick={() =>
+            change({ formula: undefined, terms: undefined, ...first, where: { ...card.where, ...first?.where } })
+          }
+        >
           Remove formula
         </Button>
       </div>

@@ -1,9 +1,9 @@
 // Converts between cards and the addresses of Path Finder and Records.
-import { conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../address";
-import type { Card, CardRecords, Metric } from "../../../api/dashboards";
+import { conditionOf, conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../address";
+import type { Card, CardRecords, Metric, Where } from "../../../api/dashboards";
 import { dayKey, micros, parseDay } from "../../../words/times";
 import { secondsOf, usual } from "../funnel";
-import { finished, isTime } from "./cards";
+import { finished, hasEmails, isTime } from "./cards";
 
 export const figureMetrics: Record<PathFigure, Metric> = {
   customers: "paths",
@@ -17,12 +17,13 @@ export const figureMetrics: Record<PathFigure, Metric> = {
 };
 
 /** A card's data source, as in an address. */
-export const sourceOf = ({ paths, stages_of, signals_of, version, details }: Card) => ({
-  of: paths,
-  stages: stages_of,
-  model: signals_of,
-  version,
-  details,
+export const sourceOf = (card: Card) => ({
+  of: card.paths,
+  stages: card.stages_of,
+  model: card.signals_of,
+  messages: hasEmails(card) || undefined,
+  version: card.version,
+  details: card.details,
 });
 
 /** The list of the paths behind a number. `selection` is the `config` that belongs to it, and `label` says which number it is. */
@@ -47,9 +48,20 @@ function funnelOf({ step, mode = "window", within = usual }: PathsPlace): Omit<C
   return { type: "funnel", steps: step, strict: mode === "strict", window };
 }
 
+/** Explore's conditions, unless the address has none or invalid ones. */
+function whereOf({ where = "" }: PathsPlace): Where | undefined {
+  const parsed: unknown = conditionOf(where);
+  return typeof parsed === "object" && parsed !== null && !Array.isArray(parsed) ? (parsed as Where) : undefined;
+}
+
 function figureOf(place: PathsPlace): Omit<Card, "title"> {
   const { rows, columns, canDraw } = axesOf(place);
-  const measured = { metric: figureMetrics[place.figure ?? "customers"], variable: place.variable };
+  const measured = {
+    metric: figureMetrics[place.figure ?? "customers"],
+    variable: place.variable,
+    activities: place.count,
+    where: whereOf(place),
+  };
   if (place.as !== "drawing" || !canDraw) return { type: "pivot", wide: true, ...measured, by: rows, split: columns };
   return {
     type: "line",
@@ -59,7 +71,10 @@ function figureOf(place: PathsPlace): Omit<Card, "title"> {
 }
 
 /** A page's conditions. Its first and last day stay dates, so that they are in the time zone of the card's own days. */
-function filterOf({ only, since = "", until = "" }: PathsPlace): unknown[] {
+function filterOf(place: PathsPlace): unknown[] {
+  const { where, since = "", until = "" } = place;
+  // Invalid conditions become a filter, which the server rejects with an explanation.
+  const only = [...(place.only ?? []), ...(where === undefined || whereOf(place) ? [] : [JSON.stringify(where)])];
   const [first, end] = [parseDay(since), parseDay(until, 1)].map((day) => day && dayKey(micros(day)));
   const others = conditionsOf({ only, since: first ? undefined : since });
   return first || end ? [...others, { begun: { from: first, to: end } }] : others;
@@ -72,6 +87,7 @@ export const cardOf = (title: string, place: PathsPlace): Card =>
     paths: place.of,
     stages_of: place.stages,
     signals_of: place.model,
+    messages: place.messages,
     version: (place.stages && place.version) || undefined,
     details: place.stages !== undefined && place.details,
     hide: place.hide,

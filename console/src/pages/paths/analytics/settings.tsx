@@ -3,22 +3,25 @@ import { useState } from "react";
 import { go } from "../../../address";
 import { change } from "../../../api/client";
 import {
-  type Card,
   type Compare,
   type Dashboard,
   Dashboards,
+  type Definition,
   definitionOf,
   refreshDashboards,
   useDashboards,
 } from "../../../api/dashboards";
-import { Button, Decision, SelectField, TextField } from "../../../components";
+import { Button, Decision, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
 import { bind } from "../../../components/submit";
 import { freeId, slug } from "../../../document/ids";
 import { myName } from "../../../words/me";
 import style from "./analytics.module.css";
-import { edited, save } from "./edits";
+import { save } from "./edits";
+import { emailDashboard } from "./email-dashboard";
 import { optionsOf } from "./fields";
+import { FilterFields, titleProblem } from "./filters";
 import { CompareField, PeriodFields, ZoneField } from "./period";
+import { undeclared, useProperties } from "./properties";
 
 interface DialogProps {
   workspace: string;
@@ -28,22 +31,29 @@ interface DialogProps {
 }
 
 /** Creates a dashboard after the others, and opens it. */
-export async function create(workspace: string, all: readonly Dashboard[], title: string, first?: Card) {
+export async function create(workspace: string, all: readonly Dashboard[], title: string, content?: Definition) {
   const taken = all.map(({ name }) => name);
   const name = freeId(slug(title, "dashboard"), taken);
   const position = Math.max(0, ...all.map((one) => definitionOf(one).position ?? 0)) + 1;
-  const set = { title, position, period: first ? "all" : "90d" };
-  const text = edited(`dashboard: ${JSON.stringify(name)}\n`, { set });
-  await save(workspace, { text, revision: 0n }, first ? { add: first } : { set: {} });
+  const text = `dashboard: ${JSON.stringify(name)}\n`;
+  await save(workspace, { text, revision: 0n }, { set: { title, position, period: "90d", ...content } });
   go({ page: "analytics", name });
 }
 
-/** The button that creates a dashboard. */
+/** The buttons that create a dashboard. One on emails is offered until the workspace has a card on them. */
 export function NewDashboard({ workspace }: { workspace: string }) {
   const all = useDashboards(workspace).data?.dashboards;
   const [isOpen, setOpen] = useState(false);
+  const { submit, busy, error } = useWrite(() => create(workspace, all ?? [], "Email performance", emailDashboard));
+  const lacksEmails = all?.every((one) => definitionOf(one).cards.every(({ type }) => type !== "emails"));
   return (
     <>
+      {error && <ErrorBox error={error} />}
+      {lacksEmails && (
+        <Button needs="reports.write" disabled={busy} onClick={submit}>
+          Add email dashboard
+        </Button>
+      )}
       <Button needs="reports.write" look={all?.length === 0 ? "primary" : "plain"} onClick={() => setOpen(true)}>
         New dashboard
       </Button>
@@ -91,14 +101,22 @@ export function Settings({
     definition.compare === "none" ? undefined : definition.compare,
   );
   const [place, setPlace] = useState(String(index));
+  const [filters, setFilters] = useState(definition.filters ?? []);
+  const properties = undeclared(useProperties(workspace, definition.cards));
   const act = async () => {
+    const trimmed = filters.map((filter) => ({ ...filter, title: filter.title.trim() }));
+    // Unchanged filters keep their comments.
+    const isSame = JSON.stringify(trimmed) === JSON.stringify(definition.filters ?? []);
+    const changed = isSame ? {} : { filters: trimmed.length > 0 ? trimmed : undefined };
     const isMoved = Number(place) !== index;
     const position = isMoved ? Number(place) + 1 : definition.position || undefined;
-    await save(workspace, dashboard, { set: { title: title.trim(), period, time_zone: zone, compare, position } });
+    await save(workspace, dashboard, {
+      set: { title: title.trim(), period, time_zone: zone, compare, position, ...changed },
+    });
     if (isMoved) {
       const renumbered = others.map((other, at) => [other, at + (at < Number(place) ? 1 : 2)] as const);
-      const changed = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
-      await Promise.all(changed.map(([other, to]) => save(workspace, other, { set: { position: to } })));
+      const moved = renumbered.filter(([other, to]) => definitionOf(other).position !== to);
+      await Promise.all(moved.map(([other, to]) => save(workspace, other, { set: { position: to } })));
     }
     go({ page: "analytics", name: dashboard.name }, true);
   };
@@ -106,6 +124,7 @@ export function Settings({
     <Decision
       title="Dashboard settings"
       verb="Save settings"
+      ready={!filters.some(titleProblem)}
       needs={title.trim() === "" ? ["a name"] : []}
       close={close}
       act={act}
@@ -123,6 +142,7 @@ export function Settings({
           </SelectField>
         )}
       </div>
+      <FilterFields properties={properties} filters={filters} set={setFilters} />
       <div>
         <Button small onClick={remove}>
           Delete dashboard…

@@ -1,35 +1,14 @@
 // The part of the card editor that depends on the card's type.
-import type { Card, Metric } from "../../../api/dashboards";
-import { IconButton, SelectField, TextField } from "../../../components";
-import { moved } from "../funnel";
+import type { Metric } from "../../../api/dashboards";
+import { SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
-import { calendarUnits, canSplitFunnel, isTime, models } from "./cards";
-import { Activities, AddActivity, AxisOptions, type FormProps, type Known, optionsOf, VariableField } from "./fields";
+import { calendarUnits, hasSteps, isTime, models, partsOf, stepOf, type StepParts } from "./cards";
+import { PropertySelect, Select } from "./choosers";
+import { Activities, AmountField, axisOptions, type FormProps, optionsOf, Window } from "./fields";
+import { FunnelFields } from "./funnel-fields";
 import { MeasureFields } from "./measure-fields";
 import { UnitFields } from "./unit-fields";
-
-const windows = [
-  ["1h", "1 hour"],
-  ["1d", "1 day"],
-  ["3d", "3 days"],
-  ["7d", "7 days"],
-  ["14d", "14 days"],
-  ["30d", "30 days"],
-  ["60d", "60 days"],
-  ["90d", "90 days"],
-  ["365d", "365 days"],
-] as const;
-
-function Window(props: { label: string; value: string | null | undefined; set: (window?: string) => void }) {
-  const value = props.value ?? "";
-  return (
-    <SelectField label={props.label} value={value} onChange={({ target }) => props.set(target.value || undefined)}>
-      <option value="">No limit</option>
-      {optionsOf(windows)}
-      {value !== "" && !windows.some(([window]) => window === value) && <option>{value}</option>}
-    </SelectField>
-  );
-}
+import { WhereFields } from "./where-fields";
 
 function Goals({ card, known, change }: FormProps) {
   const none = card.paths || card.stages_of ? "Default goal" : "Choose a goal…";
@@ -40,27 +19,26 @@ function MetricFields(props: FormProps) {
   const { card, known, change } = props;
   const exists = (axis: string) => axis !== "version" || card.stages_of !== undefined;
   const isTable = card.type === "pivot";
+  const Axis = card.type === "line" ? Select : PropertySelect;
   return (
     <div className={style.fields}>
       <MeasureFields {...props} />
       {[card, ...Object.values(card.terms ?? {})].some(({ metric }) => metric === "conversion") && <Goals {...props} />}
       {card.type !== "number" && (
         <>
-          <SelectField
+          <Axis
             label={isTable ? "Rows" : "Group by"}
             value={card.by}
-            onChange={({ target }) => change({ by: target.value })}
-          >
-            <AxisOptions variables={known.variables} allows={card.type === "line" ? isTime : exists} />
-          </SelectField>
-          <SelectField
+            set={(by) => change({ by })}
+            options={axisOptions(known.properties, card.type === "line" ? isTime : exists)}
+          />
+          <PropertySelect
             label={isTable ? "Columns" : "Split by"}
-            value={card.split ?? ""}
-            onChange={({ target }) => change({ split: target.value || undefined })}
-          >
-            <option value="">None</option>
-            <AxisOptions variables={known.variables} allows={exists} />
-          </SelectField>
+            none="None"
+            value={card.split}
+            set={(split) => change({ split })}
+            options={axisOptions(known.properties, exists)}
+          />
         </>
       )}
       <UnitFields {...props} />
@@ -68,110 +46,46 @@ function MetricFields(props: FormProps) {
   );
 }
 
-const titleOf = (step: string | readonly string[], { names }: Known) => [step].flat().map(names.title).join(" or ");
+interface EventProps extends FormProps {
+  label: string;
+  step: "start" | "return";
+}
 
-function FunnelFields({ card, known, change }: FormProps) {
-  const { steps = [] } = card;
-  const reorder = (next: Card["steps"]) => change({ steps: next, step_windows: undefined });
+function EventFields({ card, known, change, label, step }: EventProps) {
+  const parts = partsOf(card[step]);
+  const set = (next: Partial<StepParts>) => change({ [step]: stepOf({ ...parts, ...next }) });
   return (
-    <>
-      {steps.length > 0 && (
-        <ol className={style.steps} aria-label="Steps">
-          {[...steps.entries()].map(([at, step]) => {
-            const title = titleOf(step, known);
-            const move = (to: number) => () => reorder(moved(steps, at, to));
-            return (
-              <li key={at} className={style.inline}>
-                <span>
-                  {at + 1}. {title}
-                </span>
-                <IconButton small icon="up" label={`Move ${title} up`} disabled={at === 0} onClick={move(at - 1)} />
-                <IconButton
-                  small
-                  icon="down"
-                  label={`Move ${title} down`}
-                  disabled={at === steps.length - 1}
-                  onClick={move(at + 1)}
-                />
-                <IconButton
-                  small
-                  icon="close"
-                  label={`Remove ${title}`}
-                  onClick={() => reorder(steps.toSpliced(at, 1))}
-                />
-              </li>
-            );
-          })}
-        </ol>
-      )}
-      <div className={style.fields}>
-        <AddActivity
-          label="Add a step"
-          prompt="Choose an activity…"
-          known={known}
-          add={(name) => change({ steps: [...steps, name] })}
-        />
-        <SelectField
-          label="Split by"
-          value={card.split ?? card.by ?? ""}
-          onChange={({ target: { value } }) =>
-            change(
-              canSplitFunnel(value) ? { split: value, by: undefined } : { split: undefined, by: value || undefined },
-            )
-          }
-        >
-          <option value="">None</option>
-          <optgroup label="Time of the first step">{optionsOf(calendarUnits)}</optgroup>
-          <AxisOptions
-            variables={known.variables}
-            allows={(axis) => canSplitFunnel(axis) && (axis !== "version" || card.stages_of !== undefined)}
-          />
-        </SelectField>
-        <SelectField
-          label="Between steps"
-          value={card.strict ? "strict" : ""}
-          onChange={({ target }) => change({ strict: target.value === "strict" })}
-        >
-          <option value="">Other events may happen</option>
-          <option value="strict">Nothing else may happen</option>
-        </SelectField>
-        {!card.strict && <Window label="Time for all steps" value={card.window} set={(window) => change({ window })} />}
-        {!card.strict &&
-          [...steps.slice(1).entries()].map(([at, step]) => (
-            <Window
-              key={at}
-              label={`Time to reach ${titleOf(step, known)}`}
-              value={card.step_windows?.[at]}
-              set={(window) => {
-                const limits = steps.slice(1).map((_, other) => card.step_windows?.[other] ?? null);
-                change({ step_windows: limits.with(at, window ?? null) });
-              }}
-            />
-          ))}
-      </div>
-    </>
+    <fieldset className={`${style.event} ${style.fields}`} aria-label={label}>
+      <Activities label={label} none="Any event" known={known} value={parts.is} set={(is) => set({ is })} />
+      <WhereFields card={card} known={known} value={parts.where} set={(where) => set({ where })} />
+    </fieldset>
   );
 }
+
+const cohortPeriods = [
+  ["day", "Start day", "Days"],
+  ["week", "Start week", "Weeks"],
+  ["month", "Start month", "Months"],
+] as const;
 
 function CohortFields(props: FormProps) {
   const { card, change } = props;
   return (
     <div className={style.fields}>
       <SelectField label="Cohorts by" value={card.by} onChange={({ target }) => change({ by: target.value })}>
-        <option value="week">Start week</option>
-        <option value="month">Start month</option>
+        {optionsOf(cohortPeriods.map(([period, label]) => [period, label]))}
       </SelectField>
       <SelectField
         label="Metric"
         value={card.metric ?? "paths"}
         onChange={({ target }) => change({ metric: target.value as Metric })}
       >
-        <option value="paths">Share that is active</option>
+        <option value="paths">Share that returns</option>
         <option value="conversion">Share that converts</option>
       </SelectField>
       {card.metric === "conversion" && <Goals {...props} />}
       <TextField
-        label={card.by === "month" ? "Months to follow" : "Weeks to follow"}
+        label={`${cohortPeriods.find(([period]) => period === card.by)?.[2]} to follow`}
         type="number"
         min={1}
         max={52}
@@ -179,6 +93,19 @@ function CohortFields(props: FormProps) {
         value={card.periods ?? ""}
         onChange={({ target }) => change({ periods: Math.trunc(Math.abs(target.valueAsNumber)) || undefined })}
       />
+      {card.paths !== undefined && (
+        <Select
+          label="Follow"
+          value={card.of ?? "customers"}
+          set={(of) => change({ of: of === "paths" ? of : undefined })}
+          options={[
+            { value: "customers", label: "Customers" },
+            { value: "paths", label: "Paths" },
+          ]}
+        />
+      )}
+      <EventFields {...props} label="Start event" step="start" />
+      {card.metric !== "conversion" && <EventFields {...props} label="Return event" step="return" />}
     </div>
   );
 }
@@ -188,8 +115,16 @@ function AttributionFields(props: FormProps) {
   return (
     <div className={style.fields}>
       <Goals {...props} />
+      <PropertySelect
+        label="Channel"
+        none="The activity"
+        hint={card.channel && "A touch is an event that has this property."}
+        value={card.channel}
+        set={(channel) => change({ channel })}
+        options={known.properties.filter(({ value }) => /^(event|vars)\./.test(value))}
+      />
       <Activities
-        label="Channels"
+        label="Touches"
         none="All other activities"
         known={known}
         value={card.channels}
@@ -203,7 +138,7 @@ function AttributionFields(props: FormProps) {
         {optionsOf(models)}
       </SelectField>
       <Window label="Look back" value={card.window} set={(window) => change({ window })} />
-      <VariableField
+      <AmountField
         label="Value of a conversion"
         none="None"
         known={known}
@@ -215,8 +150,52 @@ function AttributionFields(props: FormProps) {
   );
 }
 
+function EmailFields(props: FormProps) {
+  const { card, known, change } = props;
+  return (
+    <div className={style.fields}>
+      <Select
+        label="Group by"
+        none="Message"
+        value={card.by}
+        set={(by) => change({ by })}
+        options={[
+          { value: "journey", label: "Journey" },
+          ...calendarUnits.map(([value, label]) => ({ value, label, group: "Time of sending" })),
+        ]}
+      />
+      <AmountField
+        label="Revenue"
+        none="None"
+        known={known}
+        value={card.variable}
+        set={(variable) => change({ variable })}
+      />
+      {card.variable && (
+        <>
+          <Activities
+            label="Purchase"
+            none="Choose an activity…"
+            known={known}
+            value={card.activities}
+            set={(activities) => change({ activities })}
+          />
+          <Window
+            label="Time to purchase"
+            none="Default: 7 days"
+            value={card.window}
+            set={(window) => change({ window })}
+          />
+        </>
+      )}
+      <UnitFields {...props} />
+    </div>
+  );
+}
+
 export function TypeFields(props: FormProps) {
-  if (props.card.type === "funnel") return <FunnelFields {...props} />;
+  if (hasSteps(props.card)) return <FunnelFields {...props} />;
+  if (props.card.type === "emails") return <EmailFields {...props} />;
   if (props.card.type === "cohort") return <CohortFields {...props} />;
   if (props.card.type === "attribution") return <AttributionFields {...props} />;
   return <MetricFields {...props} />;

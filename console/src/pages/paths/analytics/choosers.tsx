@@ -1,0 +1,120 @@
+// Selects for forms and toolbars, including those that also accept typed text.
+import { type ReactNode, useState } from "react";
+import { Button, Picker, type PickerOption, SelectField, TextField } from "../../../components";
+import style from "./analytics.module.css";
+import { propertyLabel, typedProperty } from "./properties";
+
+export interface SelectProps {
+  label: string;
+  hint?: ReactNode;
+  /** The label of the empty choice. Without it, a value is required. */
+  none?: string;
+  value: string | undefined;
+  set: (value: string | undefined) => void;
+  options: readonly PickerOption[];
+  /** Shows a picker beside its label, in place of a form field. */
+  inToolbar?: boolean;
+}
+
+export function Select({ label, hint, none, value = "", set, options, inToolbar }: SelectProps) {
+  const all = none === undefined ? options : [{ value: "", label: none }, ...options];
+  if (inToolbar) {
+    return (
+      <span className={style.labelled}>
+        <span aria-hidden="true">{label}</span>
+        <Picker label={label} value={value} options={all} choose={(next) => set(next || undefined)} />
+      </span>
+    );
+  }
+  const starts = [...all.keys()].filter((at) => at === 0 || all[at]?.group !== all[at - 1]?.group);
+  return (
+    <SelectField label={label} hint={hint} value={value} onChange={({ target }) => set(target.value || undefined)}>
+      {starts.map((start, at) => {
+        const run = all.slice(start, starts[at + 1]).map((one) => (
+          <option key={one.value} value={one.value}>
+            {one.label}
+          </option>
+        ));
+        const group = all[start]?.group;
+        return group === undefined ? (
+          run
+        ) : (
+          <optgroup key={group} label={group}>
+            {run}
+          </optgroup>
+        );
+      })}
+    </SelectField>
+  );
+}
+
+interface TypedProps {
+  label: string;
+  hint?: string;
+  /** Gets the text, which is empty if the user gave up. */
+  done: (text: string) => void;
+}
+
+/** A field for text that a list doesn't offer. */
+export function Typed({ done, ...field }: TypedProps) {
+  const [text, setText] = useState("");
+  return (
+    <div className={style.typed}>
+      <TextField
+        {...field}
+        // oxlint-disable-next-line jsx-a11y/no-autofocus -- the user has just asked to type
+        autoFocus
+        autoCapitalize="none"
+        value={text}
+        onChange={({ target }) => setText(target.value)}
+        // Leaving the field applies it, so that a form is never saved without what was typed.
+        onBlur={() => text.trim() !== "" && done(text.trim())}
+        onKeyDown={(event) => {
+          if (event.key !== "Enter" && event.key !== "Escape") return;
+          // These keys would otherwise submit or close the dialog.
+          event.preventDefault();
+          done(event.key === "Enter" ? text.trim() : "");
+        }}
+      />
+      <Button onClick={() => done(text.trim())}>{text.trim() === "" ? "Cancel" : "Apply"}</Button>
+    </div>
+  );
+}
+
+const typing = "\ntype";
+
+interface OpenSelectProps extends SelectProps {
+  /** The option that opens the text field. */
+  prompt: string;
+  typed: TypedProps;
+}
+
+/** A select whose last option lets the user type something else. */
+export function OpenSelect({ prompt, typed, set, options, ...select }: OpenSelectProps) {
+  const [isTyping, setTyping] = useState(false);
+  const done = (text: string) => {
+    setTyping(false);
+    if (text !== "") typed.done(text);
+  };
+  if (isTyping) return <Typed {...typed} done={done} />;
+  const choose = (next: string | undefined) => (next === typing ? setTyping(true) : set(next));
+  return <Select {...select} set={choose} options={[...options, { value: typing, label: prompt }]} />;
+}
+
+/** Chooses a property, or one of the other `options`. */
+export function PropertySelect({ options, ...select }: SelectProps) {
+  const { label, value, set } = select;
+  const isListed = value === undefined || options.some((option) => option.value === value);
+  return (
+    <OpenSelect
+      {...select}
+      options={isListed ? options : [...options, { value, label: propertyLabel(value) }]}
+      prompt="Type a name…"
+      typed={{
+        label: `${label}: name`,
+        hint: "Such as event.item.sku or customer.plan.",
+        done: (text) => set(typedProperty(text)),
+      }}
+    />
+  );
+}

@@ -1,0 +1,27 @@
+// The ready-made dashboard on email performance.
+import type { Card, Definition } from "../../../api/dashboards";
+
+/** Counts the emails that were sent in the period, or those of them that have this field set. */
+const sent = (title: string, field?: string): Card => ({
+  title,
+  type: "number",
+  messages: true,
+  metric: "events",
+  activities: ["email.sent"],
+  period_of: "events",
+  ...(field && { where: { [`event.${field}`]: 1 } }),
+});
+
+export const emailDashboard: Definition = {
+  period: "90d",
+  filters: [{ title: "Journey", by: "event.journey" }],
+  cards: [
+    sent("Sent"),
+    sent("Opened", "opened"),
+    sent("Clicked", "clicked"),
+    sent("Unsubscribed", "unsubscribed"),
+    { title: "Rates by week", type: "emails", by: "week", wide: true },
+    { title: "By journey", type: "emails", by: "journey", wide: true },
+    { title: "By message", type: "emails", wide: true },
+  ],
+};

@@ -1,0 +1,109 @@
+// The properties that cards can group, filter and sum by, such as `event.amount`.
+import { Journeys, useRead } from "../../../api";
+import { fieldExpression, type SignalField, useCatalogue } from "../../../api/catalogue";
+import type { Card } from "../../../api/dashboards";
+import { useJourneys } from "../../../api/journey";
+import { usePathDefinitions } from "../../../api/paths";
+import { freeId, slug } from "../../../document/ids";
+import { journeyTitle } from "../../../words/states";
+import { hasEmails, isProperty } from "./cards";
+
+export interface Property {
+  value: string;
+  label: string;
+  group: string;
+  /** The expression of a variable that a card must declare in order to use it. */
+  from?: string;
+}
+
+/** The fields that the events of emails have. */
+const emailFields = "journey message broadcast template stage opened clicked unsubscribed bounced".split(" ");
+
+/** A catalogue path as it is written in a property: `cart["Due date"]` becomes `cart.Due date`. */
+export const fieldName = (path: string) =>
+  path.replaceAll(
+    /\[("(?:[^"\\]|\\.)*")\]/g,
+    (_, key: string, at: number) => `${at > 0 ? "." : ""}${JSON.parse(key) as string}`,
+  );
+
+/** A typed name without a prefix is a field of the event. */
+export const typedProperty = (text: string) => (isProperty(text) ? text : `event.${text}`);
+
+export function propertyLabel(property: string): string {
+  const [, kind = "vars", name = property] = /^(\w+)\.(.*)/s.exec(property) ?? [];
+  return kind === "vars" ? name : `${name} (${kind})`;
+}
+
+const named = (group: string, value: string): Property => ({ value, label: propertyLabel(value), group });
+
+const pathsOf = (fields: readonly SignalField[]) =>
+  [...new Set(fields.filter(({ kind }) => kind !== "object" && kind !== "list").map(({ path }) => path))].toSorted();
+
+/** The splits in the live versions of the workspace's journeys. */
+function useGroups(workspace: string): Property[] {
+  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
+  const find = useJourneys(
+    workspace,
+    journeys.map(({ name, liveVersion }) => ({ name, version: liveVersion })),
+  );
+  return journeys.flatMap((journey) =>
+    (find({ name: journey.name, version: journey.liveVersion })?.stages ?? [])
+      .filter(({ split }) => split)
+      .map(({ split }) => ({
+        value: `group.${journey.name}.${split}`,
+        label: `${journeyTitle(journey)}: ${split} (group)`,
+        group: "Experiment groups",
+      })),
+  );
+}
+
+/** The variables of a journey's live version. */
+function useJourneyVariables(workspace: string, journey: string | undefined): string[] {
+  const { data } = useRead(
+    Journeys.method.get,
+    { workspace, journey, values: true },
+    { when: journey !== undefined, every: false },
+  );
+  const { variables } = JSON.parse(data?.values || "{}") as { variables?: object | null };
+  return Object.keys(variables ?? {});
+}
+
+/** The properties that any of these cards can use. */
+export function useProperties(workspace: string, cards: readonly Card[]): Property[] {
+  const definitions = usePathDefinitions(workspace).data?.definitions ?? [];
+  const catalogue = useCatalogue(workspace).data;
+  const fields = pathsOf((catalogue?.types ?? []).flatMap(({ data }) => data));
+  const ofJourney = useJourneyVariables(workspace, cards.find(({ stages_of }) => stages_of)?.stages_of);
+  const variables = cards.flatMap((card) => [
+    ...(definitions.find(({ name }) => name === card.paths)?.variables ?? []),
+    ...Object.keys(card.variables ?? {}),
+  ]);
+  const declared = Object.fromEntries(cards.flatMap((card) => Object.entries(card.variables ?? {})));
+  const taken = [...variables, ...ofJourney];
+  const all = [
+    ...(cards.some(hasEmails) ? emailFields : []).map((name) => named("Email fields", `event.${name}`)),
+    ...fields.map((path) => named("Event fields", `event.${fieldName(path)}`)),
+    ...pathsOf(catalogue?.attributes ?? []).map((path) => named("Customer attributes", `customer.${fieldName(path)}`)),
+    ...useGroups(workspace),
+    ...taken.map((name) => named("Variables", `vars.${name}`)),
+  ];
+  for (const path of fields) {
+    const from = fieldExpression("signal.data", path);
+    if (Object.values(declared).includes(from)) continue;
+    const name = freeId(slug(path, "field"), taken);
+    taken.push(name);
+    all.push({ value: `vars.${name}`, label: `${fieldName(path)} (latest value)`, group: "Latest values", from });
+  }
+  return all.filter((one, at) => all.findIndex(({ value }) => value === one.value) === at);
+}
+
+/** The properties that work without a declaration in the card. */
+export const undeclared = (properties: readonly Property[]) => properties.filter(({ from }) => from === undefined);
+
+/** A card's `variables`, with those that the properties in `used` need. */
+export function declaring(card: Card, used: readonly (string | undefined)[], properties: readonly Property[]) {
+  const needed = properties.flatMap(({ value, from }) =>
+    from && used.includes(value) ? [[value.slice("vars.".length), from] as const] : [],
+  );
+  return { ...card.variables, ...Object.fromEntries(needed) };
+}

@@ -1,0 +1,156 @@
+// Edits conditions on properties: a list of values or a range for each.
+import { type Card, type Range, useCards, type Wanted, type Where } from "../../../api/dashboards";
+import { Chip, IconButton, SelectField, TextField } from "../../../components";
+import style from "./analytics.module.css";
+import { isRange, sourceKeysOf } from "./cards";
+import { OpenSelect, PropertySelect } from "./choosers";
+import type { Known } from "./fields";
+import { propertyLabel } from "./properties";
+
+interface WhereProps {
+  card: Card;
+  known: Pick<Known, "workspace" | "properties">;
+  value: Where | undefined;
+  set: (where: Where | undefined) => void;
+}
+
+function wantedLabel(wanted: Wanted): string {
+  if (isRange(wanted)) return `${wanted.min ?? "any"} to ${wanted.max ?? "any"}`;
+  return wanted === null ? "Not set" : String(wanted);
+}
+
+/** The most common values of a property in a card's data source. */
+function useValues(workspace: string, card: Card, by: string): string[] {
+  const probe: Card = { title: "Values", type: "number", ...sourceKeysOf(card), variables: card.variables };
+  const read = useCards({ workspace, cards: [probe], filters: [{ title: "Values", by }] }, { every: false });
+  return read.data?.result.filters[0]?.values.filter((value) => value !== "") ?? [];
+}
+
+interface ValuesProps extends Pick<WhereProps, "card" | "known"> {
+  property: string;
+  values: readonly Wanted[];
+  set: (values: Wanted[]) => void;
+}
+
+function Values({ card, known, property, values, set }: ValuesProps) {
+  const offered = [...useValues(known.workspace, card, property), null].filter((one) => !values.includes(one));
+  const add = (value: Wanted) => set([...new Set([...values, value])]);
+  return (
+    <div className={style.picked}>
+      <OpenSelect
+        label="Value"
+        none={values.length === 0 ? "Choose a value…" : "Add another…"}
+        value={undefined}
+        set={(json) => json && add(JSON.parse(json) as Wanted)}
+        options={offered.map((one) => ({ value: JSON.stringify(one), label: wantedLabel(one) }))}
+        prompt="Type a value…"
+        typed={{ label: "Value", done: add }}
+      />
+      {values.length > 0 && (
+        <ul>
+          {[...values.entries()].map(([at, one]) => (
+            <li key={at}>
+              <Chip description={wantedLabel(one)} remove={() => set(values.toSpliced(at, 1))}>
+                {wantedLabel(one)}
+              </Chip>
+            </li>
+          ))}
+        </ul>
+      )}
+    </div>
+  );
+}
+
+const limits = [
+  ["min", "At least"],
+  ["max", "At most"],
+] as const;
+
+const Limits = ({ range, set }: { range: Range; set: (range: Range) => void }) =>
+  limits.map(([key, label]) => (
+    <TextField
+      key={key}
+      label={label}
+      type="number"
+      step="any"
+      value={range[key] ?? ""}
+      onChange={({ target: { valueAsNumber } }) =>
+        set({ ...range, [key]: Number.isFinite(valueAsNumber) ? valueAsNumber : undefined })
+      }
+    />
+  ));
+
+/** A row for each condition. One without values or limits is unfinished, and keeps its card from being computed. */
+export function WhereRows({ card, known, value = {}, set }: WhereProps) {
+  const entries = Object.entries(value);
+  return entries.map(([property, wanted], at) => {
+    const label = known.properties.find((one) => one.value === property)?.label ?? propertyLabel(property);
+    const put = (next: Where[string]) => set({ ...value, [property]: next });
+    return (
+      <fieldset key={property} className={style.condition} aria-label={`Where ${label}`}>
+        <div className={style.fields}>
+          <SelectField
+            label={label}
+            value={isRange(wanted) ? "range" : "values"}
+            onChange={({ target }) => put(target.value === "range" ? {} : [])}
+          >
+            <option value="values">is any of</option>
+            <option value="range">is a number</option>
+          </SelectField>
+          {isRange(wanted) ? (
+            <Limits range={wanted} set={put} />
+          ) : (
+            <Values
+              card={card}
+              known={known}
+              property={property}
+              values={[wanted].flat()}
+              set={(values) => put(values.length === 1 ? (values[0] ?? null) : values)}
+            />
+          )}
+        </div>
+        <IconButton
+          small
+          icon="close"
+          label={`Remove the condition on ${label}`}
+          onClick={() => set(entries.length > 1 ? Object.fromEntries(entries.toSpliced(at, 1)) : undefined)}
+        />
+      </fieldset>
+    );
+  });
+}
+
+interface AddProps {
+  label?: string;
+  hint?: string;
+  inToolbar?: boolean;
+}
+
+export const AddWhere = ({
+  known,
+  value = {},
+  set,
+  label = "Where",
+  hint,
+  inToolbar,
+}: Omit<WhereProps, "card"> & AddProps) => (
+  <PropertySelect
+    label={label}
+    hint={hint}
+    inToolbar={inToolbar}
+    none="Add a condition…"
+    value={undefined}
+    set={(property) =>
+      property && set({ ...value, [property]: Object.hasOwn(value, property) ? (value[property] ?? null) : [] })
+    }
+    options={known.properties.filter((one) => !Object.hasOwn(value, one.value))}
+  />
+);
+
+/** The select that adds a condition, followed by the conditions. It belongs in a grid of fields. */
+export const WhereFields = (props: WhereProps & AddProps) => (
+  <>
+    <AddWhere {...props} />
+    <WhereRows {...props} />
+  </>
+);

@@ -1,0 +1,228 @@
+// Reports on the properties of events, in a shop that is small enough to check by eye.
+import type { Locator } from "playwright-core";
+import { afterEach, beforeAll, expect, inject, test } from "vitest";
+import type { Card } from "../src/api/dashboards";
+import { sharedBrowser } from "./browser";
+import { fitsPhone, picture } from "./screens";
+import { apiOf } from "./server";
+import { everybodyLeaves, User } from "./user";
+import { publish, run, send } from "./world";
+
+const browser = await sharedBrowser();
+const api = apiOf(inject("server"));
+const workspace = `revenue-${run}`;
+const here = `/w/${workspace}`;
+
+const journey = `
+journey: shop
+entry: [{ on: shop.visit }]
+stages:
+  - stage: offer
+    split: { name: coupon, groups: [{ group: a, share: 50, to: browsing }, { group: b, share: 50, to: browsing }] }
+  - stage: browsing
+    transitions: [{ to: bought, on: shop.paid }, { to: left, on: shop.left }]
+  - { stage: bought, end: converted }
+  - { stage: left, end: lost }
+`;
+
+const welcome = `
+journey: welcome
+entry: [{ on: shop.joined }]
+stages:
+  - stage: greeted
+    enter: [{ email: { to: "{{ customer.email }}", subject: Welcome, text: "Hello." } }]
+    end: done
+`;
+
+/** Everyone visited 20 days ago. */
+const visitors = [
+  ["ann", "NL", "ads"],
+  ["bo", "DE", "mail"],
+  ["cy", "NL", "ads"],
+  ["di", "NL", "mail"],
+  ["ed", "DE", "ads"],
+] as const;
+
+const payments = [
+  ["bo", 19.9, 150, "EUR"],
+  ["ann", 18.5, 16_000, "JPY"],
+  ["cy", 12, 30, "EUR"],
+  ["ann", 10, 20, "EUR"],
+  ["cy", 3, 7, "USD"],
+] as const;
+
+const address = (name: string) => `${name}@example.com`;
+
+beforeAll(async () => {
+  await publish(api, journey, "Ada", workspace);
+  await publish(api, welcome, "Ada", workspace);
+  const visits = visitors.map(([name, country, source]) => ({
+    who: address(name),
+    type: "shop.visit",
+    ago: 20,
+    data: { source },
+    attributes: { country },
+  }));
+  const paid = payments.map(([name, ago, amount, currency]) => ({
+    who: address(name),
+    type: "shop.paid",
+    ago,
+    data: { amount, currency },
+  }));
+  const joined = ["ann", "di"].map((name) => ({ who: address(name), type: "shop.joined" }));
+  await send(api, [...visits, ...paid, { who: address("ed"), type: "shop.left", ago: 19 }, ...joined], workspace);
+});
+afterEach(everybodyLeaves);
+
+const card = (user: User, name: string) => user.page.getByRole("region", { name, exact: true });
+
+/** Waits until a table has these rows. */
+const shows = (table: Locator, rows: string[]) =>
+  expect
+    .poll(async () =>
+      (await table.locator("tbody tr").allInnerTexts()).map((row) => row.replaceAll(/\s+/g, " ").trim()).toSorted(),
+    )
+    .toEqual(rows.toSorted());
+
+/** Follows a link, checks that the list has exactly these customers, and goes back. */
+async function opens(user: User, link: Locator, names: string[]) {
+  await link.click();
+  const listed = user.page.getByRole("table", { name: /^Customers, most/ }).locator("tbody tr td:first-child");
+  await expect.poll(async () => (await listed.allTextContents()).toSorted()).toEqual(names.map(address));
+  await user.page.goBack();
+}
+
+async function looksRight(user: User, name: string) {
+  await picture(user, name);
+  await fitsPhone(user, name);
+  expect(await user.barriers()).toEqual([]);
+}
+
+const choose = (within: Locator, label: string, option: string) =>
+  within.getByLabel(label, { exact: true }).selectOption({ label: option });
+
+test("revenue by currency is built with the mouse, and a filter narrows its numbers and their records", async () => {
+  await api.dashboards.put({ workspace, text: "{ dashboard: sales, title: Sales }", actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  const dialog = user.page.getByRole("dialog");
+  const confirm = async (name: string) => {
+    await dialog.getByRole("button", { name, exact: true }).click();
+    await dialog.waitFor({ state: "detached" });
+  };
+  await user.open(`${here}/analytics/sales`);
+  await user.click(user.button("Add card"));
+  await user.type("Revenue");
+  await dialog.getByRole("button", { name: "Table" }).click();
+  await choose(dialog, "Metric", "Sum of a property");
+  await choose(dialog, "Property", "amount (event)");
+  await choose(dialog, "Count only", "paid");
+  await choose(dialog, "Rows", "currency (event)");
+  await shows(dialog, ["EUR 200", "JPY 16,000", "USD 7", "All 16,207"]);
+  await choose(dialog, "Where", "amount (event)");
+  await user.sees("Required: a value for each condition.");
+  await choose(dialog, "amount (event)", "is a number");
+  await dialog.getByLabel("At least").fill("20");
+  await shows(dialog, ["EUR 200", "JPY 16,000", "All 16,200"]);
+  await looksRight(user, "revenue-editor");
+  await confirm("Add card");
+
+  await user.click(user.button("Add card"));
+  await user.type("Orders in euros");
+  await dialog.getByRole("button", { name: "Funnel" }).click();
+  await choose(dialog, "Add a step", "visit");
+  await choose(dialog, "Add a step", "paid");
+  await user.click(user.button("Add a condition to paid"));
+  await choose(dialog, "Where", "currency (event)");
+  await choose(dialog, "Value", "EUR");
+  await choose(dialog, "Split by", "Shop: coupon (group)");
+  await choose(dialog, "Split by", "Type a name…");
+  await user.type("source");
+  await user.press("Enter");
+  await choose(dialog, "Take the value from", "Step 1: visit");
+  await dialog.getByText("(66.7 %)").waitFor();
+  await looksRight(user, "revenue-funnel");
+  await confirm("Add card");
+  const ordered = card(user, "Orders in euros").getByRole("group", { name: /paid.*, ads$/ });
+  await opens(user, ordered.getByRole("link"), ["ann", "cy"]);
+
+  await user.click(user.page.getByRole("main").getByRole("button", { name: "Settings" }));
+  await choose(dialog, "Add a filter", "country (customer)");
+  await looksRight(user, "revenue-settings");
+  await confirm("Save settings");
+  await user.pick("Country: All", "NL");
+  await shows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await user.page.reload();
+  await user.button("Country: NL").waitFor();
+  await shows(card(user, "Revenue"), ["EUR 50", "JPY 16,000", "All 16,050"]);
+  await looksRight(user, "revenue-dashboard");
+  await opens(user, card(user, "Revenue").getByRole("link", { name: "50", exact: true }), ["ann", "cy"]);
+  await user.click(user.button("Clear filters"));
+  await opens(user, card(user, "Revenue").getByRole("link", { name: "200", exact: true }), ["ann", "bo", "cy"]);
+
+  await user.click(user.link("Explore"));
+  await user.pick("Columns", "None");
+  await user.pick("Rows", "country (customer)");
+  await user.pick("Metric", "Sum of a property");
+  await user.pick("Property", "amount (event)");
+  await user.pick(/^Count only/, "paid");
+  await user.press("Escape");
+  await user.pick("Where", "currency (event)");
+  const main = user.page.getByRole("main");
+  await choose(main, "Value", "EUR");
+  await choose(main, "Value", "USD");
+  await shows(main, ["DE 150", "NL 57", "All 207"]);
+  await looksRight(user, "revenue-explore");
+  await opens(user, user.link(/^57$/), ["ann", "cy"]);
+  expect(user.errors).toEqual([]);
+}, 180_000);
+
+test("retention, time to convert, channels, emails and entries in progress open the records that they count", async () => {
+  const cards: Card[] = [
+    { title: "Retention", type: "cohort", by: "week", periods: 3, start: "shop.visit", return: "shop.paid" },
+    { title: "Speed", type: "time_to_convert", steps: ["shop.visit", "shop.paid"] },
+    { title: "Channels", type: "attribution", goals: ["shop.paid"], channel: "event.source" },
+    { title: "Stages", type: "funnel", stages_of: "shop", steps: ["browsing", "bought"] },
+  ];
+  await api.dashboards.put({ workspace, text: JSON.stringify({ dashboard: "more", cards }), actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  const row = (title: string, name: RegExp) => card(user, title).getByRole("row", { name }).getByRole("link");
+  await user.open(`${here}/analytics/more`);
+  await card(user, "Retention")
+    .getByRole("group", { name: /as a curve/ })
+    .waitFor();
+  await looksRight(user, "revenue-cards");
+  await opens(user, row("Retention", /^Average/).first(), ["ann", "bo", "cy", "di", "ed"]);
+  await opens(user, card(user, "Speed").locator("dl > div", { hasText: "1 h to 3 h" }).getByRole("link"), ["bo"]);
+  await opens(user, row("Channels", /^ads/).first(), ["ann", "cy"]);
+  await opens(user, card(user, "Stages").getByText("In progress:").getByRole("link"), ["di"]);
+  await opens(user, card(user, "Stages").getByText("Dropped off:").getByRole("link"), ["ed"]);
+  await user.click(user.button("Edit cards"));
+  await user.click(user.button("Edit Retention"));
+  await user.page.getByRole("dialog").getByRole("group", { name: "Return event" }).waitFor();
+  await picture(user, "revenue-retention");
+  await fitsPhone(user, "revenue-retention");
+  await user.click(user.button("Cancel"));
+
+  await user.click(user.button("Add email dashboard"));
+  await card(user, "By message")
+    .getByRole("row", { name: /Welcome 2 / })
+    .waitFor();
+  await looksRight(user, "revenue-emails");
+  await opens(user, row("By message", /Welcome/).first(), ["ann", "di"]);
+  await opens(user, card(user, "Sent").getByRole("link"), ["ann", "di"]);
+
+  // With that end hidden, those who have left and those who are still there have the same last step.
+  await user.open(`${here}/paths#stages=shop&hide=left&view=waits`);
+  const last = user.page.getByRole("row", { name: /^Browsing 1 1 20 % 20 %$/ }).getByRole("link", { name: "1" });
+  await last.first().waitFor();
+  await looksRight(user, "revenue-drop-off");
+  await opens(user, last.first(), ["di"]);
+  await opens(user, last.last(), ["ed"]);
+  await user.click(user.button("Sankey"));
+  await user.sees("In progress");
+  await picture(user, "revenue-sankey");
+  await user.click(user.button("Table"));
+  await opens(user, user.page.getByRole("row", { name: /Browsing in progress/ }).getByRole("link"), ["di"]);
+  await opens(user, user.page.getByRole("row", { name: /Browsing path ends/ }).getByRole("link"), ["ed"]);
+  expect(user.errors).toEqual([]);
+}, 180_000);

@@ -1,0 +1,16 @@
+// Checks a page at a phone's width, and saves screenshots if PICTURES names a folder.
+import { join } from "node:path";
+import { expect } from "vitest";
+import type { User } from "./user";
+
+export async function picture(user: User, name: string) {
+  if (process.env.PICTURES)
+    await user.page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
+}
+
+export async function fitsPhone(user: User, name: string) {
+  await user.page.setViewportSize({ width: 390, height: 844 });
+  await expect.poll(() => user.page.evaluate(() => document.documentElement.scrollWidth), { message: name }).toBe(390);
+  await picture(user, `${name}-phone`);
+  await user.page.setViewportSize({ width: 1280, height: 800 });
+}
