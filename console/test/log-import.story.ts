@@ -2,6 +2,8 @@
 import { gzipSync } from "node:zlib";
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
+import { fitsPhone, picture } from "./screens";
+import { apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";
 import { run } from "./world";
 
@@ -50,12 +52,20 @@ test("a log is previewed, corrected, imported once and opened in Path Finder", a
 });
 
 test("a table with a date column per stage is recognised, and an unreadable file is explained", async () => {
-  const deals = "Record ID,Owner,Date entered New,Date entered Won\n1,Kim,2026-03-01,2026-03-20\n2,Kim,2026-03-02,\n";
+  const deals = "Record ID,Score,Date entered New,Date entered Won\n1,1.10,2026-03-01,2026-03-20\n2,2.5,2026-03-02,\n";
   const user = await upload(`upload-deals-${run}`, "deals.csv", Buffer.from(deals));
   await user.sees("3 events · 2 customers · 2 activities");
   await user.page.getByRole("checkbox", { name: /Date entered Won/ }).uncheck();
   await user.sees("2 events · 2 customers · 1 activity");
+  await user.page.getByRole("group", { name: "Read as numbers" }).getByRole("checkbox", { name: /Score/ }).uncheck();
+  await picture(user, "log-import");
+  await fitsPhone(user, "log-import");
   expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Import 2 events"));
+  await user.sees("2 events imported.");
+  const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace: `upload-deals-${run}` });
+  expect(types[0]?.data.find(({ path }) => path === "Score")?.kind).toBe("text");
+  await user.click(user.button("Back"));
 
   const buffer = Buffer.from([0xd0, 0xcf, 0x11, 0xe0, 0xa1, 0xb1]);
   await user.page.getByLabel("Event log").setInputFiles({ name: "old.xls", mimeType: "application/x", buffer });

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../src/api";
+import { SignalCatalogue } from "../src/api/catalogue";
 import { Dashboards } from "../src/api/dashboards";
 import { Suppressions } from "../src/api/suppressions";
 import { Tasks } from "../src/api/tasks";
@@ -27,6 +28,7 @@ export function binary(): string {
 }
 
 export interface Api {
+  catalogue: Client<typeof SignalCatalogue>;
   cluster: Client<typeof Cluster>;
   customers: Client<typeof Customers>;
   dashboards: Client<typeof Dashboards>;
@@ -55,6 +57,7 @@ export interface Sojourn {
 export function apiOf(url: string): Api {
   const transport = createGrpcWebTransport({ baseUrl: url, defaultTimeoutMs: 60_000 });
   return {
+    catalogue: createClient(SignalCatalogue, transport),
     cluster: createClient(Cluster, transport),
     customers: createClient(Customers, transport),
     dashboards: createClient(Dashboards, transport),

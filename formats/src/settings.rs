@@ -50,6 +50,8 @@ pub struct ReadSettings {
     pub consent_answers: Vec<String>,
     /// Whether a table's data columns become numbers if they hold unambiguous amounts. The file is then read twice.
     pub detect_numbers: bool,
+    /// The columns that `detect_numbers` leaves as text.
+    pub text_columns: Vec<String>,
     pub(crate) detected: Detected,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
     pub(crate) consent: Option<SignalConsent>,
@@ -94,6 +96,8 @@ struct MoreKeys {
     consent: Vec<String>,
     #[serde(default)]
     detect_numbers: bool,
+    #[serde(default)]
+    text_columns: Vec<String>,
 }
 
 impl ReadSettings {
@@ -111,13 +115,19 @@ impl ReadSettings {
             missing,
             consent,
             detect_numbers,
+            text_columns,
         } = toml::from_str(text).map_err(wrong)?;
         let mut table: toml::Table = toml::from_str(text).map_err(wrong)?;
         let keys = table.len();
         table.retain(|key, _| {
             !matches!(
                 key,
-                "sheet" | "stage_columns" | "missing" | "consent" | "detect_numbers"
+                "sheet"
+                    | "stage_columns"
+                    | "missing"
+                    | "consent"
+                    | "detect_numbers"
+                    | "text_columns"
             )
         });
         // Errors in the text have line numbers, which those in a table lack.
@@ -131,6 +141,7 @@ impl ReadSettings {
             missing,
             consent_answers: consent,
             detect_numbers,
+            text_columns,
             ..ReadSettings::default()
         };
         Ok((file.map_err(wrong)?, settings))
@@ -186,7 +197,7 @@ impl ReadSettings {
             let detect = || -> Result<NumberColumns, OpenError> {
                 let survey = self.for_survey().read_sheet(name, true, open)?;
                 Ok(match survey.rows {
-                    Rows::Csv(mut rows) => rows.find_numbers(),
+                    Rows::Csv(mut rows) => rows.find_numbers(&self.text_columns),
                     _ => NumberColumns::default(),
                 })
             };
@@ -355,6 +366,10 @@ impl ReadSettings {
         let mut mapping = self.mapping.fingerprint();
         if self.detect_numbers {
             mapping.push('n');
+            if !self.text_columns.is_empty() {
+                let digest = sha2::Sha256::digest(self.text_columns.join("\n").as_bytes());
+                mapping.push_str(&hex::encode(&digest[..8]));
+            }
         }
         if self.sheet.is_none() && self.stage_columns.is_empty() && self.missing.is_empty() {
             return mapping;

@@ -5,7 +5,7 @@ mod propose;
 
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, Limit, Options, Source};
-use super::{ReadSettings, Reader, SignalConsent, TypeNames, open};
+use super::{ReadSettings, Reader, Rows, SignalConsent, TypeNames, open};
 use bytes::Bytes;
 use columns::Layout;
 use sojourn_proto::v1::{EventLogColumn, EventLogMapping, EventLogPreview};
@@ -83,6 +83,7 @@ impl LogUpload {
                     .map(|value| super::audience::sample(value))
                     .collect(),
                 stage: stage.clone().unwrap_or_default(),
+                is_number: false,
             });
         }
         if propose {
@@ -99,8 +100,15 @@ impl LogUpload {
         surveyed.map_err(|error| error.to_string())?;
         consent.check_answers()?;
         settings.detect_numbers = true;
+        settings.text_columns.clone_from(&mapping.text_columns);
         settings.consent = Some(consent);
-        open(&settings).map_err(|error| error.to_string())
+        let reader = open(&settings).map_err(|error| error.to_string())?;
+        if let Rows::Csv(rows) = &reader.rows {
+            for column in &mut preview.columns {
+                column.is_number = rows.is_number(&column.name);
+            }
+        }
+        Ok(reader)
     }
 
     fn layout(&self, mapping: &EventLogMapping) -> Result<Layout, String> {

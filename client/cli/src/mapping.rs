@@ -120,6 +120,9 @@ pub struct MappingArgs {
     /// Read a table's data columns as numbers if they hold unambiguous amounts
     #[arg(long, help_heading = HEADING)]
     detect_numbers: bool,
+    /// A column that --detect-numbers leaves as text (repeatable)
+    #[arg(long, value_name = "COLUMN", help_heading = HEADING)]
+    text_column: Vec<String>,
 }
 
 impl MappingArgs {
@@ -190,6 +193,7 @@ impl MappingArgs {
         }
         over(&self.sheet, &mut settings.sheet);
         settings.detect_numbers |= self.detect_numbers;
+        settings.text_columns.extend_from_slice(&self.text_column);
         if !self.stage_column.is_empty() {
             settings.stage_columns.clone_from(&self.stage_column);
         }

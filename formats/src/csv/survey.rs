@@ -28,8 +28,11 @@ impl CsvRows {
     }
 
     /// Reads the table, up to any damage, to find the data columns that hold numbers.
-    pub fn find_numbers(&mut self) -> NumberColumns {
-        let is_text = |field: &&Field| !field.is_typed && field.form == Form::Text;
+    pub fn find_numbers(&mut self, text_columns: &[String]) -> NumberColumns {
+        let is_text = |field: &&Field| {
+            let is_declined = text_columns.contains(&self.columns.names[field.column]);
+            !field.is_typed && field.form == Form::Text && !is_declined
+        };
         let texts = self.columns.data.iter().filter(is_text);
         let mut candidates = Vec::from_iter(
             texts.filter_map(|field| Candidate::new(field, &self.columns.names[field.column])),
@@ -56,5 +59,12 @@ impl CsvRows {
             field.decimal_comma = column.map(|(_, comma)| *comma);
         }
         found.notes.iter().for_each(|note| self.notes.add(note));
+    }
+
+    /// Whether [`CsvRows::use_numbers`] made the column with this heading a number column.
+    pub fn is_number(&self, heading: &str) -> bool {
+        let Columns { data, names, .. } = &self.columns;
+        data.iter()
+            .any(|field| field.decimal_comma.is_some() && names[field.column] == heading)
     }
 }

@@ -86,6 +86,22 @@ fn an_upload_reads_unambiguous_amounts_as_numbers() {
 }
 
 #[test]
+fn a_declined_number_column_stays_text() {
+    let text = "user,event,time,score,total\na,paid,2026-03-01T00:00:00Z,1.10,2.50\n";
+    let mapping = EventLogMapping {
+        text_columns: vec!["score".to_owned()],
+        ..EventLogMapping::default()
+    };
+    let mut preview = EventLogPreview::default();
+    let upload = LogUpload::new("log.csv", text.into());
+    let reader = upload.open(mapping, true, TypeNames::default(), &mut preview);
+    let (found, _) = rows(reader.unwrap());
+    assert_eq!(found, [r#"a {"score":"1.10","total":2.50}"#]);
+    let numbers = preview.columns.iter().filter(|column| column.is_number);
+    assert_eq!(Vec::from_iter(numbers.map(|one| &one.name)), ["total"]);
+}
+
+#[test]
 fn one_column_does_not_decide_the_decimal_separator_of_another() {
     let (found, notes) = upload(
         "categories,total,weight",

@@ -56,6 +56,7 @@ function command(file: string, mapping: EventLogMapping, definition: string, for
     ["date-order", mapping.dateOrder],
     ["missing", mapping.missing.join(",")],
     ...mapping.consent.map((answer) => ["consent", answer] as const),
+    ...mapping.textColumns.map((name) => ["text-column", name] as const),
     ["paths", definition],
   ] as const;
   const given = flags.filter(([, value]) => value !== "").map(([flag, value]) => `--${flag} ${quoted(value)}`);
@@ -151,9 +152,9 @@ function Import({ workspace, upload, setBusy }: { workspace: string; upload: Upl
       {problem === "" ? (
         <>
           {preview.notes
-            .filter((note) => !note.startsWith("signal types cannot"))
+            .filter((note) => !/^(signal types cannot|these columns are read as numbers)/.test(note))
             .map((note) => (
-              <Notice key={note} tone={note.startsWith("these columns are read as numbers") ? "good" : "warn"}>
+              <Notice key={note} tone="warn">
                 {inOwnWords(note)}
               </Notice>
             ))}

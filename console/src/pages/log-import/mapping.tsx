@@ -25,6 +25,7 @@ type ColumnKey = "customer" | "activity" | "time" | "timeOfDay" | "id";
 export function MappingForm({ preview, mapping, shape, setShape, change }: Props) {
   const { columns, format, sheets } = preview;
   const stages = columns.filter(({ stage }) => stage !== "");
+  const numbers = columns.filter(({ name, isNumber }) => isNumber || mapping.textColumns.includes(name));
   const hasOwnFields = format === "cloudevents";
   const isText = format !== "xes" && format !== "ocel";
   const mentionsEncoding = [preview.problem, ...preview.notes].some((text) => text.includes("--encoding"));
@@ -108,6 +109,23 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
               hint={samples[0]}
               checked={mapping.stageColumns.includes(stage)}
               onChange={({ target }) => toggle(stage, target.checked)}
+            />
+          ))}
+        </fieldset>
+      )}
+      {numbers.length > 0 && (
+        <fieldset className={style.stages}>
+          <legend>Read as numbers</legend>
+          {numbers.map(({ name, samples }) => (
+            <Check
+              key={name}
+              label={name}
+              hint={samples.join(" · ")}
+              checked={!mapping.textColumns.includes(name)}
+              onChange={({ target }) => {
+                const others = mapping.textColumns.filter((other) => other !== name);
+                change({ textColumns: target.checked ? others : [...others, name] });
+              }}
             />
           ))}
         </fieldset>
