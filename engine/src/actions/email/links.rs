@@ -270,7 +270,11 @@ pub(super) fn link_of(
     if shard.is_some_and(|shard| shard.has(Feature::MessageCounts))
         && let Some(sender) = attempt.snapshot()
     {
-        let version = Value::Int(sender.execution.version_of(&attempt.action).into());
+        // The attempt's copy of the action may have been readdressed, and would then not be recognised.
+        let mut owed = sender.execution.owed.iter();
+        let decided = owed.find(|owed| owed.number == attempt.number);
+        let action = decided.map_or(&attempt.action, |owed| &owed.action);
+        let version = Value::Int(sender.execution.version_of(action).into());
         about.insert("version".to_owned(), version);
     }
     if shard.is_some_and(|shard| shard.has(Feature::Topics))
