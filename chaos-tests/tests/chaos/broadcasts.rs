@@ -4,7 +4,7 @@ mod enrolment;
 mod schedules;
 
 use crate::batches::words;
-use crate::mailing::{Shop, with_relay};
+use crate::mailing::{Shop, email_events, with_relay};
 use crate::merges::{link_identifiers, signal, who};
 use crate::support::{says, send};
 use anyhow::{Context, Result, ensure};
@@ -226,6 +226,11 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
         (counts.opened, counts.clicked, counts.unsubscribed) == (1, 1, 1)
     })
     .await?;
+    // Nothing names `email.sent` here.
+    for (outcome, total) in [(None, 2), (Some("clicked"), 1), (Some("unsubscribed"), 1)] {
+        let found = email_events(client, "sent", "broadcast", outcome).await?;
+        ensure!(found == json!({ "news": total }), "{outcome:?}: {found}");
+    }
     until("the reader is in the audience", WITHIN, async || {
         let members = run(&cli, 0, "audience members readers").await?;
         Ok((members.trim() == format!("email={}", mails[0].to)).then_some(()))

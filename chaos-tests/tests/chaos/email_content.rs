@@ -1,5 +1,7 @@
 //! What an email says and how to see it first: previews, test sends, Try, tracked links and the inbox.
 
+mod source;
+
 use crate::support::{customer, execution, publish, says, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -338,7 +340,8 @@ async fn the_report_counts_each_email_once_and_follows_it_to_a_new_version() -> 
     says(
         &text,
         "email thanks  placed/enter/1     4       3        2        0       0",
-    )
+    )?;
+    source::agrees_with_the_counts(&server, &relay, &client).await
 }
 
 const WELCOME: &str = r#"

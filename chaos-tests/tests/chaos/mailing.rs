@@ -1,11 +1,13 @@
 //! A server with a mail relay, for the tests about sending.
 
 use crate::support::{customer, send, signal, until_execution};
-use anyhow::Result;
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
+use sojourn_client::wire::PathReportRequest;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -35,6 +37,44 @@ pub async fn eventually(what: &str, holds: impl Fn() -> bool) -> Result<()> {
     .await
 }
 
+/// A path report on the `messages` source.
+pub async fn messages_report(client: &Client, report: &str, config: &Value) -> Result<Value> {
+    let request = PathReportRequest {
+        report: report.to_owned(),
+        config: config.to_string(),
+        messages: true,
+        ..Default::default()
+    };
+    let result = client.path_reports(vec![request]).await?.remove(0);
+    let response = result.response.context(result.error)?;
+    Ok(serde_json::from_str(&response.report)?)
+}
+
+/// The number of `email.ACTIVITY` events, or the sum of one of their outcomes, for each value of the field `by`.
+pub async fn email_events(
+    client: &Client,
+    activity: &str,
+    by: &str,
+    outcome: Option<&str>,
+) -> Result<Value> {
+    let pivot = json!({ "rows": format!("event.{by}"), "activities": format!("email.{activity}") });
+    let mut config = json!({ "pivot": pivot, "counts": "events" });
+    if let Some(outcome) = outcome {
+        config["measure"] = json!(format!("event.{outcome}"));
+    }
+    let report = messages_report(client, "pivot", &config).await?;
+    let mut totals = json!({});
+    for (index, row) in report["rows"].as_array().into_iter().flatten().enumerate() {
+        let cell = &report["table"][index]["all"];
+        let total = match outcome {
+            Some(_) => cell["value"]["sum"].as_f64(),
+            None => cell["times"].as_f64(),
+        };
+        totals[row["key"].as_str().unwrap_or_default()] = json!(total.map(|total| total as u64));
+    }
+    Ok(totals)
+}
+
 pub struct Shop {
     pub server: Server,
     pub relay: MailRelay,
@@ -54,12 +94,7 @@ impl Shop {
     }
 
     /// Sends a signal with attributes, and returns the notes of its receipt.
-    pub async fn tell(
-        &self,
-        kind: &str,
-        who: &str,
-        attributes: serde_json::Value,
-    ) -> Result<String> {
+    pub async fn tell(&self, kind: &str, who: &str, attributes: Value) -> Result<String> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let id = NEXT.fetch_add(1, Ordering::Relaxed).to_string();
         let receipt = send(
@@ -72,7 +107,7 @@ impl Shop {
 
     /// Sends a signal for a customer whose address is `WHO@example.org`.
     pub async fn start(&self, kind: &str, who: &str) -> Result<()> {
-        let address = serde_json::json!({ "email": format!("{who}@example.org") });
+        let address = json!({ "email": format!("{who}@example.org") });
         self.tell(kind, who, address).await.map(drop)
     }
 
@@ -121,7 +156,7 @@ impl Shop {
     /// Makes the customer with this address an offer, and returns whether the email arrived.
     pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
         let before = self.relay.got().len();
-        self.tell("shop.offer", who, serde_json::json!({ "email": address }))
+        self.tell("shop.offer", who, json!({ "email": address }))
             .await?;
         self.settled(who, "offer").await?;
         Ok(self.relay.got().len() > before)

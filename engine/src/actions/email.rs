@@ -84,7 +84,16 @@ pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
         && template_of(action).is_some_and(|own| stored_name(&own.to_text()) == name)
 }
 
-fn template_of(action: &Action) -> Option<Value> {
+/// Whether an email that failed with this error bounced, as opposed to failing for a reason of the sender's.
+pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
+    recipient(action).is_none_or(|to| {
+        let fault = smtp::recorded_fault(error, &to);
+        matches!(fault, Some(Fault::HardBounce | Fault::SoftBounce))
+    })
+}
+
+/// The template that an email names.
+pub(crate) fn template_of(action: &Action) -> Option<Value> {
     let Ok(Value::Map(mut body)) = Value::from_json(&action.body) else {
         return None;
     };

@@ -24,6 +24,12 @@ const BRIEF: Duration = Duration::from_secs(5);
 /// The most characters of a reply that are kept for timelines.
 const REPLY_CHARS: usize = 400;
 
+// Reports recognise bounces in stored errors by these words, so they must not change.
+const REFUSED: &str = " was refused: ";
+const RCPT_TO: &str = "RCPT TO";
+const DATA: &str = "DATA";
+const MESSAGE: &str = "sending the message";
+
 /// A message that was not accepted.
 #[derive(Debug)]
 pub(super) struct SendError {
@@ -173,7 +179,7 @@ impl Connection {
     pub async fn recipient(mut self, to: &Address) -> Result<Connection, SendError> {
         let within = COMMAND.min(self.timeout);
         let rcpt = self.smtp.command(Rcpt::new(to.clone(), Vec::new()));
-        expect(Step::Recipient, "RCPT TO", &[250, 251], to, within, rcpt).await?;
+        expect(Step::Recipient, RCPT_TO, &[250, 251], to, within, rcpt).await?;
         Ok(self)
     }
 
@@ -186,7 +192,7 @@ impl Connection {
         let within = COMMAND.min(self.timeout);
         expect(
             Step::Data,
-            "DATA",
+            DATA,
             &[354],
             to,
             within,
@@ -195,15 +201,7 @@ impl Connection {
         .await?;
         // Giving up early here would send a duplicate of a message that the relay goes on to deliver.
         let transfer = self.smtp.message(message);
-        let reply = expect(
-            Step::Data,
-            "sending the message",
-            &[250],
-            to,
-            self.timeout,
-            transfer,
-        )
-        .await?;
+        let reply = expect(Step::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         Ok((self, reply))
     }
 }
@@ -241,8 +239,20 @@ fn refusal(step: Step, what: &str, error: &Error, recipient: &str) -> SendError 
     let reply = error.source().map(ToString::to_string).unwrap_or_default();
     SendError {
         fault: classify(step, code, &reply, recipient),
-        text: format!("{what} was refused: {code} {}", shorten(&reply)),
+        text: format!("{what}{REFUSED}{code} {}", shorten(&reply)),
     }
+}
+
+/// Classifies a refusal of the recipient or the message again, from the text that the history keeps of it.
+pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
+    let (before, reply) = error.split_once(REFUSED)?;
+    let step = match before.rsplit(": ").next()? {
+        RCPT_TO => Step::Recipient,
+        DATA | MESSAGE => Step::Data,
+        _ => return None,
+    };
+    let (code, text) = reply.split_once(' ')?;
+    Some(classify(step, code.parse().ok()?, text, recipient))
 }
 
 fn timed_out(what: &str, within: Duration) -> SendError {

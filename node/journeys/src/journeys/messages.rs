@@ -3,6 +3,7 @@
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::catalog::entry_caps::EntryCaps;
 use sojourn_journey::compiled::{Action, Body, Compiled};
+use sojourn_journey::contact::message::action_at;
 use sojourn_journey::tally::{MessageTally, Tally};
 use sojourn_proto::v1;
 
@@ -68,6 +69,16 @@ fn messages(journey: &JourneyView, version: u32) -> Vec<Message> {
         .flat_map(Compiled::actions);
     let actions = actions.filter(|action| action.kind.can_be_message());
     actions.map(Message::of).collect()
+}
+
+/// The stage and label of the message at a place of one version, as its counts have them.
+pub fn stage_and_label(
+    journey: &JourneyView,
+    version: u32,
+    place: &str,
+) -> Option<(String, String)> {
+    let message = Message::of(action_at(compiled(journey, version)?, place)?);
+    Some((message.stage, message.label))
 }
 
 /// The counts of one version, or (0) of all. Messages that the live version no longer has come last, without a place.

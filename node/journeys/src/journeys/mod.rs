@@ -11,7 +11,7 @@ pub mod drafts;
 pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
-mod messages;
+pub mod messages;
 pub(crate) mod plan_publish;
 pub(crate) mod publish;
 pub(crate) mod recorded;
