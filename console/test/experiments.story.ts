@@ -35,8 +35,12 @@ test("a split is built on the canvas, and a test customer is put in each group",
   await enter(panel, "Share (%)", "80");
   await select("converted");
   await enter(panel, "Name", "Won");
-  await user.sees("No problems");
   await select("choose");
+  await button(panel, "Add metric").click();
+  await enter(panel, "Metric name", "Revenue");
+  await enter(panel, "Signals to count", "order.paid");
+  await enter(panel, "Amount", "signal.data.amount");
+  await user.sees("No problems");
   expect(await user.barriers()).toEqual([]);
 
   await button(page, "Test").click();
@@ -54,6 +58,7 @@ test("a split is built on the canvas, and a test customer is put in each group",
       { group: "control", share: 20, to: "lost", holdout: true },
       { group: "variant", share: 80, to: "won" },
     ],
+    metrics: [{ title: "Revenue", on: "order.paid", sum: "signal.data.amount" }],
   });
   expect(user.errors).toEqual([]);
 });
@@ -106,6 +111,37 @@ test("the journey's page names the winner, and a new version is rolled out from 
   await button(page, "Change share…").waitFor({ state: "detached" });
   const { journey } = await api.journeys.get({ workspace, journey: "trial" });
   expect([journey?.liveVersion, journey?.rollout]).toEqual([2, undefined]);
+  expect(user.errors).toEqual([]);
+});
+
+test("a winner that earns less is not recommended", async () => {
+  const workspace = `revenue-${run}`;
+  const metrics = "      metrics: [{ title: Revenue, on: [order.paid, coupon.used], sum: signal.data.amount }]\n";
+  await publish(api, trial.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);
+  const steps = (type: string, count: number, data = {}) =>
+    Array.from({ length: count }, (_, number) => ({ who: `c${number}@example.com`, type, data }));
+  await send(api, steps("trial.started", 320), workspace);
+  await send(api, [...steps("coupon.used", 200), ...steps("order.paid", 30, { amount: 10 })], workspace);
+  const stages = await Promise.all(
+    steps("", 60).map(async ({ who }) => {
+      const execution = { workspace, journey: "trial", customer: { name: "email", value: who } };
+      return { who, stage: (await api.executions.get({ execution })).execution?.stage };
+    }),
+  );
+  const heldOut = stages.filter(({ stage }) => stage === "waiting");
+  await send(
+    api,
+    heldOut.map(({ who }) => ({ who, type: "order.paid", data: { amount: 900 } })),
+    workspace,
+  );
+  const user = await User.with(browser, inject("console"), { width: 1440, height: 1000 });
+  await user.open(`/w/${workspace}/journeys/trial`);
+  const results = user.page.getByRole("region", { name: "Experiment: Offer" });
+  await results.getByText("Discount leads on the goal, but is behind on Revenue.").waitFor();
+  await results.getByRole("columnheader", { name: "Per customer" }).waitFor();
+  await results.getByText(/signals in Discount had no numeric amount/).waitFor();
+  expect(await results.getByText(/Publish new shares/).count()).toBe(0);
+  expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });
 

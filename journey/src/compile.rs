@@ -11,6 +11,7 @@ mod owner;
 mod remind;
 mod rules;
 mod split;
+mod split_metrics;
 mod stage;
 mod steps;
 mod task;

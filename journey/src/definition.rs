@@ -219,6 +219,26 @@ document! {
         "name" name: Slug,
         /// 2 to 10 groups whose shares add up to 100.
         "groups" groups: Vec<Group>,
+        /// Up to 8 amounts or counts that the report compares besides the goal, such as revenue.
+        "metrics" metrics: Option<Vec<Metric>>,
+    }
+}
+
+document! {
+    /// An amount, or a number of signals, per customer since their assignment to a group.
+    Metric, "a metric" {
+        /// Its name in the report.
+        "title" title: Prose,
+        /// The signal types that count.
+        "on" on: Several<SignalType>,
+        /// Tests the signal.
+        "where" where_: Option<Condition>,
+        /// The amount of each signal, such as `signal.data.amount`. Without it, each signal counts as 1.
+        "sum" sum: Option<Condition>,
+        /// How long after the assignment signals count, such as `14d`. Default: no limit.
+        "within" within: Option<Prose>,
+        /// `higher` (the default) or `lower`.
+        "better" better: Option<Prose>,
     }
 }
 

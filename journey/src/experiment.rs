@@ -3,6 +3,8 @@
 //! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so people may check the
 //! report as often as they like and stop at the first winner.
 
+pub mod metric;
+
 use crate::compiled::Compiled;
 use crate::draw::DRAWS;
 use crate::split::{Group, Split};
@@ -71,7 +73,7 @@ pub struct GroupResult {
     pub difference: Option<Difference>,
 }
 
-/// A group's goal rate minus the baseline's, as a fraction.
+/// A group's goal rate (as a fraction) or mean, minus the baseline's.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Difference {
     /// The observed difference.
@@ -190,8 +192,7 @@ fn difference(group: GroupTally, base: GroupTally, alpha: f64) -> Difference {
         let p = (one.goals as f64 + 2.0) / (one.customers as f64 + 4.0);
         p * (1.0 - p) / one.customers as f64
     };
-    let (v, t) = (variance(group) + variance(base), MIXTURE_VARIANCE);
-    let radius = (v * (1.0 + v / t) * ((1.0 + t / v) / (alpha * alpha)).ln()).sqrt();
+    let radius = radius(variance(group) + variance(base), MIXTURE_VARIANCE, alpha);
     let estimate = rate(group) - rate(base);
     Difference {
         estimate,
@@ -200,6 +201,11 @@ fn difference(group: GroupTally, base: GroupTally, alpha: f64) -> Difference {
         significant: group.customers.min(base.customers) >= MIN_CUSTOMERS
             && estimate.abs() > radius,
     }
+}
+
+/// Half the width of the interval, for an estimate with the variance `v` and a mixture with the variance `t`.
+fn radius(v: f64, t: f64, alpha: f64) -> f64 {
+    (v * (1.0 + v / t) * ((1.0 + t / v) / (alpha * alpha)).ln()).sqrt()
 }
 
 fn winner(groups: &[GroupResult]) -> Option<&GroupResult> {

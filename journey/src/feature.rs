@@ -25,6 +25,8 @@ pub enum Feature {
     Dashboards,
     /// The keys `compare`, `formula`, `terms` and `unit` of dashboards, and the metric `customers`.
     CardCalculations,
+    /// The keys of dashboards and splits that use properties of events, customers or groups.
+    EventProperties,
     /// Titles of signal types.
     Titles,
     /// Path definitions and their drafts.
@@ -77,6 +79,8 @@ pub enum Feature {
     StayTransitions,
     /// Split stages, and the groups that customer records keep.
     Splits,
+    /// The key `metrics` of splits.
+    SplitMetrics,
     /// Versions that are live for a share of new executions.
     Rollouts,
     /// Workspaces whose outgoing actions are captured.
@@ -206,6 +210,7 @@ impl Feature {
             Feature::SavedViews => (7, "saved views"),
             Feature::Dashboards => (8, "dashboards"),
             Feature::CardCalculations => (9, "comparisons, formulas or units in dashboards"),
+            Feature::EventProperties => (9, "event properties in reports"),
             Feature::Titles => (7, "signal type titles"),
             Feature::PathDefinitions => (7, "path definitions"),
             Feature::Templates => (7, "templates"),
@@ -232,6 +237,7 @@ impl Feature {
             Feature::Batches => (8, "batches"),
             Feature::StayTransitions => (8, "a transition without `to`"),
             Feature::Splits => (8, "`split`"),
+            Feature::SplitMetrics => (9, "`metrics` in a split"),
             Feature::Rollouts => (8, "gradual rollouts"),
             Feature::Sandboxes => (8, "sandbox workspaces"),
             Feature::Reminders => (8, "`remind`"),

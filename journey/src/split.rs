@@ -5,7 +5,7 @@ use crate::customer::Customer;
 use crate::draw::DRAWS;
 use crate::event::{Event, EventKind};
 use crate::limits;
-use crate::time::Time;
+use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
 /// Divides customers between groups. A customer leaves a split stage in the decision that enters it.
@@ -15,6 +15,25 @@ pub struct Split {
     pub name: String,
     /// The groups, in the author's order. Their shares add up to [`DRAWS`].
     pub groups: Vec<Group>,
+    /// What the report compares besides the goal.
+    pub metrics: Vec<Metric>,
+}
+
+/// An amount, or a number of signals, per customer since their assignment. Only reports evaluate it.
+#[derive(Clone, Debug)]
+pub struct Metric {
+    /// Its name, which is unique within the split.
+    pub title: String,
+    /// The signal types that count.
+    pub on: Vec<String>,
+    /// The source of a condition on the signal.
+    pub condition: Option<String>,
+    /// The source of the expression for a signal's amount. Without it, each signal counts as 1.
+    pub sum: Option<String>,
+    /// How long after the assignment signals count, and how the author wrote that.
+    pub within: Option<(Span, String)>,
+    /// Whether a lower mean is the better one, as for refunds.
+    pub lower_is_better: bool,
 }
 
 /// One group of a split.
@@ -81,6 +100,12 @@ impl Compiled {
     /// The journey's splits, in the order of their stages.
     pub fn splits(&self) -> impl Iterator<Item = &Split> {
         self.stages.iter().filter_map(|stage| stage.split.as_ref())
+    }
+
+    /// The signal types that the metrics of its splits count.
+    pub fn measured(&self) -> impl Iterator<Item = &String> {
+        let metrics = self.splits().flat_map(|split| &split.metrics);
+        metrics.flat_map(|metric| &metric.on)
     }
 
     /// The split with this name.

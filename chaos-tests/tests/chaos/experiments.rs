@@ -3,7 +3,7 @@
 use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -33,6 +33,40 @@ stages:
 ",
         100 - control
     )
+}
+
+/// The journey with metrics. It does not use `shop.paid` otherwise, and the `trial.started` that leads to the split must not count.
+fn measured(control: u32) -> String {
+    let metrics = "      metrics:
+        - { title: Revenue, on: shop.paid, sum: signal.data.amount, where: signal.data.currency == 'EUR', within: 14d }
+        - { title: Refunds, on: [shop.refunded, trial.started], where: signal.id.contains('-1-'), better: lower }
+      groups:";
+    trial(control).replace("      groups:", metrics)
+}
+
+/// Pays in euros, some days ago.
+async fn pay(client: &Client, who: &Identifier, amount: Value, days_ago: i64) -> Result<()> {
+    let paid = Signal::new("shop.paid").customer(&who.name, &who.value);
+    let paid = paid.data(&json!({ "amount": amount, "currency": "EUR" }))?;
+    send(client, paid.time(ago(days_ago))).await.map(drop)
+}
+
+fn ago(days: i64) -> jiff::Timestamp {
+    jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24 * days)
+}
+
+/// Each group's customers, signals, signals without an amount, and total.
+fn totals(metric: &Value) -> Value {
+    let groups = metric["groups"].as_array().into_iter().flatten();
+    let row = |g: &Value| {
+        json!([
+            g["customers"],
+            g["signals"],
+            g["without_amount"],
+            g["total"]
+        ])
+    };
+    groups.map(row).collect()
 }
 
 fn key(name: &str, value: &str) -> Identifier {
@@ -75,7 +109,7 @@ fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
 async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?.with_workspace("shop");
-    publish(&client, &trial(50)).await?;
+    publish(&client, &measured(50)).await?;
     let everyone = names(0..300);
     let (control, discount): (Vec<String>, Vec<String>) = everyone
         .iter()
@@ -86,7 +120,7 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     tell(&client, "order.paid", 1, &discount[..90]).await?;
 
     // The other first runs are still active when the shares change, and count in their own period.
-    publish(&client, &trial(10)).await?;
+    publish(&client, &measured(10)).await?;
     cluster.kill(1)?;
     tell(&client, "order.paid", 2, &discount[90..100]).await?;
     tell(&client, "trial.left", 1, &everyone).await?;
@@ -126,13 +160,58 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
         "offer",
         "--workspace",
         "shop",
+        "--deadline",
+        "60s",
     ];
-    says(&cli.ends(0, &command).await?, "winner: discount")?;
+    let text = cli.ends(0, &command).await?;
+    says(&text, "nothing has counted towards Revenue yet")?;
+    says(&text, "discount leads on the goal; check the metrics")?;
     let printed = cli.json(&command).await?;
     ensure!(
         printed["experiments"][0]["periods"][0]["groups"][1]["goals"] == 100,
         "{printed}"
     );
+
+    // These customers' executions have ended. A payment from before the split does not count, nor does one in dollars.
+    for (name, amount, days_ago) in [
+        (&control[0], json!(600), 0),
+        (&control[0], json!("12.50"), 0),
+        (&control[1], json!(null), 0),
+        (&control[2], json!(9_000), 1),
+        (&discount[0], json!(100), 0),
+    ] {
+        pay(&client, &key("id", name), amount, days_ago).await?;
+    }
+    let dollars = signal("shop.paid", &customer(&discount[1]), "dollars");
+    send(
+        &client,
+        dollars.data(&json!({ "amount": 5_000, "currency": "USD" }))?,
+    )
+    .await?;
+    tell(&client, "shop.refunded", 1, &control[..2]).await?;
+    let printed = cli.json(&command).await?;
+    let periods = &printed["experiments"][0]["periods"];
+    let (revenue, refunds) = (&periods[0]["metrics"][0], &periods[0]["metrics"][1]);
+    let (held_out, offered) = (control.len(), discount.len());
+    ensure!(
+        totals(revenue) == json!([[held_out, 3, 1, 612.5], [offered, 1, 0, 100.0]])
+            && totals(refunds) == json!([[held_out, 2, 0, 2.0], [offered, 0, 0, 0.0]])
+            && revenue["groups"][0]["mean"] == 612.5 / held_out as f64
+            && revenue["groups"][1]["difference"]["significant"] == false
+            && periods[0]["winner_behind_on"] == json!(["Revenue"])
+            && periods[1]["metrics"][0]["groups"][1]["customers"] == second.groups[1].customers,
+        "{printed}"
+    );
+    let text = cli.ends(0, &command).await?;
+    says(
+        &text,
+        "discount leads on the goal, but is behind on Revenue",
+    )?;
+    says(&text, "add nothing (1 in group control)")?;
+    ensure!(!text.contains("winner: discount"), "{text}");
+    pay(&client, &key("id", &discount[2]), json!(2_000), 0).await?;
+    says(&cli.ends(0, &command).await?, "winner: discount")?;
+
     let misspelt = [
         "journey",
         "experiment",
@@ -167,7 +246,7 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
-    publish(&client, &trial(50)).await?;
+    publish(&client, &measured(50)).await?;
     let pick = |name: &str, held_out: bool| {
         let mut all = names(0..100).into_iter();
         all.find(|value| is_held_out("default", name, value) == held_out)
@@ -180,7 +259,7 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
             .source("story")
             .customer("device", &device)
     };
-    send(&client, anonymous("trial.started", "1")).await?;
+    send(&client, anonymous("trial.started", "1").time(ago(20))).await?;
     send(&client, signal("trial.started", &customer(&id), "2")).await?;
     send(
         &client,
@@ -199,7 +278,32 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
     let exported = cli
         .ends(0, &["customer", "export", &format!("id={id}")])
         .await?;
-    says(&exported, r#""group":"control""#)
+    says(&exported, r#""group":"control""#)?;
+
+    // A metric keeps a stranger's payment, which counts once they are identified. Its window starts at the earlier split.
+    let stranger = key("device", "tablet");
+    pay(&client, &stranger, json!(40), 10).await?;
+    pay(&client, &stranger, json!(7), 5).await?;
+    let linking = signal("trial.left", &customer(&id), "5").customer("device", "tablet");
+    send(&client, linking).await?;
+    // The customer is drawn again when their group closes, but still counts where they did.
+    publish(&client, &measured(0)).await?;
+    send(&client, signal("trial.started", &customer(&id), "6")).await?;
+    ensure!(execution(&client, &customer(&id), "trial").await?.stage == "offered");
+    let report = ["journey", "experiment", "trial", "--deadline", "60s"];
+    let printed = cli.json(&report).await?;
+    says(
+        &printed.to_string(),
+        "leave out 1 of 1 customers in discount",
+    )?;
+    let revenue =
+        |period: usize| totals(&printed["experiments"][0]["periods"][period]["metrics"][0]);
+    ensure!(
+        revenue(0) == json!([[1, 1, 0, 40.0], [0, 0, 0, 0.0]])
+            && revenue(1) == json!([[0, 0, 0, 0.0]]),
+        "{printed}"
+    );
+    Ok(())
 }
 
 #[tokio::test]

@@ -6,7 +6,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Compares the groups of one split of a journey, or of all its splits if `None`.
+    /// Compares the groups of one split of a journey, or of all its splits if `None`. If a split's metrics cannot be
+    /// computed in time, its periods say why in `metrics_error`, and still have everything else.
     ///
     /// # Errors
     /// [`Code::NotFound`](crate::Code::NotFound) if the journey or the split does not exist.
@@ -19,6 +20,7 @@ impl Client {
             workspace: self.workspace.to_string(),
             journey: journey.to_owned(),
             split: split.unwrap_or_default().to_owned(),
+            skip_metrics: false,
         };
         let response = self.call(rpc::experiments::Get, request);
         Ok(response.await?.experiments)

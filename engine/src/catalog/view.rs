@@ -80,6 +80,8 @@ pub struct WorkspaceView {
     looking_back: Vec<String>,
     /// Signal types that any version asks about with `happened`. Executions may still be on an earlier version.
     remembered: HashSet<String>,
+    /// Signal types that a split's metric counts, in any version. Its customers may have left the journey long ago.
+    measured: HashSet<String>,
     /// Active path definitions.
     paths: Vec<Definition>,
     /// Journeys that accept signals, but whose live version this build cannot compile.
@@ -101,9 +103,9 @@ impl WorkspaceView {
         journeys.find(|journey| !matched || mentions(journey))
     }
 
-    /// Whether signals of this type are a touchpoint of an active path definition.
+    /// Whether signals of this type are kept for reports: an active path definition or a split's metric names them.
     pub fn is_touchpoint(&self, kind: &str) -> bool {
-        self.paths.iter().any(|paths| paths.names(kind))
+        self.measured.contains(kind) || self.paths.iter().any(|paths| paths.names(kind))
     }
 
     /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact of its object.
@@ -259,6 +261,7 @@ impl View {
                 .filter(|v| !v.deleted && !built.deleted);
             for compiled in in_use.filter_map(|v| v.compiled.as_ref().ok()) {
                 to.remembered.extend(compiled.happened.iter().cloned());
+                to.measured.extend(compiled.measured().cloned());
             }
             to.journeys.insert(name.clone(), built);
         }

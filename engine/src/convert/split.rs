@@ -1,6 +1,6 @@
 //! Converts assignments to groups, their counters, and experiment reports.
 
-use sojourn_journey::experiment::{GroupResult, Measure, Period};
+use sojourn_journey::experiment::{Difference, GroupResult, Measure, Period};
 use sojourn_journey::split::{Assigned, Assignment, Assignments, CONVERTED, Target};
 use sojourn_journey::tally::{GroupTally, SplitTally};
 use sojourn_journey::time::Time;
@@ -129,11 +129,16 @@ fn group_to(group: GroupResult) -> v1::ExperimentGroup {
         customers,
         goals,
         rate: (customers > 0).then(|| goals as f64 / customers as f64),
-        difference: group.difference.map(|d| v1::ExperimentDifference {
-            estimate: d.estimate,
-            low: d.low,
-            high: d.high,
-            significant: d.significant,
-        }),
+        difference: group.difference.map(difference_to),
+    }
+}
+
+/// Converts the comparison of a group with its baseline.
+pub fn difference_to(difference: Difference) -> v1::ExperimentDifference {
+    v1::ExperimentDifference {
+        estimate: difference.estimate,
+        low: difference.low,
+        high: difference.high,
+        significant: difference.significant,
     }
 }

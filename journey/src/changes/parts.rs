@@ -9,6 +9,7 @@ use crate::expr::Expression;
 use crate::graph::trigger;
 use crate::notice;
 use crate::problem::short;
+use crate::split::Metric;
 use crate::wait::Wait;
 use std::fmt::Write;
 
@@ -159,6 +160,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         ];
         Part::new(&reminder.place, format!("reminder {}", n + 1), fields)
     });
+    let metrics = stage.split.iter().flat_map(|split| &split.metrics);
     vec![
         own("title", Some(stage.title.clone())),
         own(
@@ -174,6 +176,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
             .into_iter()
             .map(|(_, part)| part)
             .collect(),
+        metrics.map(|one| metric(&place, one)).collect(),
         actions("entering", &stage.enter),
         actions("leaving", &stage.leave),
         repeats.collect(),
@@ -188,6 +191,33 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
             .map(|(_, part)| part)
             .collect(),
     ]
+}
+
+fn metric(place: &str, metric: &Metric) -> Part {
+    let title = Field {
+        value: metric.title.clone(),
+        text: String::new(),
+    };
+    let quoted = |word: &str, source: Option<&String>| Field {
+        value: source.cloned().unwrap_or_default(),
+        text: source.map_or_else(String::new, |source| format!("{word} `{}`", short(source))),
+    };
+    let within = metric.within.as_ref();
+    let direction = if metric.lower_is_better {
+        "lower"
+    } else {
+        "higher"
+    };
+    let fields = vec![
+        title,
+        plain(String::new()),
+        plain(format!("on `{}`", metric.on.join("`, `"))),
+        quoted("where", metric.condition.as_ref()),
+        quoted("summing", metric.sum.as_ref()),
+        plain(within.map_or_else(String::new, |(_, text)| format!("within {text}"))),
+        plain(format!("{direction} is better")),
+    ];
+    Part::new(place, format!("metric `{}`", metric.title), fields)
 }
 
 /// The ways out of a stage, each with the stage that it leads to.

@@ -30,9 +30,11 @@ impl Builder<'_> {
             })
         });
         let groups: Vec<Option<Group>> = groups.collect();
+        let metrics = self.metrics(split);
         Some(Some(Split {
             name: split.name.text.clone(),
             groups: groups.into_iter().collect::<Option<_>>()?,
+            metrics: metrics?,
         }))
     }
 

@@ -2,6 +2,7 @@
 
 use crate::helper::compile;
 use sojourn_journey::compiled::Compiled;
+use sojourn_journey::experiment::metric::Sample;
 use sojourn_journey::experiment::{Period, periods};
 use sojourn_journey::tally::{GroupTally, SplitTally};
 use std::io::Write;
@@ -139,4 +140,47 @@ fn daily_looks_rarely_name_a_false_winner_and_find_a_real_lift() {
     );
     assert!(false_winners <= 50, "{false_winners} false winners");
     assert!(found >= 900, "{found} lifts found");
+}
+
+/// `customers` customers, of whom the first `buyers` spend `amount`.
+fn sample(customers: u32, buyers: u32, amount: f64) -> Sample {
+    let mut sample = Sample::default();
+    (0..customers).for_each(|n| sample.add(if n < buyers { amount } else { 0.0 }));
+    sample
+}
+
+#[test]
+fn the_interval_of_a_metric_follows_the_formula() {
+    let (control, discount) = (sample(10_000, 1_000, 100.0), sample(10_000, 1_300, 60.0));
+    let difference = discount.difference(&control, 1).expect("a comparison");
+    assert!((difference.estimate + 2.2).abs() < 1e-12 && difference.significant);
+    assert!((difference.low + 3.313_701).abs() < 1e-6, "{difference:?}");
+    assert!((difference.high + 1.086_299).abs() < 1e-6, "{difference:?}");
+
+    let small = sample(99, 90, 100.0).difference(&control, 1);
+    assert!(small.is_some_and(|d| d.low > 0.0 && !d.significant));
+    assert_eq!(sample(1, 1, 5.0).difference(&control, 1), None);
+    assert_eq!(
+        sample(200, 0, 0.0).difference(&sample(200, 0, 0.0), 1),
+        None
+    );
+}
+
+#[test]
+fn daily_looks_at_revenue_rarely_find_a_false_difference() {
+    // One customer in ten buys, for an exponentially distributed amount. Both groups gain 50 customers a day for 100 days.
+    let finds_one = |mut seed: u64| {
+        let mut groups = [Sample::default(); 2];
+        (0..100).any(|_| {
+            for group in &mut groups {
+                for _ in 0..50 {
+                    group.add((-(random(&mut seed) * 10.0).ln()).max(0.0));
+                }
+            }
+            let difference = groups[1].difference(&groups[0], 1);
+            difference.is_some_and(|difference| difference.significant)
+        })
+    };
+    let found = (1..=400).filter(|seed| finds_one(*seed)).count();
+    assert!(found <= 20, "{found} of 400 experiments");
 }

@@ -33,6 +33,10 @@ fn shares(control: &str, discount: &str) -> String {
     ))
 }
 
+fn measured(metrics: &str) -> String {
+    shares("50", "50").replace("groups:", &format!("metrics: [{metrics}], groups:"))
+}
+
 fn key(value: &str) -> Identifier {
     Identifier::new("crm_id", value).expect("an identifier")
 }
@@ -132,7 +136,25 @@ fn mistakes_are_reported() {
     let good = shares("20", "80");
     assert_eq!(problems(&good), "");
     let second = "  - { stage: again, split: { name: offer, groups: [{ group: a, share: 50, to: paid }, { group: b, share: 50, to: paid }] } }\n";
+    let revenue = "{ title: Revenue, on: shop.paid, sum: signal.data.amount, within: 14d }";
+    let changed = |from: &str, to: &str| measured(&revenue.replace(from, to));
+    assert_eq!(problems(&measured(revenue)), "");
     for (text, words) in [
+        (changed("signal.data", "customer"), "only `signal`"),
+        (
+            changed("sum: signal.data", "where: shop.order"),
+            "only `signal`",
+        ),
+        (changed("14d", "0s"), "longer than 0"),
+        (changed("14d", "soon"), "not a valid duration"),
+        (changed("shop.paid", "[]"), "at least one"),
+        (changed("Revenue", "' '"), "needs a title"),
+        (
+            changed("within: 14d", "better: less"),
+            "`higher` or `lower`",
+        ),
+        (measured(&[revenue; 2].join(", ")), "defined twice"),
+        (measured(&[revenue; 9].join(", ")), "at most 8"),
         (shares("20", "70"), "the shares add up to 90"),
         (shares("20%", "80"), "a number from 0 to 100"),
         (shares("-20", "120"), "a number from 0 to 100"),
@@ -192,5 +214,17 @@ fn splits_appear_in_diagrams_and_in_the_changes_between_versions() {
             "group `control`: 10% (was: 50%)",
             "group `discount`: 90% (was: 50%)"
         ]
+    );
+}
+
+#[test]
+fn a_metric_needs_its_feature_and_does_not_make_the_journey_listen() {
+    let old = compile(&measured("{ title: Revenue, on: shop.paid, within: 7d }"));
+    let new = compile(&measured("{ title: Revenue, on: shop.paid, within: 14d }"));
+    assert!(new.features.contains(&Feature::SplitMetrics));
+    assert!(new.measured().eq(["shop.paid"]) && !new.names("shop.paid"));
+    assert_eq!(
+        changes(Some(&old), &new).stages[0].changes[0].text,
+        "metric `Revenue`: within 14d (was: within 7d)"
     );
 }

@@ -20,9 +20,9 @@ pub fn register(registry: &mut Registry<'_>) {
     registry.add_capacities(capacities::ALL);
     alerts::register(registry);
     event_logs::register(registry);
-    experiments::register(registry);
     exports::register(registry);
     let paths = paths::register(registry);
+    experiments::register(registry, paths.clone());
     views::register(registry);
     dashboards::register(registry, paths);
 }

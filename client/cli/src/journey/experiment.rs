@@ -5,7 +5,10 @@ use crate::table::{Align, Table};
 use crate::{GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_journey::experiment::MIN_CUSTOMERS;
-use sojourn_proto::v1::{Experiment, ExperimentGroup, ExperimentPeriod};
+use sojourn_proto::v1::{
+    Experiment, ExperimentDifference, ExperimentGroup, ExperimentMetric, ExperimentMetricGroup,
+    ExperimentPeriod,
+};
 
 /// `sojourn journey experiment NAME [SPLIT]`.
 #[derive(Debug, clap::Args)]
@@ -50,8 +53,31 @@ fn text(split: &str, period: &ExperimentPeriod) -> String {
             if period.current { " (current)" } else { "" }
         ),
         table(&period.groups).to_string(),
-        verdict(period),
     ];
+    let measured = period.metrics.iter().filter(|m| !m.groups.is_empty());
+    lines.extend(measured.map(|metric| metric_text(metric, &period.groups)));
+    if !period.metrics_error.is_empty() {
+        lines.push(format!(
+            "warning: the metrics are unavailable: {}",
+            period.metrics_error
+        ));
+    } else if !period.metrics.is_empty() {
+        lines.push(
+            "the metrics' intervals allow for repeated reading, but are approximate: rare large amounts can make them too narrow"
+                .to_owned(),
+        );
+    }
+    let has_window = |m: &ExperimentMetric| !m.within.is_empty() && !m.groups.is_empty();
+    if period.metrics.iter().any(has_window) {
+        lines.push(
+            "customers whose window is still open count with what they have so far, which favours a group that acts sooner"
+                .to_owned(),
+        );
+    }
+    if !period.metrics_warning.is_empty() {
+        lines.push(format!("warning: {}", period.metrics_warning));
+    }
+    lines.push(verdict(period));
     if !period.outcome.is_empty() {
         lines.push(format!(
             "the journey has no goal, so the outcome `{}` counts",
@@ -105,9 +131,79 @@ fn table(groups: &[ExperimentGroup]) -> Table {
     table
 }
 
+fn metric_text(metric: &ExperimentMetric, groups: &[ExperimentGroup]) -> String {
+    let mut table = Table::new(&[
+        ("group", Align::Left),
+        ("customers", Align::Right),
+        ("signals", Align::Right),
+        ("total", Align::Right),
+        ("per customer", Align::Right),
+        ("difference", Align::Right),
+        ("95% interval", Align::Left),
+    ]);
+    // Small means, such as refunds per customer, need more decimals to differ.
+    let is_small = |group: &ExperimentMetricGroup| group.mean.is_none_or(|mean| mean.abs() < 1.0);
+    let decimals = if metric.groups.iter().all(is_small) {
+        3
+    } else {
+        2
+    };
+    for (result, group) in metric.groups.iter().zip(groups) {
+        let (difference, interval) = match result.difference {
+            Some(d) => (
+                format!("{:+.decimals$}", d.estimate),
+                format!("{:+.decimals$} to {:+.decimals$}", d.low, d.high),
+            ),
+            None if group.baseline => ("baseline".to_owned(), String::new()),
+            None => ("-".to_owned(), String::new()),
+        };
+        let mean = result.mean.map(|mean| format!("{mean:.decimals$}"));
+        table.row([
+            result.group.clone(),
+            show::count(result.customers),
+            show::count(result.signals),
+            format!("{:.2}", result.total),
+            mean.unwrap_or_else(|| "-".to_owned()),
+            difference,
+            interval,
+        ]);
+    }
+    let mut text = format!("\n{}", metric.title);
+    if !metric.within.is_empty() {
+        text += &format!(", within {}", metric.within);
+    }
+    if metric.lower_is_better {
+        text += " (lower is better)";
+    }
+    text += &format!("\n{table}");
+    let lacking = metric.groups.iter().filter(|g| g.without_amount > 0);
+    let lacking: Vec<String> = lacking
+        .map(|group| {
+            format!(
+                "{} in group {}",
+                show::count(group.without_amount),
+                group.group
+            )
+        })
+        .collect();
+    if !lacking.is_empty() {
+        let lacking = lacking.join(", ");
+        text +=
+            &format!("\nwarning: some signals have no numeric amount and add nothing ({lacking})");
+    }
+    text
+}
+
 fn verdict(period: &ExperimentPeriod) -> String {
-    if !period.winner.is_empty() {
-        format!("winner: {}", period.winner)
+    let winner = &period.winner;
+    let is_in_doubt = !period.metrics_error.is_empty() || !period.metrics_warning.is_empty();
+    if !period.winner_behind_on.is_empty() {
+        let titles = period.winner_behind_on.join(", ");
+        format!("{winner} leads on the goal, but is behind on {titles}")
+    } else if !winner.is_empty() && is_in_doubt {
+        format!("{winner} leads on the goal; check the metrics before adopting it")
+    } else if !winner.is_empty() {
+        format!("winner: {winner}")
     } else if period.goal.is_empty() && period.outcome.is_empty() {
         "no winner: the journey had no goal, and conversions were not yet counted".to_owned()
     } else if period.groups.len() < 2 {
@@ -119,17 +215,36 @@ fn verdict(period: &ExperimentPeriod) -> String {
     }
 }
 
+fn difference_json(d: ExperimentDifference) -> Value {
+    json!({ "estimate": d.estimate, "low": d.low, "high": d.high, "significant": d.significant })
+}
+
+fn named(name: &str) -> Option<&str> {
+    (!name.is_empty()).then_some(name)
+}
+
+fn metric_json(metric: &ExperimentMetric) -> Value {
+    let groups = metric.groups.iter().map(|group| {
+        json!({
+            "group": group.group, "customers": group.customers, "signals": group.signals,
+            "without_amount": group.without_amount, "total": group.total, "mean": group.mean,
+            "difference": group.difference.map(difference_json),
+        })
+    });
+    json!({
+        "title": metric.title, "within": named(&metric.within), "lower_is_better": metric.lower_is_better,
+        "groups": groups.collect::<Value>(),
+    })
+}
+
 fn to_json(experiment: &Experiment) -> Value {
     let group = |group: &ExperimentGroup| {
-        let difference = group.difference.map(
-            |d| json!({ "estimate": d.estimate, "low": d.low, "high": d.high, "significant": d.significant }),
-        );
+        let difference = group.difference.map(difference_json);
         json!({
             "group": group.group, "share": group.share, "holdout": group.holdout, "baseline": group.baseline,
             "customers": group.customers, "goals": group.goals, "rate": group.rate, "difference": difference,
         })
     };
-    let named = |name: &str| (!name.is_empty()).then(|| name.to_owned());
     let periods = experiment.periods.iter().map(|period| {
         json!({
             "versions": period.versions, "published_at": json::time(Some(period.published_at)),
@@ -137,6 +252,9 @@ fn to_json(experiment: &Experiment) -> Value {
             "outcome": named(&period.outcome),
             "groups": period.groups.iter().map(group).collect::<Value>(),
             "sample_mismatch": period.sample_mismatch, "merges_across": period.merges_across,
+            "metrics": period.metrics.iter().map(metric_json).collect::<Value>(),
+            "metrics_error": named(&period.metrics_error), "metrics_warning": named(&period.metrics_warning),
+            "winner_behind_on": period.winner_behind_on,
         })
     });
     json!({ "split": experiment.split, "periods": periods.collect::<Value>() })

@@ -109,6 +109,10 @@ export function check(root: Value): Finding[] {
     if (has([...stage, "split"])) {
       for (const group of itemPaths(root, [...stage, "split", "groups"]))
         require([...group, "to"], "Choose the next stage.");
+      for (const metric of itemPaths(root, [...stage, "split", "metrics"])) {
+        require([...metric, "title"], "Enter a name for the metric.");
+        require([...metric, "on"], "Enter a signal.");
+      }
       continue;
     }
     const transitions = itemPaths(root, [...stage, "transitions"]).filter((path) => has([...path, "to"]));

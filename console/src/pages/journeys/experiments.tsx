@@ -1,10 +1,11 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
-import { type Column, Notice, Panel, Quiet, Table, Tag, ErrorBox } from "../../components";
+import { type Column, Notice, Panel, Quiet, Table, ErrorBox } from "../../components";
 import { decimal, list, many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/experiments";
+import { Metrics, Result, isMeasured } from "./experiment-metrics";
 import style from "./experiments.module.css";
 
 /** The customers that each group needs before the server names a winner. */
@@ -52,18 +53,7 @@ const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   {
     key: "result",
     title: "Result",
-    render: ({ baseline, difference }) => {
-      if (!difference?.significant) return <Quiet>{baseline ? "Baseline" : "Inconclusive"}</Quiet>;
-      return difference.estimate > 0 ? (
-        <Tag tone="good" icon="up">
-          Better
-        </Tag>
-      ) : (
-        <Tag tone="bad" icon="down">
-          Worse
-        </Tag>
-      );
-    },
+    render: ({ baseline, difference }) => <Result baseline={baseline} difference={difference} />,
   },
 ];
 
@@ -79,8 +69,28 @@ function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): stri
 const periodName = ({ versions, publishedAt }: ExperimentPeriod) =>
   `${versions.length === 1 ? "Version" : "Versions"} ${list(versions.map(String))}, from ${date(publishedAt)}`;
 
-function Period({ split, period }: { split: string; period: ExperimentPeriod }) {
-  const { winner, current, groups, sampleMismatch, mergesAcross } = period;
+/** Recommends a winner only once its metrics are known and reliable, and it is behind on none of them. */
+function Verdict({ period }: { period: ExperimentPeriod }) {
+  const { winner, winnerBehindOn, current } = period;
+  if (winner === "") return <Quiet>{whyNoWinner(period)}</Quiet>;
+  const name = <b>{titleOf(winner)}</b>;
+  if (winnerBehindOn.length > 0)
+    return (
+      <Notice tone="warn">
+        {name} leads on the goal, but is behind on {list(winnerBehindOn)}.
+      </Notice>
+    );
+  if (!isMeasured(period) || period.metricsWarning !== "")
+    return <Quiet>{name} leads on the goal. Check the metrics before you adopt it.</Quiet>;
+  return (
+    <Notice tone="good">
+      {name} is the winner.{current && " Publish new shares to send more customers there."}
+    </Notice>
+  );
+}
+
+function Period({ split, period, failure }: { split: string; period: ExperimentPeriod; failure: string | undefined }) {
+  const { groups, sampleMismatch, mergesAcross } = period;
   return (
     <div className={style.period}>
       <Table
@@ -89,13 +99,8 @@ function Period({ split, period }: { split: string; period: ExperimentPeriod }) 
         rows={groups}
         keyOf={({ group }) => group}
       />
-      {winner === "" ? (
-        <Quiet>{whyNoWinner(period)}</Quiet>
-      ) : (
-        <Notice tone="good">
-          <b>{titleOf(winner)}</b> is the winner.{current && " Publish new shares to send more customers there."}
-        </Notice>
-      )}
+      <Metrics period={period} failure={failure} />
+      <Verdict period={period} />
       {sampleMismatch && (
         <Notice tone="warn">The group sizes don’t fit the shares, so the result may be biased.</Notice>
       )}
@@ -105,16 +110,21 @@ function Period({ split, period }: { split: string; period: ExperimentPeriod }) 
 }
 
 export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
-  const read = useRead(Experiments.method.get, { workspace, journey }, { every: 10_000 });
+  const read = useRead(Experiments.method.get, { workspace, journey, skipMetrics: true }, { every: 10_000 });
+  // Metrics are computed from history, so the counts are shown without waiting for them.
+  const periodsRead = read.data?.experiments.flatMap(({ periods }) => periods) ?? [];
+  const hasMetrics = periodsRead.some(({ metrics }) => metrics.length > 0);
+  const full = useRead(Experiments.method.get, { workspace, journey }, { every: 10_000, when: hasMetrics });
   if (!read.data) return read.error && <ErrorBox error={read.error} again={read.again} />;
-  return read.data.experiments.map(({ split, periods }) => (
+  const { experiments } = hasMetrics && full.data && !full.error ? full.data : read.data;
+  return experiments.map(({ split, periods }) => (
     <Panel key={split} title={`Experiment: ${titleOf(split)}`}>
       {periods.toReversed().map((period, index) => (
         <details key={period.versions[0]} className={style.details} open={period.current || index === 0}>
           <summary>
             {periodName(period)} {period.current && <Quiet>· running</Quiet>}
           </summary>
-          <Period split={split} period={period} />
+          <Period split={split} period={period} failure={full.error?.title} />
         </details>
       ))}
     </Panel>

@@ -1,9 +1,11 @@
-//! The Experiments service, which reports on splits from the shards' counters.
+//! The Experiments service, which reports on splits from the shards' counters, and on their metrics from history.
 
+mod metrics;
 mod register;
 
 pub(crate) use register::register;
 
+use crate::paths::PathsService;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::period_to;
 use sojourn_journey::compiled::Compiled;
@@ -18,7 +20,10 @@ use sojourn_proto::v1;
 use std::collections::BTreeSet;
 use tonic::{Code, Status};
 
-service!(ExperimentsService);
+service!(ExperimentsService {
+    /// Reads the signals for metrics.
+    paths: PathsService,
+});
 
 impl ExperimentsService {
     pub(super) async fn get(
@@ -42,9 +47,11 @@ impl ExperimentsService {
         let (counters, _) = figures::exact(&self.api, &call, space, &journey.name).await?;
         let names = names.into_iter();
         let experiments = names.map(|name| report(space, &journey, name, &counters));
-        Ok(v1::GetExperimentsResponse {
-            experiments: experiments.collect(),
-        })
+        let mut experiments: Vec<_> = experiments.collect();
+        if !request.skip_metrics {
+            metrics::add(&self.paths, &call, space, &journey, &mut experiments).await;
+        }
+        Ok(v1::GetExperimentsResponse { experiments })
     }
 }
 
@@ -73,6 +80,10 @@ fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v
     });
     let periods = experiment::periods(name, counted).into_iter();
     let mut periods: Vec<_> = periods.map(|period| describe(journey, period)).collect();
+    for period in &mut periods {
+        let defined = metrics::of_period(journey, name, period);
+        period.metrics = defined.iter().map(metrics::heading).collect();
+    }
     // A version can span two periods, and only the later one still gains customers.
     for index in 1..periods.len() {
         if periods[index - 1].versions.last() == periods[index].versions.first() {

@@ -34,7 +34,7 @@ stages:
       - { to: done, idle: a }
       - { to: done, at: vars.x }
       - { to: done, otherwise: true }
-  - { stage: choose, split: { name: offer, groups: [{ group: a, share: 100, to: done }] } }
+  - { stage: choose, split: { name: offer, groups: [{ group: a, share: 100, to: done }], metrics: [{ on: a }] } }
   - { stage: done, end: converted }
 `;
 

@@ -1,11 +1,74 @@
-// The forms of a split and of one of its groups.
-import { type Stage, type Way, titleOf } from "../../../document";
+// The forms of a split, its metrics and its groups.
+import { type Path, type Stage, type Way, itemPaths, textOf, textsOf, titleOf, valueAt } from "../../../document";
+import { append } from "../edits";
 import { newWay } from "../gestures";
+import { Conditions } from "./conditions";
 import { useForm, useValue } from "./context";
-import { Flag, Pick, Text, checkId, useStageOptions } from "./fields";
+import { Flag, Pick, Signals, Text, checkId, useStageOptions } from "./fields";
 import style from "./forms.module.css";
 import { AddButton, Item, Section } from "./list";
 import { leadTo, newStages } from "./next-stage";
+import { useFields } from "./use-fields";
+import { Duration } from "./wait";
+
+function MetricFields({ path }: { path: Path }) {
+  const key = (name: string) => [...path, name];
+  const amounts = useFields(key("sum")).filter((field) => field.startsWith("signal.data."));
+  return (
+    <>
+      <Text keep path={key("title")} label="Metric name" placeholder="Revenue" />
+      <Signals one path={key("on")} label="Signals to count" hint="They also count after the customer has left." />
+      <Text
+        code
+        path={key("sum")}
+        label="Amount"
+        suggestions={amounts}
+        hint="A property such as signal.data.amount. Leave it empty to count the signals."
+      />
+      <Conditions
+        path={key("where")}
+        subject="signal.data"
+        label="Signal filter"
+        hint="Only count signals whose properties match, such as one currency."
+      />
+      <Duration path={key("within")} label="Within" hint="Counted from the split. Leave it empty for no limit." />
+      <Pick
+        path={key("better")}
+        label="Better result"
+        fallback="higher"
+        options={[
+          ["higher", "Higher, as for revenue"],
+          ["lower", "Lower, as for refunds"],
+        ]}
+      />
+    </>
+  );
+}
+
+function Metrics({ path }: { path: Path }) {
+  const { value, act } = useForm();
+  return (
+    <Section
+      path={path}
+      title="Metrics"
+      hint="Compare the groups by revenue or other amounts, as well as by the goal."
+      add={<AddButton what="metric" onClick={() => act(append(path, { title: "", on: [] }))} />}
+    >
+      {itemPaths(value, path).map((item) => (
+        <Item
+          key={item.join(".")}
+          path={item}
+          noun="metric"
+          icon="figures"
+          title={textOf(valueAt(value, [...item, "title"])) || "New metric"}
+          detail={textsOf(valueAt(value, [...item, "on"])).join(", ") || undefined}
+        >
+          <MetricFields path={item} />
+        </Item>
+      ))}
+    </Section>
+  );
+}
 
 export function SplitFields({ stage }: { stage: Stage }) {
   const { journey, act, select } = useForm();
@@ -44,6 +107,7 @@ export function SplitFields({ stage }: { stage: Stage }) {
             />
           ))}
       </Section>
+      <Metrics path={[...path, "metrics"]} />
     </>
   );
 }

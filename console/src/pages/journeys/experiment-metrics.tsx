@@ -1,0 +1,119 @@
+// An experiment's metrics, such as revenue per customer: one table each.
+import { type Column, Notice, Quiet, Table, Tag } from "../../components";
+import { fixed, list, many, number } from "../../words/numbers";
+import { titleOf } from "../../words/states";
+import type {
+  ExperimentDifference,
+  ExperimentMetric,
+  ExperimentMetricGroup,
+  ExperimentPeriod,
+} from "../../api/experiments";
+
+interface ResultProps {
+  baseline: boolean;
+  difference: ExperimentDifference | undefined;
+  lowerIsBetter?: boolean;
+}
+
+/** How a group compares with the baseline. */
+export function Result({ baseline, difference, lowerIsBetter = false }: ResultProps) {
+  if (!difference?.significant) return <Quiet>{baseline ? "Baseline" : "Inconclusive"}</Quiet>;
+  const isHigher = difference.estimate > 0;
+  const isBetter = isHigher !== lowerIsBetter;
+  return (
+    <Tag tone={isBetter ? "good" : "bad"} icon={isHigher ? "up" : "down"}>
+      {isBetter ? "Better" : "Worse"}
+    </Tag>
+  );
+}
+
+function columnsOf({ groups, lowerIsBetter }: ExperimentMetric, baseline?: string): Column<ExperimentMetricGroup>[] {
+  // Small means, such as refunds per customer, need more decimals to differ.
+  const decimals = groups.every(({ mean = 0 }) => Math.abs(mean) < 1) ? 3 : 2;
+  const totalDecimals = groups.every(({ total }) => Number.isInteger(total)) ? 0 : 2;
+  const signed = (value: number) => `${value < 0 ? "−" : "+"}${fixed(Math.abs(value), decimals)}`;
+  return [
+    { key: "group", title: "Group", main: true, render: ({ group }) => titleOf(group) },
+    { key: "customers", title: "Customers", number: true, render: ({ customers }) => number(customers) },
+    { key: "signals", title: "Signals", number: true, render: ({ signals }) => number(signals) },
+    { key: "total", title: "Total", number: true, render: ({ total }) => fixed(total, totalDecimals) },
+    {
+      key: "mean",
+      title: "Per customer",
+      number: true,
+      render: ({ mean }) => (mean === undefined ? "–" : fixed(mean, decimals)),
+    },
+    {
+      key: "difference",
+      title: "Difference",
+      number: true,
+      render: ({ difference }) => (difference ? signed(difference.estimate) : "–"),
+    },
+    {
+      key: "interval",
+      title: "95 % interval",
+      number: true,
+      render: ({ difference }) => (difference ? `${signed(difference.low)} to ${signed(difference.high)}` : "–"),
+    },
+    {
+      key: "result",
+      title: "Result",
+      render: ({ group, difference }) => (
+        <Result baseline={group === baseline} difference={difference} lowerIsBetter={lowerIsBetter} />
+      ),
+    },
+  ];
+}
+
+function Metric({ metric, baseline }: { metric: ExperimentMetric; baseline: string | undefined }) {
+  const { title, within, lowerIsBetter, groups } = metric;
+  const details = [within && `within ${within} of the split`, lowerIsBetter && "lower is better"].filter(Boolean);
+  const lacking = groups
+    .filter(({ withoutAmount }) => withoutAmount > 0n)
+    .map(({ group, withoutAmount }) => `${many(withoutAmount, "signal")} in ${titleOf(group)}`);
+  return (
+    <>
+      <h3>
+        {title} <Quiet>{details.join(" · ")}</Quiet>
+      </h3>
+      <Table caption={title} columns={columnsOf(metric, baseline)} rows={groups} keyOf={({ group }) => group} />
+      {lacking.length > 0 && <Notice tone="warn">{list(lacking)} had no numeric amount and added nothing.</Notice>}
+    </>
+  );
+}
+
+/** Whether the period's metrics, if it has any, have been computed. */
+export const isMeasured = ({ metrics }: ExperimentPeriod) => metrics.every(({ groups }) => groups.length > 0);
+
+/** `failure` explains a request for the metrics that got no answer. */
+export function Metrics({ period, failure }: { period: ExperimentPeriod; failure: string | undefined }) {
+  const { metrics, metricsError, metricsWarning, groups } = period;
+  if (metrics.length === 0) return null;
+  if (!isMeasured(period)) {
+    const titles = list(metrics.map(({ title }) => title));
+    const reason = metricsError || failure;
+    if (!reason) return <Quiet>Calculating {titles}…</Quiet>;
+    return (
+      <Notice tone="warn">
+        Couldn’t calculate {titles}: {reason}
+      </Notice>
+    );
+  }
+  const baseline = groups.find((group) => group.baseline)?.group;
+  return (
+    <>
+      {metrics.map((metric) => (
+        <Metric key={metric.title} metric={metric} baseline={baseline} />
+      ))}
+      {metricsWarning !== "" && (
+        <Notice tone="warn">Read the metrics with care: {metricsWarning.replaceAll("`", "")}.</Notice>
+      )}
+      <Quiet>
+        The metrics’ intervals allow for checking as often as you like, but are approximate: rare large amounts can make
+        them too narrow.
+        {metrics.some(({ within }) => within !== "") &&
+          " Customers whose window is still open count with what they have so far, which favours a group that acts sooner."}
+      </Quiet>
+    </>
+  );
+}

@@ -1,0 +1,112 @@
+//! Compiles the metrics of a split. They never affect an execution, so the journey does not listen to their signals.
+
+use super::{Builder, MAX_LISTED, listed};
+use crate::definition::{self, Condition, Prose};
+use crate::feature::Feature;
+use crate::problem::short;
+use crate::split::Metric;
+use crate::time::Span;
+use std::collections::BTreeSet;
+
+/// The most metrics that a split may have.
+const MAX_METRICS: usize = 8;
+/// The longest title, in characters.
+const MAX_TITLE: usize = 80;
+
+impl Builder<'_> {
+    /// Returns `None` if any metric has errors.
+    pub(super) fn metrics(&mut self, split: &definition::Split) -> Option<Vec<Metric>> {
+        if split.metrics.is_some() {
+            self.features.insert(Feature::SplitMetrics);
+        }
+        let metrics = listed(split.metrics.as_ref());
+        self.at_most(metrics.len(), MAX_METRICS, "metrics", &split.place);
+        let mut titles = BTreeSet::new();
+        for Prose { text, place } in metrics.iter().map(|metric| &metric.title) {
+            let length = text.trim().chars().count();
+            if !(1..=MAX_TITLE).contains(&length) || text.trim().contains(char::is_control) {
+                let message =
+                    format!("a metric needs a title of 1 to {MAX_TITLE} characters, on one line");
+                self.problems.error(place, message);
+            } else if !titles.insert(text.trim()) {
+                let message = format!("the metric `{}` is defined twice", text.trim());
+                self.problems.error(place, message);
+            }
+        }
+        let compiled: Vec<_> = metrics.iter().map(|metric| self.metric(metric)).collect();
+        compiled.into_iter().collect()
+    }
+
+    fn metric(&mut self, metric: &definition::Metric) -> Option<Metric> {
+        let kinds = &metric.on.0;
+        if kinds.is_empty() {
+            let message = "a metric needs at least one signal type in `on`";
+            self.problems.error(&metric.place, message);
+        }
+        self.at_most(kinds.len(), MAX_LISTED, "signal types", &metric.place);
+        for kind in kinds {
+            let used = (kind.text.clone(), kind.place.clone());
+            self.texts.uses.types.push(used);
+        }
+        let condition = self.signal_expression(metric.where_.as_ref());
+        let sum = self.signal_expression(metric.sum.as_ref());
+        let within = self.metric_window(metric.within.as_ref());
+        let lower_is_better = self.lower_is_better(metric.better.as_ref());
+        Some(Metric {
+            title: metric.title.text.trim().to_owned(),
+            on: kinds.iter().map(|kind| kind.text.clone()).collect(),
+            condition: condition?,
+            sum: sum?,
+            within: within?,
+            lower_is_better: lower_is_better?,
+        })
+    }
+
+    /// The source of an optional expression that reads only the signal. The outer `None` means that it has errors.
+    fn signal_expression(&mut self, source: Option<&Condition>) -> Option<Option<String>> {
+        let Some(source) = source else {
+            return Some(None);
+        };
+        let expression = self.expression(source)?;
+        let mut roots = expression.builtins().iter().map(|path| path.0.first());
+        if expression.mentions().is_empty()
+            && !expression.uses("customer")
+            && roots.all(|root| root.is_some_and(|root| root == "signal"))
+        {
+            return Some(Some(source.text.clone()));
+        }
+        self.problems.error_with_help(
+            &source.place,
+            "a metric can read only `signal`, because it is computed from stored signals",
+            "use a field of the signal, such as `signal.data.amount`",
+        );
+        None
+    }
+
+    fn metric_window(&mut self, within: Option<&Prose>) -> Option<Option<(Span, String)>> {
+        let Some(within) = within else {
+            return Some(None);
+        };
+        let span = self.exact(within)?;
+        if span > Span(0) {
+            return Some(Some((span, within.text.clone())));
+        }
+        let message = "a metric's `within` must be longer than 0, such as `14d`";
+        self.problems.error(&within.place, message);
+        None
+    }
+
+    fn lower_is_better(&mut self, better: Option<&Prose>) -> Option<bool> {
+        match better {
+            None => Some(false),
+            Some(better) if better.text == "higher" => Some(false),
+            Some(better) if better.text == "lower" => Some(true),
+            Some(better) => {
+                let found = short(&better.text);
+                let message = format!("expected `higher` or `lower`, found `{found}`");
+                self.problems.error(&better.place, message);
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Compares the groups of a split by an amount per customer, such as revenue.
+//!
+//! The intervals are the goal's confidence sequence with the sample variance in place of the true one. They therefore hold
+//! only approximately, and are too narrow while a few large amounts have yet to appear.
+
+use super::{ALPHA, Difference, MIN_CUSTOMERS, radius};
+
+/// The variance of the mixture, relative to that of one customer's amount. A goal has about the same at a rate of 10%.
+const RELATIVE_MIXTURE_VARIANCE: f64 = 0.004;
+
+/// The amounts of one group's customers.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Sample {
+    customers: u64,
+    total: f64,
+    /// The running mean and the sum of squared deviations from it, for Welford's algorithm.
+    running_mean: f64,
+    squares: f64,
+}
+
+impl Sample {
+    /// Adds one customer, who may have the amount 0.
+    pub fn add(&mut self, amount: f64) {
+        self.customers += 1;
+        self.total += amount;
+        let deviation = amount - self.running_mean;
+        self.running_mean += deviation / self.customers as f64;
+        self.squares += deviation * (amount - self.running_mean);
+    }
+
+    /// The number of customers.
+    pub fn customers(&self) -> u64 {
+        self.customers
+    }
+
+    /// The sum of their amounts.
+    pub fn total(&self) -> f64 {
+        self.total
+    }
+
+    /// The amount per customer, unless there are no customers.
+    pub fn mean(&self) -> Option<f64> {
+        (self.customers > 0).then(|| self.total / self.customers as f64)
+    }
+
+    fn variance(&self) -> Option<f64> {
+        (self.customers > 1).then(|| self.squares / (self.customers - 1) as f64)
+    }
+
+    /// This group's mean minus the baseline's, as one of a split's `comparisons`. Returns `None` while there is no variance
+    /// to base an interval on.
+    pub fn difference(&self, baseline: &Sample, comparisons: usize) -> Option<Difference> {
+        let (own, base) = (self.variance()?, baseline.variance()?);
+        let v = own / self.customers as f64 + base / baseline.customers as f64;
+        let t = RELATIVE_MIXTURE_VARIANCE * f64::midpoint(own, base);
+        let radius = radius(v, t, ALPHA / comparisons as f64);
+        let estimate = self.mean()? - baseline.mean()?;
+        radius.is_finite().then(|| Difference {
+            estimate,
+            low: estimate - radius,
+            high: estimate + radius,
+            significant: self.customers.min(baseline.customers) >= MIN_CUSTOMERS
+                && estimate.abs() > radius,
+        })
+    }
+}
