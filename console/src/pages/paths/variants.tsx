@@ -42,8 +42,8 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     rowsOf((await completeReport(place, "variants", { variants_top: unlimited })).top, at, next);
   const highest = rows[0]?.count ?? 1;
   const listed = top.reduce((sum, variant) => sum + variant.count, 0);
-  // a journey is made of types of signals
-  const signals = [place.of, place.stages, place.model].every((part) => part === undefined);
+  // A journey is built from signal types, and the activities of other sources may not be signals.
+  const signals = [place.of, place.stages, place.model, place.messages].every((part) => part === undefined);
   const tick: Column<Row> = {
     key: "tick",
     title: "Select",

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/dashboards";
-import { finished, missing } from "./cards";
+import { finished, missing, stepOf } from "./cards";
 import { savedColumns } from "./cells";
 import { edited } from "./edits";
 import { pairsOf, selectionsOf } from "./filters";
@@ -58,6 +58,21 @@ test("conditions keep their variables, and an unfinished one holds the card back
     for (const keys of [{ where }, { steps: [{ where }] }, { return: { where } }, { terms: { a: { where } } }])
       expect(missing({ ...funnel, formula: "a", ...keys })).toEqual(["a value for each condition"]);
   }
+});
+
+test("a variable that only a filter uses stays declared", () => {
+  for (const condition of [{ vars: { plan: "pro" } }, { where: { "vars.plan": "pro" } }])
+    expect(finished({ ...revenue, filter: [condition] }).variables).toEqual(revenue.variables);
+});
+
+test("a start event without activities or conditions is left out", () => {
+  expect(finished({ title: "Retention", type: "cohort", start: stepOf({ is: [], where: {} }) }).start).toBeUndefined();
+});
+
+test("typed values stay text in the file", () => {
+  const where = { "event.code": ["007", "NO", "1_000", "1e3", "true", "null", "1.10"] };
+  const text = edited("dashboard: sales\n", { add: { title: "Codes", type: "number", where } });
+  for (const value of where["event.code"]) expect(text).toContain(`- "${value}"`);
 });
 
 test("properties are named from catalogue paths and typed text", () => {

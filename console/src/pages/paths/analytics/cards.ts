@@ -120,7 +120,7 @@ export function partsOf(step: Step = []): StepParts {
 export function stepOf({ is, where }: StepParts): Step {
   const [first] = is;
   const names = first !== undefined && is.length === 1 ? first : is;
-  return where ? { ...(is.length > 0 && { is: names }), where } : names;
+  return isSet(where) ? { ...(is.length > 0 && { is: names }), where } : names;
 }
 
 export const hasMetric = ({ type }: Card) => ["number", "bar", "line", "pivot"].includes(type);
@@ -250,8 +250,9 @@ export function finished(draft: Card, kept: readonly string[] = []): Card {
   const source = type === "emails" ? {} : { paths, stages_of, signals_of, messages, version, details };
   const card: Card = { title, type, wide, ...source, ...ownKeys(draft), where };
   const used = [...propertiesOf(card), ...kept];
-  const isUsed = (name: string) =>
-    used.includes(`vars.${name}`) || JSON.stringify(filter ?? []).includes(JSON.stringify(name));
+  // A filter names a variable without its prefix under `vars`, and with it under `where`.
+  const isFiltered = (name: string) => JSON.stringify(filter ?? []).includes(JSON.stringify(name));
+  const isUsed = (name: string) => used.includes(`vars.${name}`) || [name, `vars.${name}`].some(isFiltered);
   return withoutUnset({
     ...card,
     unit: unitOf({ ...card, unit: draft.unit }),

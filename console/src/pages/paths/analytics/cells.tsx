@@ -177,7 +177,8 @@ export function savedColumns({ columns, terms, comparison }: CardResult, at: num
 
 export const shareStyle = (share: number) => ({ "--share": Math.max(0, share) }) as CSSProperties;
 
-export function CardTable({ card, result }: Computed) {
+export function CardTable(of: Computed) {
+  const { card, result } = of;
   const mark = (heading: CardHeading | undefined, axis?: string) =>
     `${labelOf(heading, axis)}${heading?.incomplete ? "*" : ""}`;
   const isShaded = (row: CardRow, at: number) =>
@@ -208,7 +209,7 @@ export function CardTable({ card, result }: Computed) {
           className={style.cell}
           style={shareStyle(isShaded(row, at) && highest > 0 ? valueOf(row.cells[at]) / highest : 0)}
         >
-          <Figure of={{ card, result }} row={row} at={at} withBase={hasMetric(card)} />
+          <Figure of={of} row={row} at={at} withBase={hasMetric(card)} />
         </span>
       ),
       saved: savedColumns(result, at),

@@ -33,7 +33,9 @@ interface ValuesProps extends Pick<WhereProps, "card" | "known"> {
 }
 
 function Values({ card, known, property, values, set }: ValuesProps) {
-  const offered = [...useValues(known.workspace, card, property), null].filter((one) => !values.includes(one));
+  // The server offers text, but a file may have the same value as a number or a boolean.
+  const chosen = new Set(values.map((one) => (typeof one === "object" ? one : String(one))));
+  const offered = [...useValues(known.workspace, card, property), null].filter((one) => !chosen.has(one));
   const add = (value: Wanted) => set([...new Set([...values, value])]);
   return (
     <div className={style.picked}>
