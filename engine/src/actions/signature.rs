@@ -116,7 +116,34 @@ pub fn is_signed(
     let given = header.split(' ').filter_map(|one| one.strip_prefix("v1,"));
     let given: Vec<Vec<u8>> = given.filter_map(|one| READER.decode(one).ok()).collect();
     let before = format!("{id}.{timestamp}.");
-    Ok(matches(&keys(secret)?, &[before.as_bytes(), body], &given))
+    let mut keys = keys(secret)?;
+    for label in labels(secret) {
+        let guessable = keys_of_one(label).unwrap_or_default();
+        keys.retain(|key| !guessable.contains(key));
+    }
+    Ok(matches(&keys, &[before.as_bytes(), body], &given))
+}
+
+/// The parts of a file with several lines or secrets that anyone could guess, and that must therefore prove nothing:
+/// comments, the frame of a PEM or JSON file, and short words next to a `whsec_` secret.
+pub fn labels(secret: &str) -> Vec<&str> {
+    let secret = secret.trim();
+    let is_label = |line: &&str| {
+        line.len() <= 2
+            || ["# ", "// ", "-----"]
+                .iter()
+                .any(|start| line.starts_with(start))
+    };
+    let lines = secret.lines().map(str::trim).filter(is_label);
+    let mut labels: Vec<&str> = lines
+        .flat_map(|line| line.split_whitespace().chain([line]))
+        .collect();
+    let is_standard = |word: &str| word.starts_with("whsec_");
+    if secret.split_whitespace().any(is_standard) {
+        labels.extend(secret.split_whitespace().filter(|word| word.len() < 16));
+    }
+    labels.retain(|label| *label != secret && !is_standard(label));
+    labels
 }
 
 /// Whether a header holds an HMAC-SHA256 of a body, in hexadecimal or base64, perhaps behind `sha256=`. The secret is a text.
@@ -180,6 +207,32 @@ mod tests {
         assert!(
             !is_hmac("Jefe", b"what", hex) && !is_hmac("jefe", body, hex) && !is_hmac("", body, "")
         );
+    }
+
+    #[test]
+    fn a_label_in_a_file_of_secrets_proves_nothing() {
+        let standard = format!("whsec_{ENCODED}");
+        for (file, label, real) in [
+            (format!("# current\n{standard}"), "#", &*standard),
+            (format!("current: {standard}"), "current:", &standard),
+            (
+                format!("# the old one\n{ENCODED}\nnew"),
+                "# the old one",
+                "new",
+            ),
+            (
+                format!("-----BEGIN KEY-----\n{ENCODED}\n-----END KEY-----"),
+                "-----END KEY-----",
+                ENCODED,
+            ),
+        ] {
+            let accepts = |key| is_signed(&file, "a", 5, b"{}", &sign(key, "a", 5, b"{}")?);
+            assert_eq!(
+                (accepts(label), accepts(real)),
+                (Ok(false), Ok(true)),
+                "{file}"
+            );
+        }
     }
 
     const ENCODED: &str = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
