@@ -48,7 +48,8 @@ pub(super) fn add(table: &mut Table, plan: &Plan, reported: Vec<WarningRow>) {
         card.warnings.push(CUT_OFF.to_owned());
     }
 
-    if is_empty && !plan.follows_emails && !plan.card.conditions.is_empty() {
+    // No opens or bounces is an ordinary result, not a sign of a misspelt value.
+    if is_empty && !plan.follows_emails && !plan.card.messages && !plan.card.conditions.is_empty() {
         card.notes.push(format!(
             "nothing was counted with {}; values must match exactly",
             plan.card.conditions.describe()
