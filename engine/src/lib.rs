@@ -28,4 +28,5 @@ pub mod owner;
 pub mod quota;
 pub mod request;
 pub mod shard;
+pub mod table;
 mod wire;

@@ -4,6 +4,7 @@ import argparse
 import json
 import math
 import random
+import signal
 import sys
 import tempfile
 import time
@@ -119,7 +120,11 @@ class Shop:
             select "group", count(*), sum(signals), sum(signals - amounts), sum(total), avg(total), var_samp(total)
             from customers group by 1 order by 1""")
         place = f"{moment}: experiment"
-        period = self.server.call("experiments/get", {"journey": "welcome"})["experiments"][0]["periods"][0]
+        while True:
+            period = self.server.call("experiments/get", {"journey": "welcome"})["experiments"][0]["periods"][0]
+            if "try again" not in period["metrics_error"]:
+                break
+            time.sleep(0.2)
         if period["metrics_error"]:
             return self.checker.equal(place, period["metrics_error"], "no error")
         groups = period["metrics"][0]["groups"]
@@ -180,7 +185,10 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--people", type=int, default=300, help="the size of the shop; each person has about four events")
     parser.add_argument("--sample", type=int, default=2, help="how many lists of records to open for each card and check")
+    parser.add_argument("--timeout", type=int, default=540, help="seconds until it stops its server and gives up")
     args = parser.parse_args()
+    signal.signal(signal.SIGALRM, lambda *_: sys.exit("the check timed out"))
+    signal.alarm(args.timeout)
     with tempfile.TemporaryDirectory() as folder:
         checker = run(args.binary, Path(folder), args.seed, args.people, args.sample)
     print(json.dumps({"numbers": checker.numbers, "lists": checker.lists, "differences": checker.differences}, indent=2))

@@ -116,34 +116,50 @@ pub fn is_signed(
     let given = header.split(' ').filter_map(|one| one.strip_prefix("v1,"));
     let given: Vec<Vec<u8>> = given.filter_map(|one| READER.decode(one).ok()).collect();
     let before = format!("{id}.{timestamp}.");
-    let mut keys = keys(secret)?;
-    for label in labels(secret) {
-        let guessable = keys_of_one(label).unwrap_or_default();
-        keys.retain(|key| !guessable.contains(key));
-    }
-    Ok(matches(&keys, &[before.as_bytes(), body], &given))
+    Ok(matches(
+        &accepted_keys(secret)?,
+        &[before.as_bytes(), body],
+        &given,
+    ))
 }
 
-/// The parts of a file with several lines or secrets that anyone could guess, and that must therefore prove nothing:
-/// comments, the frame of a PEM or JSON file, and short words next to a `whsec_` secret.
-pub fn labels(secret: &str) -> Vec<&str> {
-    let secret = secret.trim();
-    let is_label = |line: &&str| {
-        line.len() <= 2
-            || ["# ", "// ", "-----"]
-                .iter()
-                .any(|start| line.starts_with(start))
+/// Like [`keys`], without the parts of a file that anyone could guess.
+fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
+    let lines = secret_lines(secret);
+    let is_standard = |text: &str| {
+        text.split_whitespace()
+            .any(|word| word.starts_with("whsec_"))
     };
-    let lines = secret.lines().map(str::trim).filter(is_label);
-    let mut labels: Vec<&str> = lines
-        .flat_map(|line| line.split_whitespace().chain([line]))
-        .collect();
-    let is_standard = |word: &str| word.starts_with("whsec_");
-    if secret.split_whitespace().any(is_standard) {
-        labels.extend(secret.split_whitespace().filter(|word| word.len() < 16));
+    if lines.iter().any(|line| is_standard(line)) {
+        let words = lines.iter().flat_map(|line| {
+            let is_label =
+                move |word: &str| word.len() < 16 && is_standard(line) && !is_standard(word);
+            line.split_whitespace().filter(move |word| !is_label(word))
+        });
+        return keys(&words.collect::<Vec<_>>().join(" "));
     }
-    labels.retain(|label| *label != secret && !is_standard(label));
-    labels
+    let all = keys(secret)?;
+    // A text that is not divided has at most two keys, and none of them is a part of it.
+    if all.len() <= 2 {
+        return Ok(all);
+    }
+    let mut accepted = keys(&lines.join("\n"))?;
+    accepted.push(secret.trim().as_bytes().to_vec());
+    Ok(accepted)
+}
+
+/// The lines of a secret that can be keys, which excludes comments and the frame of a PEM or JSON file.
+pub fn secret_lines(secret: &str) -> Vec<&str> {
+    let mut lines: Vec<&str> = secret
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty())
+        .collect();
+    if lines.len() > 1 {
+        let starts = ["# ", "// ", "-----"];
+        lines.retain(|line| line.len() > 2 && !starts.iter().any(|start| line.starts_with(start)));
+    }
+    lines
 }
 
 /// Whether a header holds an HMAC-SHA256 of a body, in hexadecimal or base64, perhaps behind `sha256=`. The secret is a text.
@@ -213,6 +229,17 @@ mod tests {
     fn a_label_in_a_file_of_secrets_proves_nothing() {
         let standard = format!("whsec_{ENCODED}");
         for (file, label, real) in [
+            (
+                format!("# the key that we use now\n{standard}\nshort"),
+                "now",
+                "short",
+            ),
+            (format!("# {standard}\nwhsec_bmV3"), &standard, "whsec_bmV3"),
+            (
+                "# new: S3cret (today)\nS3cret".to_owned(),
+                "# new: S3cret (today)",
+                "S3cret",
+            ),
             (format!("# current\n{standard}"), "#", &*standard),
             (format!("current: {standard}"), "current:", &standard),
             (

@@ -374,7 +374,7 @@ fn audiences_due(bucket: &Bucket) -> Option<Time> {
 }
 
 /// The messages of a packed bucket.
-pub(super) fn messages(packed: &[u8]) -> &[u8] {
+pub(crate) fn messages(packed: &[u8]) -> &[u8] {
     let start = HEAD + audiences_due_of(packed).map_or(0, |_| 8);
     packed.get(start..).unwrap_or_default()
 }

@@ -20,14 +20,14 @@ use std::time::Instant;
 const BATCH: usize = 512;
 
 /// What was read of each hash on a page.
-pub(super) struct Page<T> {
+pub(crate) struct Page<T> {
     pub records: BTreeMap<u64, T>,
     /// The page without its contents. Its `types` are those of the shard's traces.
     pub header: v1::ShardTraces,
 }
 
 /// The customers of one hash, as of their batch.
-pub(super) struct Taken {
+pub(crate) struct Taken {
     pub hash: u64,
     pub slot: Slot,
     /// Evicted customers that have not reached the history store yet.
@@ -40,7 +40,7 @@ pub(super) struct Taken {
 }
 
 /// What the customers of one batch share.
-pub(super) struct Pass<'a> {
+pub(crate) struct Pass<'a> {
     /// The log index at which they were taken.
     pub applied: u64,
     /// The names of the types in their traces, from 1.
@@ -95,7 +95,7 @@ impl Taken {
 
 /// Reads one page, which ends when it is full or at `until`. Without `until`, reads all customers. `read` returns the
 /// record of a hash and its size, and may call [`Pass::decisions`] only if `with_history` is set.
-pub(super) fn page<T>(
+pub(crate) fn page<T>(
     replica: &impl Replica,
     request: &v1::TracesRequest,
     until: Option<Instant>,

@@ -275,7 +275,7 @@ fn take(
 }
 
 /// Names an event within a stage, if reports show it. The parentheses keep it apart from stage names.
-pub(super) fn detail(what: &What) -> Option<&'static str> {
+pub(crate) fn detail(what: &What) -> Option<&'static str> {
     use v1::event::action_outcome::Outcome;
     Some(match what {
         What::Moved(moved) => {
@@ -298,7 +298,7 @@ pub(super) fn detail(what: &What) -> Option<&'static str> {
 }
 
 /// Names the end of an execution, unless it reached an end stage.
-pub(super) fn end(ended: &v1::event::Ended) -> Option<String> {
+pub(crate) fn end(ended: &v1::event::Ended) -> Option<String> {
     let how = match ended.status() {
         v1::Status::Exited => "exited",
         v1::Status::Expired => "expired",

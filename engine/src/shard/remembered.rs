@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 /// Names by numbers, from 1.
 #[derive(Default)]
-pub(super) struct Names {
+pub(crate) struct Names {
     pub names: Vec<String>,
     numbers: HashMap<String, u32>,
 }

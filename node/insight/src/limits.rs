@@ -18,7 +18,7 @@ pub const CACHED_REPORTS: usize = 64;
 pub const CACHED_VIEWS: usize = 4;
 /// How long a node remembers that a table was too large.
 pub const TABLE_REFUSAL: std::time::Duration = std::time::Duration::from_secs(300);
-/// How long tables are filled from traces after a node of an earlier release was seen.
+/// How long a node waits to read a table again after an error, or after meeting a node of an earlier release.
 pub const TABLE_RETRY: std::time::Duration = std::time::Duration::from_secs(30);
 /// Rows in a page of an export.
 pub const EXPORT_PAGE_ROWS: u32 = 10_000;

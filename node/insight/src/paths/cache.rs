@@ -19,8 +19,18 @@ struct Refusal {
     at: Instant,
     key: Key,
     needs: Needs,
-    /// The memory that it needs, if its rows alone exceeded the limit.
-    bytes: Option<usize>,
+    /// Why its rows could not be read, unless only its logs were too large.
+    failure: Option<Failure>,
+}
+
+impl Refusal {
+    /// Returns the failure if reading these needs would only repeat it.
+    fn failure_for(&self, needs: &Needs) -> Option<Failure> {
+        self.failure.clone().filter(|failure| match failure {
+            Failure::TooLarge(_) => needs.covers(&self.needs),
+            _ => *needs == self.needs && self.at.elapsed() < limits::TABLE_RETRY,
+        })
+    }
 }
 
 /// A node's tables, and its permits to compute reports.
@@ -52,10 +62,8 @@ impl PathCache {
         refusals.retain(|refusal| refusal.at.elapsed() < limits::TABLE_REFUSAL);
         let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
         let narrow = refused.clone().next().is_some();
-        if let Some(bytes) =
-            refused.find_map(|refusal| refusal.bytes.filter(|_| needs.covers(&refusal.needs)))
-        {
-            return Err(Failure::TooLarge(bytes));
+        if let Some(failure) = refused.find_map(|refusal| refusal.failure_for(needs)) {
+            return Err(failure);
         }
         let mut all = self.tables.lock();
         let covering = all.iter().enumerate();
@@ -81,7 +89,7 @@ impl PathCache {
     }
 
     /// Drops a table, and remembers not to load it again soon.
-    pub(super) fn refuse(&self, table: &Arc<Table>, bytes: Option<usize>) {
+    pub(super) fn refuse(&self, table: &Arc<Table>, failure: Option<Failure>) {
         self.remove(table);
         let mut refusals = self.refusals.lock();
         refusals.retain(|other| other.key != table.key || other.needs != table.needs);
@@ -89,7 +97,7 @@ impl PathCache {
             at: Instant::now(),
             key: table.key.clone(),
             needs: table.needs.clone(),
-            bytes,
+            failure,
         });
     }
 

@@ -2,8 +2,8 @@
 
 use super::{background, joined, values};
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read_table::table;
 use sojourn_engine::shard::read_traces::traces;
+use sojourn_engine::table::table;
 use sojourn_node_journeys::executions::{reading, unreadable};
 use sojourn_node_journeys::linking::is_on;
 use sojourn_node_runtime::context::ApiContext;

@@ -75,6 +75,7 @@ pub(super) struct Coverage {
 }
 
 /// Why a refresh failed.
+#[derive(Clone)]
 pub(super) enum Failure {
     /// A node sent traces instead of rows.
     NoRows,
@@ -157,9 +158,8 @@ impl Table {
     fn give_up(self: &Arc<Self>, api: &PathsService, failure: &Failure) {
         match failure {
             Failure::NoRows => api.cache.remove(self),
-            Failure::TooLarge(bytes) => api.cache.refuse(self, Some(*bytes)),
-            Failure::Other(status) if is_lasting(status) => api.cache.refuse(self, None),
-            Failure::Other(_) => {}
+            Failure::Other(status) if !is_lasting(status) => {}
+            _ => api.cache.refuse(self, Some(failure.clone())),
         }
     }
 
@@ -323,10 +323,11 @@ impl Table {
         let sizes = snapshots.iter().map(|snapshot| snapshot.log.bytes());
         // An update, a definition or a filter copies one log.
         let copy = sizes.clone().max().unwrap_or(0);
-        let needed = self.record_bytes.load(Relaxed) + sizes.sum::<usize>() + copy;
+        let logs = sizes.sum::<usize>() + copy;
+        let needed = self.record_bytes.load(Relaxed) + logs;
         if needed > api.cache.memory_bytes {
             self.logs.clear();
-            if is_wider {
+            if is_wider && logs < api.cache.memory_bytes {
                 api.cache.refuse(self, None);
             }
             return Err(Failure::TooLarge(needed));

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD_NO_PAD;
 use ring::{hmac, signature};
 use sha2::{Digest, Sha256};
 use sojourn_engine::actions::endpoints::secret_of;
-use sojourn_engine::actions::signature::{is_hmac, is_signed, labels};
+use sojourn_engine::actions::signature::{is_hmac, is_signed, secret_lines};
 use sojourn_engine::clock;
 use sojourn_formats::hook::{Algorithm, Proof, Request, Verify};
 use sojourn_proto::v1;
@@ -90,12 +90,8 @@ pub(super) async fn proof(
     let check = hook.check.clone().unwrap_or_default();
     let secret = secret_of(&check.secret_env, &check.secret_file).map_err(Refusal::unavailable)?;
     let secret = secret.unwrap_or_default();
-    let labels = labels(&secret);
-    let lines = secret
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty() && !labels.contains(line));
-    let secrets: Vec<&str> = lines.take(SECRETS).collect();
+    let mut secrets = secret_lines(&secret);
+    secrets.truncate(SECRETS);
     if secrets.is_empty() {
         return Err(Refusal::unavailable("the hook's secret is empty"));
     }

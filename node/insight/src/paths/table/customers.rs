@@ -1,7 +1,7 @@
 //! Groups records into customers. After a merge, each piece of history stays on the record where it was written.
 
 use super::records::Record;
-use sojourn_engine::shard::read_table::rows::{Row, Rows, Values};
+use sojourn_engine::table::rows::{Row, Rows, Values};
 use std::collections::HashMap;
 
 /// A merge may be seen halfway, when a record that has been merged still lists its own links.

@@ -4,7 +4,7 @@
 //! reached an execution, so it sees all that arrived on its record while it ran.
 
 use super::source::{Column, Needs, Source};
-use sojourn_engine::shard::read_table::rows::{Row, Values, put_value};
+use sojourn_engine::table::rows::{Row, Values, put_value};
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_node_runtime::errors;
 use sojourn_paths::steps;

@@ -1,6 +1,6 @@
 //! The rows of a workspace's records, as their shards sent them, and which records belong together.
 
-use sojourn_engine::shard::read_table::rows::{Row, Rows};
+use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;

@@ -6,7 +6,7 @@ use super::source::{Column, Signals};
 use super::writer::Writer;
 use prost::Message;
 use sojourn_engine::catalog::WorkspaceView;
-use sojourn_engine::shard::read_table::rows::{Row, Values};
+use sojourn_engine::table::rows::{Row, Values};
 use sojourn_journey::time::Time;
 use sojourn_paths::{Activity, Step};
 use sojourn_proto::v1;

@@ -4,7 +4,7 @@ use super::customers::{Customers, Member};
 use super::records::Records;
 use super::source::Stages;
 use super::writer::Writer;
-use sojourn_engine::shard::read_table::rows::{Row, Rows, Values};
+use sojourn_engine::table::rows::{Row, Rows, Values};
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_paths::Step;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};

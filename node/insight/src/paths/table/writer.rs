@@ -3,7 +3,7 @@
 use super::customers::Member;
 use super::records::Records;
 use super::source::{Column, Needs};
-use sojourn_engine::shard::read_table::rows::Values;
+use sojourn_engine::table::rows::Values;
 use sojourn_paths::{Activity, CaseId, CaseRows, LogBuilder};
 use std::collections::BTreeSet;
 

@@ -53,8 +53,19 @@ struct Execution {
 pub(super) struct Decided<'a> {
     pub workspace: &'a str,
     pub hash: u64,
+    pub bytes: &'a [u8],
     pub outline: &'a Outline<'a>,
     pub values: Values<'a>,
+}
+
+impl Decided<'_> {
+    /// Whether an encoded part is the first of its journey. Instances that a signal only wakes come after the others.
+    fn is_first(&self, part: &[u8], journey: &str) -> bool {
+        let mut parts = fields(self.bytes).flatten().filter(|one| one.number == 9);
+        let first = parts
+            .find(|one| field(one.bytes, 1).is_ok_and(|name| name.bytes == journey.as_bytes()));
+        first.is_some_and(|first| std::ptr::eq(first.bytes, part))
+    }
 }
 
 impl Execution {
@@ -111,6 +122,8 @@ impl Executions {
         let mut current = input(decided.values);
         // A signal that changes the customer also wakes their other instances, without reaching them.
         let mut has_reached = part.instance.is_none() || !decided.outline.changes_customer;
+        // Variables and exits may follow from the signal, or only from the change of the customer.
+        let mut may_have_reached = false;
         let (mut waiting, mut ends) = (Vec::new(), false);
         for event in fields(bytes) {
             let event = event?;
@@ -129,7 +142,10 @@ impl Executions {
                     has_reached |= self.moved(what.bytes, time, has_signal, names)?;
                 }
                 FACT => has_reached |= self.fact(what.bytes, columns)?,
-                VARIABLE => self.variable(what.bytes, columns)?,
+                VARIABLE => {
+                    may_have_reached = true;
+                    self.variable(what.bytes, columns)?;
+                }
                 REFUSED if is_taken(current) => current = Row::Taken { is_refused: true },
                 REFUSED => current = input(Values::default()),
                 SIGNAL_WAITS => {
@@ -146,14 +162,14 @@ impl Executions {
                 ASSIGNED => self.assigned(what.bytes, time, names)?,
                 number if DECODED.contains(&number) => {
                     ends |= number == ENDED;
-                    // An exit rule leaves no other sign of its signal.
-                    has_reached |=
+                    may_have_reached |=
                         number == ENDED && field(what.bytes, 1)?.value == v1::Status::Exited as u64;
                     self.rare(event.bytes, time, names)?;
                 }
                 number => has_reached |= SIGNS_OF_SIGNAL.contains(&number),
             }
         }
+        let has_reached = has_reached || may_have_reached && decided.is_first(bytes, part.journey);
         let had_ended = index.is_some_and(|index| self.all[index].has_ended);
         if (had_ended || !has_reached) && !is_taken(current) {
             current = input(Values::default());

@@ -9,11 +9,11 @@ pub mod rows;
 mod signals;
 mod state;
 
-use super::customer::{Slot, messages as packed_states};
-use super::read::{ReadError, Replica};
-use super::read_pages::{Page, Pass, Taken, page};
-use super::remembered::Names;
 use crate::convert::Unreadable;
+use crate::shard::customer::{Slot, messages as packed_states};
+use crate::shard::read::{ReadError, Replica};
+use crate::shard::read_pages::{Page, Pass, Taken, page};
+use crate::shard::remembered::Names;
 use crate::wire;
 use bytes::Bytes;
 use columns::Columns;
@@ -219,6 +219,7 @@ impl<'a> Reader<'a> {
         let decided = Decided {
             workspace: self.states.workspace,
             hash,
+            bytes,
             outline,
             values: Values(&self.values),
         };
