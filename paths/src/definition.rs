@@ -295,10 +295,13 @@ impl Definition {
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
-        query.ends.get_or_insert_with(|| PathEnds {
-            at: self.ends.at.clone(),
-            after_s: self.ends.after.map(|micros| micros as f64 / 1e6),
-        });
+        // If paths never end, as in an imported log, nothing tells those in progress from drop-offs.
+        if self.ends.after.is_some() || !self.ends.at.is_empty() {
+            query.ends.get_or_insert_with(|| PathEnds {
+                at: self.ends.at.clone(),
+                after_s: self.ends.after.map(|micros| micros as f64 / 1e6),
+            });
+        }
         for (name, source) in &self.variables {
             let (Source::From(from) | Source::Typed { from, .. }) = source;
             let known = query.variables.entry(name.clone());
