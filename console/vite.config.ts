@@ -15,10 +15,12 @@ function isInWorkbench(id: string, context: Rolldown.ChunkingContext, seen = new
 }
 
 // With any group defined, the code that every page needs stays in one file only if it is a group too.
-// Exclude nothing from it: an excluded module that it imports would form a cycle, and the page would stay blank.
 const initial: Rolldown.CodeSplittingGroup = {
   name: "index",
   tags: ["$initial"],
+  // api/index.ts re-exports this service, but only some pages use it. If a schema in this group imported it, they would
+  // form a cycle and the page would stay blank.
+  test: (id) => !id.endsWith("/signals_pb.ts"),
   includeDependenciesRecursively: false,
 };
 

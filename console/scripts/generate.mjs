@@ -30,6 +30,27 @@ function descriptors() {
 }
 
 const set = fromBinary(FileDescriptorSetSchema, descriptors());
+
+// Every page that loads a schema pays for all of it, so leave out the RPCs that only programs call, and the imports that
+// only they need.
+const omitted = {
+  "sojourn/v1/access.proto": {
+    rpcs: ["GetState", "RecordUse", "GetNodeState"],
+    messages: /^(GetAccessState|RecordUse|GetNodeAccess)(Request|Response)$/,
+  },
+  "sojourn/v1/paths.proto": { rpcs: ["Traces"], messages: /Trace/, imports: "sojourn/v1/table.proto" },
+  "sojourn/v1/workspaces.proto": { rpcs: ["Rehearse"], messages: /^Rehears/, imports: "sojourn/v1/signals.proto" },
+};
+for (const file of set.file) {
+  const omit = omitted[file.name];
+  if (!omit) continue;
+  for (const service of file.service) service.method = service.method.filter(({ name }) => !omit.rpcs.includes(name));
+  file.messageType = file.messageType.filter(({ name }) => !omit.messages.test(name));
+  file.dependency = file.dependency.filter((name) => name !== omit.imports);
+  // Comments are attached by position.
+  file.sourceCodeInfo = undefined;
+}
+
 const request = create(CodeGeneratorRequestSchema, {
   fileToGenerate: set.file.map((file) => file.name).filter((name) => name.startsWith("sojourn/v1/")),
   parameter: "target=ts",

@@ -3,11 +3,12 @@ import { useMemo } from "react";
 import type { Journey } from "../document/model";
 import { titledJourney, withTitles } from "../document/signal-titles";
 import { call } from "./client";
-import { Signals } from "./generated/sojourn/v1/signals_pb";
 import { useAnswer } from "./read";
 
 /** Returns JSON, so that unchanged titles are an equal value and redraw no canvas. */
 async function readTitles(workspace: string, signal: AbortSignal) {
+  // A canvas does not wait for this service's code.
+  const { Signals } = await import("./generated/sojourn/v1/signals_pb");
   const { titles } = await call(Signals.method.listTitles, { workspace }, signal);
   return JSON.stringify(titles.map(({ type, title }) => [type, title]));
 }
