@@ -1,4 +1,4 @@
-import { type KeyboardEvent, useEffect, useId, useMemo, useRef, useState } from "react";
+import { type KeyboardEvent, useId, useLayoutEffect, useMemo, useRef, useState } from "react";
 import { go, needsOf, usePermissions, useRoute } from "../address";
 import { Icon, Spoken } from "../components";
 import { Executions, Journeys, matching, useAnswer, useFound, useRead } from "../api";
@@ -48,7 +48,8 @@ export function Search() {
   const found = (find?.(text, known) ?? []).filter(({ to }) => can(needsOf(to)));
   const chosen = Math.min(at, found.length - 1);
 
-  useEffect(() => {
+  // A passive effect would run later, and miss a key that is pressed as soon as the field is visible.
+  useLayoutEffect(() => {
     const focus = (event: globalThis.KeyboardEvent) => {
       // the text editor is in a shadow root, where `target` does not look
       const [target] = event.composedPath();
