@@ -19,32 +19,34 @@ jobs:
           - { runner: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
           - { runner: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     env:
       SOJOURN_CONSOLE: require
+      # Leaves out the flag in .cargo/config.toml, which only the simulations need and which slows tokio down.
+      RUSTFLAGS: ""
       PACKAGE: sojourn-${{ github.ref_name }}-${{ matrix.target }}
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
         with:
           checks: "false"
-      - run: cargo build --locked --release -p sojourn-node --bin sojourn
+      - run: cargo build --locked --profile dist -p sojourn-node --bin sojourn
       - name: Check that the tag matches the version
         run: |
-          version=$(target/release/sojourn --version | awk 'NR == 1 { print $2 }')
+          version=$(target/dist/sojourn --version | awk 'NR == 1 { print $2 }')
           if [ "v$version" != "$GITHUB_REF_NAME" ]; then
             echo "the tag is $GITHUB_REF_NAME, but the program's version is $version" >&2
             exit 1
           fi
-      - run: target/release/sojourn demo --once
+      - run: target/dist/sojourn demo --once
       - name: Package
         run: |
           mkdir "$PACKAGE"
-          cp target/release/sojourn LICENSE README.md "$PACKAGE"
+          cp target/dist/sojourn LICENSE README.md "$PACKAGE"
           tar -czf "$PACKAGE.tar.gz" "$PACKAGE"
       - name: Build the Debian package and check that it installs and starts
         run: |
-          sudo apt-get install --yes "$(packaging/debian/build.sh target/release/sojourn .)"
+          sudo apt-get install --yes "$(packaging/debian/build.sh target/dist/sojourn .)"
           sudo systemctl start sojourn
           sudo sojourn --server unix:/var/lib/sojourn/admin.sock cluster init
           curl --fail --silent --show-error --retry 30 --retry-delay 1 http://127.0.0.1:7411/ready
