@@ -2,17 +2,18 @@
 
 use crate::mock_api::{Bench, MockApi};
 use crate::senders::{post, put_hook};
-use crate::support::says;
+use crate::support::{says, send};
 use crate::upgrade::start_on_kept;
 use crate::vendor_opt_outs::{Covers, Vendors, new_id, preset_of, section, table};
 use anyhow::{Context, Result, ensure};
+use futures::future::try_join_all;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::binary::workspace;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{Hook, ListSuppressionsRequest, PreviewHookRequest, SuppressionReason};
-use sojourn_client::{Client, Identifier, Read};
+use sojourn_client::{Client, Identifier, Read, Signal};
 use std::time::Duration;
 
 async fn run(server: &Server, command: &str) -> Result<String> {
@@ -374,6 +375,45 @@ async fn no_limit_or_invalid_field_drops_an_opt_out() -> Result<()> {
     )
     .await?;
     opt_out(&key, identify, 429).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Result<()> {
+    let setup = Setup {
+        shards: 1,
+        ..Setup::default()
+    };
+    let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
+    let client = &server.client()?;
+    let join = async |email: String, id: String| {
+        let joined = Signal::new("crm.joined").source("test");
+        let joined = joined.customer("email", email).customer("crm_id", id);
+        send(client, joined).await
+    };
+    join("zoe@example.org".into(), "7".into()).await?;
+    until("the eviction", Duration::from_secs(90), async || {
+        let found = client.find_customers("zoe@", 1).await?;
+        Ok(found.customers.is_empty().then_some(()))
+    })
+    .await?;
+    try_join_all((0..120).map(|n| join(format!("a{n}@example.org"), format!("7{n}")))).await?;
+
+    let file = server.scratch().join("hook.yaml");
+    let document = "type: body.type\ncustomer: { crm_id: body.id }\nsuppress: [{ channel: email, reason: body.why }]";
+    std::fs::write(&file, document)?;
+    let flags = format!("crm --file {}", file.display());
+    let url = put_hook(&server.commands(), &flags).await?;
+    let opt_out = json!({ "type": "crm.left", "id": "7", "why": "unsubscribed" });
+    post(&url, &[], &opt_out).await?.with_status(200)?;
+    let listed = until("the opt-out", Duration::from_secs(30), async || {
+        let list = client.suppressions(Default::default()).await?.suppressions;
+        Ok((!list.is_empty()).then_some(list))
+    })
+    .await?;
+    let addresses = Vec::from_iter(listed.iter().map(|entry| entry.address.as_str()));
+    ensure!(addresses == ["zoe@example.org"], "{addresses:?}");
+    ensure!(is_unsubscribed(client, "email", "zoe@example.org").await?);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -19,6 +19,8 @@ use sojourn_node_runtime::workspaces::require_open;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1::{self, SuppressionReason};
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 use tonic::Status;
 
 const EMAIL: &str = "email";
@@ -116,10 +118,11 @@ impl<'a> Recorder<'a> {
         result.map_err(|status| self.failure = Some(status)).ok()
     }
 
-    /// Lists the addresses, and unsubscribes the customers.
-    pub async fn record(&mut self, opt_outs: &[Numbered]) {
+    /// Lists the addresses, and unsubscribes the customers. The searches for addresses share `time`, and the opt-outs
+    /// whose search did not finish are returned.
+    async fn record(&mut self, opt_outs: &[Numbered], time: Option<Duration>) -> Vec<Numbered> {
         if opt_outs.is_empty() || require_open(self.api, &self.hook.workspace).is_err() {
-            return;
+            return Vec::new();
         }
         self.list(opt_outs).await;
         let (mut found, mut unknown) = (Vec::new(), Vec::new());
@@ -138,19 +141,27 @@ impl<'a> Recorder<'a> {
                 }
             }
         }
-        self.list(&std::mem::take(&mut found)).await;
-        // A search reads every customer, so all those of a request share one deadline.
-        let call = CallContext::internal();
+        self.list(&found).await;
+        let until = time.map(|time| Instant::now() + time);
+        let mut unfinished = Vec::new();
         for one in unknown {
-            let searched = self.search(call, &one.1).await;
-            let addresses = self.check(searched).unwrap_or_default();
+            let searched = self.search(until, &one.1).await;
+            let Some(searched) = self.check(searched) else {
+                continue;
+            };
+            let Some(addresses) = searched else {
+                let note = format!("still searching for the address of {}", one.1);
+                self.notes.push((one.0, note));
+                unfinished.push(one.clone());
+                continue;
+            };
             if addresses.is_empty() {
                 let why = "no address was suppressed, because none was found for";
                 self.notes.push((one.0, format!("{why} {}", one.1)));
             }
-            found.extend(at_addresses(one, addresses));
+            self.list(&at_addresses(one, addresses)).await;
         }
-        self.list(&found).await;
+        unfinished
     }
 
     /// Applies recorded opt-outs to the customers that their own signals have created since.

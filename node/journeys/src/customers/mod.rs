@@ -88,7 +88,8 @@ impl CustomersService {
         find::find(&self.api, &call, &request).await
     }
 
-    pub(crate) async fn list(
+    /// Returns a page of the customers who match a search, including evicted ones.
+    pub async fn list(
         &self,
         call: CallContext,
         request: v1::ListCustomersRequest,

@@ -11,12 +11,15 @@ use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, GetCustomerResponse as Record, value::Kind};
+use tokio::time::Instant;
 use tonic::{Code, Status};
 
 /// The attribute that remembers a hard bounce until the address arrives.
 const BOUNCED: &str = "email_bounced";
-/// Customers that one search returns.
-const FOUND: u32 = 100;
+/// Customers on one page of a search.
+const PAGE: u32 = 1_000;
+/// A search uses only the start of an identifier, because its text has a limit.
+const SEARCHED_CHARACTERS: usize = 100;
 
 /// An attribute's value and time.
 fn attribute<'r>(record: &'r Record, name: &str) -> Option<(&'r Kind, i64)> {
@@ -178,40 +181,47 @@ impl Recorder<'_> {
     }
 
     /// Applies an opt-out to the customers who carry one of its identifiers without being linked to it, and returns their
-    /// addresses.
+    /// addresses. Returns `None` if the search did not finish by `until`.
     pub(super) async fn search(
         &self,
-        call: CallContext,
+        until: Option<Instant>,
         opt_out: &OptOut,
-    ) -> Result<Vec<String>, Status> {
+    ) -> Result<Option<Vec<String>>, Status> {
         let space = &self.hook.workspace;
         let identity = self.api.catalog.newest().identity(space).cloned();
-        let is_late = || tokio::time::Instant::now() >= call.until;
+        let customers = CustomersService::from(self.api.clone());
         let mut keys = Vec::new();
         for wanted in &opt_out.identifiers {
             let is_linked = (identity.as_ref()).is_some_and(|i| i.rank(&wanted.name).is_some());
-            if is_linked || !identifies_person(wanted) || is_late() {
+            let is_valid = Identifier::new(&wanted.name, &wanted.value).is_ok();
+            if is_linked || !is_valid || !identifies_person(wanted) {
                 continue;
             }
-            let request = v1::FindCustomersRequest {
+            let start: String = wanted.value.chars().take(SEARCHED_CHARACTERS).collect();
+            let mut request = v1::ListCustomersRequest {
                 workspace: space.clone(),
-                prefix: format!("{}={}", wanted.name, wanted.value),
-                limit: FOUND,
+                search: format!("{}={start}", wanted.name),
+                page_size: PAGE,
+                ..v1::ListCustomersRequest::default()
             };
-            let customers = CustomersService::from(self.api.clone());
-            let found = match Box::pin(customers.find(call, request)).await {
-                // A search that ran out of time would do so again.
-                Err(_) if is_late() => continue,
-                found => found?,
-            };
-            if !found.missing_shards.is_empty() && !is_late() {
-                return Err(Status::unavailable("some shards could not be searched"));
+            loop {
+                if until.is_some_and(|until| Instant::now() >= until) {
+                    return Ok(None);
+                }
+                let page = customers.list(CallContext::internal(), request.clone());
+                let page = Box::pin(page).await?;
+                // The search also finds longer values that contain this one.
+                let carriers = page.customers.into_iter().map(|found| found.identifiers);
+                let carriers = carriers.filter(|identifiers| identifiers.contains(wanted));
+                keys.extend(carriers.filter_map(|identifiers| identifiers.into_iter().next()));
+                if page.next_page_token.is_empty() {
+                    break;
+                }
+                request.page_token = page.next_page_token;
             }
-            let carriers = found.customers.into_iter().map(|found| found.identifiers);
-            let carriers = carriers.filter(|identifiers| identifiers.contains(wanted));
-            keys.extend(carriers.filter_map(|identifiers| identifiers.into_iter().next()));
         }
-        Ok(self.apply_to(&keys, opt_out).await?.unwrap_or_default())
+        let addresses = self.apply_to(&keys, opt_out).await?;
+        Ok(Some(addresses.unwrap_or_default()))
     }
 
     /// The opt-out and bounce that an address inherits from its owner's record.
