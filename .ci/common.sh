@@ -146,6 +146,12 @@ install_console() {
     export npm_config_prefer_offline=true
 }
 
+# docs/site/build downloads its pinned version of mdBook with micromamba.
+install_site_tools() {
+    install_python
+    has mdbook || has micromamba || missing "mdbook (install it, or install micromamba so that this script can)"
+}
+
 # Older distributions ship promtool with the server. Unpacking the package, instead of installing it, starts no service.
 install_promtool() {
     if has promtool; then return; fi

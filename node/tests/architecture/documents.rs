@@ -290,16 +290,16 @@ fn every_command_and_argument_has_help() {
     assert!(missing.is_empty(), "add a doc comment to {missing:#?}");
 }
 
-/// What the README shows of the SDK is what the SDK's own documentation compiles.
+/// The manual's example of the Rust SDK is the one that the SDK's own documentation compiles.
 #[test]
-fn the_program_of_the_readme_is_a_doc_test() {
+fn the_rust_sdk_example_is_a_doc_test() {
     let documented: Vec<String> = read("client/src/lib.rs")
         .lines()
         .filter_map(|l| l.strip_prefix("//!"))
         .map(|l| l.trim().to_owned())
         .collect();
-    let programs = blocks(&read("README.md"), "rust");
-    assert_eq!(programs.len(), 1, "one program in the README");
+    let programs = blocks(&read("docs/rust-sdk.md"), "rust");
+    assert_eq!(programs.len(), 1, "one program in docs/rust-sdk.md");
     let strange: Vec<&str> = programs[0]
         .text
         .lines()
