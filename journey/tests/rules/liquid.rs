@@ -127,7 +127,7 @@ fn filters_mean_what_they_mean_in_liquid() {
         {{ customer.name | truncate: 5, "…" }} {{ customer.name | truncatewords: 1 }} => Ann … Ann...
         {{ "a|b, a" | replace_last: "a", "\" | remove: "|" | slice: -4, 9 }} => b, \
         {{ customer.typed | strip_html | url_encode }} => a+%26+b
-        {{ "1_000" | plus: "2__0" }} {{ 0.0 | divided_by: -1 }} {{ "ნინო" | capitalize }} => 1002 0.0 ნინო
+        {{ "1_000" | plus: "2 items" }} {{ 0.0 | divided_by: -1 }} {{ "ნინო" | capitalize }} => 1002 0.0 ნინო
         {% for i in (1..3000) %}{% assign a = a | append: "x" %}{% endfor %}{{ a | size }} => 3000
         {{ "ﬁNE" | capitalize }} {{ ["a"] | json }} => Fine ["a"]
         {{ "größe" | base64_encode | base64_decode }} => größe
@@ -139,6 +139,17 @@ fn filters_mean_what_they_mean_in_liquid() {
         {{ customer.no | default: "a" }} {{ customer.no | default: "a", allow_false: false }} => false a
     "#,
     );
+}
+
+#[test]
+fn arithmetic_refuses_an_amount_that_it_would_misread() {
+    for amount in ["1,299.00", "12,50", "$40", "5.5 kg", "1 299", "1e3", "2__0"] {
+        for source in ["{{ X | times: 2 }}", "{{ 2 | plus: X }}", "{{ X | round }}"] {
+            let rendered = render(&source.replace('X', &format!("{amount:?}")));
+            let is_refused = rendered.starts_with("error: ") && rendered.contains("plain number");
+            assert!(is_refused, "{source} with {amount}: {rendered}");
+        }
+    }
 }
 
 #[test]

@@ -6,6 +6,8 @@ use crate::value::Value;
 use std::cmp::Ordering;
 
 const TOO_LARGE: &str = "gives a number that is too large";
+const AMBIGUOUS: &str =
+    "needs a plain number such as 1299.50, found text with separators or symbols";
 
 pub(super) static FILTERS: &[Filter] = &[
     filter("plus", &["NUMBER"], |a| add(&a.input.value, a.value(0))),
@@ -52,14 +54,29 @@ type Decimal = (i128, u32);
 fn number(value: &Value) -> Filtered {
     match value {
         Value::Int(_) | Value::Double(_) => Ok(value.clone()),
-        Value::String(text) => values::parse_number(text.trim())
-            .map_or_else(|| values::leading_integer(value).map(Value::Int), Ok),
+        Value::String(text) => match values::parse_number(text.trim()) {
+            Some(number) => Ok(number),
+            None if has_later_digits(text) => Err(AMBIGUOUS.to_owned()),
+            None => values::leading_integer(value).map(Value::Int),
+        },
         Value::Timestamp(_) | Value::Duration(_) => Err(format!(
             "needs a number, found {}; use an expression such as `now + duration(\"24h\")`",
             value.kind()
         )),
         _ => Ok(Value::Int(0)),
     }
+}
+
+/// Whether Liquid would ignore some of the digits, and so read "1,299.00" as 1 and "$40" as 0.
+fn has_later_digits(text: &str) -> bool {
+    let text = text.trim_start();
+    let mut rest = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let is_digit = |c: char| c.is_ascii_digit();
+    while rest.starts_with(is_digit) {
+        rest = rest.trim_start_matches(is_digit);
+        rest = rest.strip_prefix('_').unwrap_or(rest);
+    }
+    rest.contains(char::is_numeric)
 }
 
 pub(super) fn divisor(value: &Value) -> Filtered {
