@@ -283,7 +283,7 @@ pub enum Command {
     /// See docs/workspaces.md.
     #[command(subcommand)]
     Workspace(workspace::WorkspaceCommand),
-    /// Log in as a person, for 12 hours
+    /// Log in as a person
     ///
     /// Asks for your password, or reads it from standard input, and saves a token for this server in
     /// ~/.config/sojourn/credentials.toml. See docs/login.md.
@@ -295,7 +295,7 @@ pub enum Command {
     User(user::UserCommand),
     /// Manage OpenID Connect login providers
     ///
-    /// See docs/people.md for how to set one up.
+    /// See docs/single-sign-on.md for how to set one up.
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
     /// Manage, compute and email dashboards
