@@ -67,6 +67,7 @@ test("of a pattern, what is still missing is named", () => {
   const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
   const [only] = why("documents_submitted", { ways: [way] }).ways;
   expect(only && wayRow(only, loan).state).toBe("still waiting for books.account.opened");
+  expect(summary(why("documents_submitted", { ways: [way] }), loan, today)).toBe("Waiting for books.account.opened.");
 });
 
 test("held, switched off, by hand, ended: each is named first", () => {

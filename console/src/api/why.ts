@@ -37,6 +37,8 @@ export interface WayRow {
   opensAt?: bigint;
   /** How it is now, in a word or two; times are shown instead. */
   state: string;
+  /** The signals that `all` or `sequence` still needs, once some of them have arrived. */
+  remaining?: string;
   conditions: ConditionRow[];
 }
 
@@ -105,6 +107,7 @@ export function wayRow(way: Way, journey: Journey | undefined): WayRow {
     .find((one) => path.length > 0 && within(one.path, path));
   // `all` and `sequence` wait for each of their signals; what is missing of them has arrived.
   const each = /^all of |, then /.test(written?.text ?? "");
+  const signals = each ? (written?.signals.length ?? 0) : way.waitsFor.length;
   const conditions = once(way.conditions.map(conditionRow));
   return {
     key: way.place,
@@ -120,7 +123,8 @@ export function wayRow(way: Way, journey: Journey | undefined): WayRow {
         : text,
     to: way.stays ? "Runs actions and stays" : way.to === "" ? "" : titles(journey)(way.to),
     opensAt: way.opensAt,
-    state: stateOf(way, sign, each ? (written?.signals.length ?? 0) : way.waitsFor.length),
+    state: stateOf(way, sign, signals),
+    remaining: way.waitsFor.length > 0 && way.waitsFor.length < signals ? list(way.waitsFor) : undefined,
     conditions,
   };
 }
@@ -162,7 +166,9 @@ export function endedWords(execution: Execution, title: (stage: string) => strin
 }
 
 function waitsFor(ways: readonly WayRow[]): string {
-  const signals = ways.filter((way) => way.sign === "signal" && way.state !== "window closed").map((way) => way.text);
+  const signals = ways
+    .filter((way) => way.sign === "signal" && way.state !== "window closed")
+    .map((way) => way.remaining ?? way.text);
   const conditions = ways
     .filter((way) => way.sign === "condition")
     .map((way) => {

@@ -70,7 +70,10 @@ const withLocalTimes = (text: string) =>
 const detailWords = (detail: string) =>
   sentence(
     withLocalTimes(
-      detail.replace(/^is /, "the value is ").replace(/^`?(?:happened|count|sum)\(.*?\)`? is (?=unknown)/, ""),
+      detail
+        .replace(/^is /, "the value is ")
+        .replace(/^`?(?:happened|count|sum)\(.*?\)`? is (?=unknown)/, "")
+        .replace(/^\S+ (?=last happened at |has never happened)/, ""),
     ),
   );
 
