@@ -26,6 +26,15 @@ export default defineConfig({
         extends: true,
         test: { name: "pictures", include: ["test/pictures.ts"], environment: "node", hookTimeout: 120_000 },
       },
+      {
+        extends: true,
+        test: {
+          name: "manual-pictures",
+          include: ["test/manual-pictures.ts"],
+          environment: "node",
+          testTimeout: 300_000,
+        },
+      },
     ],
   },
 });

@@ -1,4 +1,6 @@
-//! The commands of docs/operate.md, as they are written, one after another in an empty folder.
+//! Runs the manual's commands as they are written, one after another in an empty directory.
+
+mod guides;
 
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary;

@@ -1,0 +1,242 @@
+//! Follows each page of docs/guides against a new `sojourn dev`, and checks the output that the page shows.
+//!
+//! - A block after a sentence that ends in "as `NAME`:" is saved as that file.
+//! - An `sh` block is run, and must succeed.
+//! - A block directly after it is its output, with stdout and stderr together. `…` stands for any text in a line or, on a line of
+//!   its own, for any number of lines. The width of spaces is ignored.
+//!
+//! console/test/manual-pictures.ts follows the same rules to take the guides' pictures.
+
+use anyhow::{Context, Result, bail, ensure};
+use sojourn_chaos_tests::binary;
+use sojourn_chaos_tests::wait::until;
+use std::fs;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+use tempfile::TempDir;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn abandoned_carts_are_recovered() -> Result<()> {
+    let reader = follow("abandoned-carts.md", &[]).await?;
+    // The guide suggests this edit in its text.
+    let script =
+        "sed -i 's/, only_in_stage: true//' cart.yaml; ! sojourn journey test cart.test.yaml";
+    let output = reader.run(script)?;
+    let expected = "…\n… an order during quiet hours…\n…\n2 passed, 1 failed\n…";
+    ensure!(matches(expected, &output), "{output}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn inactive_customers_are_won_back() -> Result<()> {
+    let reader = follow("win-back.md", &[]).await?;
+    // The inbox alone would not show that Ben's email is skipped rather than late.
+    let script = "sojourn execution timeline --journey win_back --customer email=ben@example.com";
+    let expected = "…\n…skipped: the customer has unsubscribed…\n…";
+    reader.wait_for(script, expected).await
+}
+
+#[tokio::test]
+async fn onboarding_spans_three_applications() -> Result<()> {
+    follow("onboarding.md", &[]).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_drop_off_is_found() -> Result<()> {
+    follow("drop-off.md", &["checkout.csv"]).await?;
+    Ok(())
+}
+
+#[test]
+fn only_an_ellipsis_and_spacing_may_differ() {
+    assert!(matches("a  … (…)\n…\nz", "a b c (1)\nx\ny\nz\n"));
+    assert!(matches("a\n…", "a\n"));
+    assert!(!matches("a", "a\nb"));
+    assert!(!matches("a\n…\nb", "b\na"));
+    assert!(!matches("members 2", "members 21"));
+    assert!(!matches("… ada", "1 ben\n2 ada"));
+    assert!(!matches("a … a", "a"));
+}
+
+/// Follows a guide in a directory that has only its `downloads`.
+async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
+    let guides = binary::workspace().join("docs/guides");
+    let page = fs::read_to_string(guides.join(guide))?;
+    let reader = Reader::start().await?;
+    for name in downloads {
+        fs::copy(guides.join(name), reader.directory.path().join(name))?;
+    }
+    let mut blocks = blocks(&page)?.into_iter().peekable();
+    ensure!(
+        blocks.next().map(|block| block.text) == Some("sojourn dev\n"),
+        "{guide} must begin by starting a server"
+    );
+    while let Some(block) = blocks.next() {
+        if let Some(name) = block.file_name() {
+            fs::write(reader.directory.path().join(name), block.text)?;
+            continue;
+        }
+        let script = block.text;
+        ensure!(block.language == "sh", "nothing checks:\n{script}");
+        match blocks.next_if(|next| next.intro.is_empty() && next.language == "text") {
+            // Email is delivered after the command that causes it has returned.
+            Some(shown) if script.starts_with("sojourn inbox ") => {
+                reader.wait_for(script, shown.text).await?;
+            }
+            Some(Block { text: shown, .. }) => {
+                let output = reader.run(script)?;
+                ensure!(
+                    matches(shown, &output),
+                    "{script}\nprinted:\n{output}\nbut {guide} shows:\n{shown}"
+                );
+            }
+            None => {
+                reader.run(script)?;
+            }
+        }
+    }
+    Ok(reader)
+}
+
+struct Block<'a> {
+    /// The prose since the previous block.
+    intro: &'a str,
+    language: &'a str,
+    text: &'a str,
+}
+
+impl Block<'_> {
+    fn file_name(&self) -> Option<&str> {
+        let (sentence, name) = self.intro.strip_suffix("`:")?.rsplit_once('`')?;
+        (sentence.split_whitespace().next_back() == Some("as")).then_some(name)
+    }
+}
+
+fn blocks(page: &str) -> Result<Vec<Block<'_>>> {
+    let mut parts = page.split("```");
+    let mut blocks = Vec::new();
+    while let (Some(intro), Some(fenced)) = (parts.next(), parts.next()) {
+        let (language, text) = fenced.split_once('\n').context("a block is empty")?;
+        blocks.push(Block {
+            intro: intro.trim(),
+            language,
+            text,
+        });
+    }
+    Ok(blocks)
+}
+
+fn matches(shown: &str, output: &str) -> bool {
+    let lines = |text: &str| -> Vec<String> {
+        text.lines()
+            .map(|line| Vec::from_iter(line.split_whitespace()).join(" "))
+            .collect()
+    };
+    lines_match(&lines(shown), &lines(output))
+}
+
+fn lines_match(shown: &[String], output: &[String]) -> bool {
+    match shown.split_first() {
+        None => output.is_empty(),
+        Some((first, rest)) if first == "…" => {
+            (0..=output.len()).any(|skipped| lines_match(rest, &output[skipped..]))
+        }
+        Some((first, rest)) => output
+            .split_first()
+            .is_some_and(|(line, later)| line_matches(first, line) && lines_match(rest, later)),
+    }
+}
+
+fn line_matches(shown: &str, line: &str) -> bool {
+    let Some((start, rest)) = shown.split_once('…') else {
+        return shown == line;
+    };
+    line.strip_prefix(start).is_some_and(|tail| {
+        (0..=tail.len()).any(|at| tail.get(at..).is_some_and(|end| line_matches(rest, end)))
+    })
+}
+
+/// A reader's two terminals: one with the server, and one in an empty directory.
+struct Reader {
+    server: Child,
+    url: String,
+    directory: TempDir,
+    /// Holds the server's data and log, the CLI's settings, and a link to the binary.
+    home: TempDir,
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        let _ = self.server.kill();
+        let _ = self.server.wait();
+    }
+}
+
+impl Reader {
+    async fn start() -> Result<Reader> {
+        let (directory, home) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let program = home.path().join("sojourn");
+        std::os::unix::fs::symlink(binary::sojourn()?.canonicalize()?, &program)?;
+        let log_path = home.path().join("log");
+        let log = fs::File::create(&log_path)?;
+        let server = Command::new(program)
+            .args(["dev", "--shards", "2", "--data"])
+            .arg(home.path().join("data"))
+            .args(["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log)
+            .spawn()?;
+        let mut reader = Reader {
+            server,
+            url: String::new(),
+            directory,
+            home,
+        };
+        let printed = until("the server is ready", PATIENCE, async || {
+            let printed = fs::read_to_string(&log_path)?;
+            ensure!(!printed.contains("error: "), "{printed}");
+            Ok(printed.contains("Ctrl-C").then_some(printed))
+        })
+        .await?;
+        let (_, rest) = printed.split_once("gRPC on ").context("no address")?;
+        let (address, _) = rest.split_once(',').context("no address")?;
+        reader.url = format!("http://{address}");
+        Ok(reader)
+    }
+
+    /// Runs a script that must succeed, and returns its output.
+    fn run(&self, script: &str) -> Result<String> {
+        let home = self.home.path();
+        let path = format!("{}:{}", home.display(), std::env::var("PATH")?);
+        let done = Command::new("timeout")
+            .args(["120", "bash", "-eo", "pipefail", "-c"])
+            .arg(format!("exec 2>&1\n{script}"))
+            .env("PATH", path)
+            .env("SOJOURN_SERVER", &self.url)
+            .env("XDG_CONFIG_HOME", home)
+            .env("no_proxy", "127.0.0.1")
+            .current_dir(self.directory.path())
+            .stdin(Stdio::null())
+            .output()?;
+        let output = String::from_utf8(done.stdout)?;
+        if !done.status.success() {
+            bail!("{script}\nended with {}:\n{output}", done.status);
+        }
+        Ok(output)
+    }
+
+    /// Repeats a script that changes nothing until it prints what is expected.
+    async fn wait_for(&self, script: &str, expected: &str) -> Result<()> {
+        let mut last = String::new();
+        let waited = until(script, PATIENCE, async || {
+            last = self.run(script).unwrap_or_else(|error| error.to_string());
+            Ok(matches(expected, &last).then_some(()))
+        })
+        .await;
+        waited.with_context(|| format!("expected:\n{expected}\nbut got:\n{last}"))
+    }
+}

@@ -1,0 +1,178 @@
+// Takes the manual's screenshots: `npm run manual-pictures`, or add `-- -t NAME` for one page. Look at them before you commit.
+// Each guide's commands run against a new server, by the rules in chaos-tests/tests/chaos/manual/guides.rs, and each picture is
+// taken at the point where the guide shows it.
+import { execFileSync } from "node:child_process";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import type { Locator, Page } from "playwright-core";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { launch } from "./browser";
+import { binary, home, type Sojourn, startDemo, startSojourn } from "./server";
+import { User } from "./user";
+
+const docs = join(home, "..", "docs");
+const maxBytes = 85_000;
+const margin = 12;
+
+// Text without subpixel colours compresses better, and survives scaling.
+const browser = await launch(["--disable-gpu", "--disable-lcd-text"]);
+afterAll(() => browser.close());
+
+interface Picture {
+  address: string;
+  width?: number;
+  height?: number;
+  /** Brings the page into the state to show, and waits for it. */
+  prepare: (user: User) => Promise<unknown>;
+  /** The picture is cropped to these parts, or else shows the page without its navigation. */
+  parts?: (page: Page) => Locator[];
+}
+
+const panel = (page: Page, name: string | RegExp) => page.getByRole("region", { name });
+const title = (page: Page) => page.locator("h1");
+
+const guidePictures: Record<string, Picture> = {
+  "cart-email.png": {
+    address: "inbox",
+    prepare: async ({ page }) => {
+      await page.getByText("You left something in your cart").first().click();
+      await page.frameLocator("iframe").getByText("Wool rug").waitFor();
+    },
+    parts: (page) => [title(page), panel(page, "Message")],
+    height: 640,
+  },
+  "cart-journey.png": {
+    address: "journeys/cart",
+    prepare: (user) => user.sees("skipped"),
+    parts: (page) => [page.locator("[data-stage]")],
+  },
+  "win-back-audience.png": {
+    address: "audiences/inactive#customer=cleo@example.com",
+    prepare: (user) => Promise.all([user.sees("is not a member"), user.sees("ben@example.com")]),
+    parts: (page) => [title(page), page.locator("main section")],
+  },
+  "win-back-skipped.png": {
+    address: "customers#email=ben@example.com",
+    prepare: (user) => user.sees(/skipped/i),
+    parts: (page) => [panel(page, "Timeline")],
+    width: 1280,
+  },
+  "onboarding-waiting.png": {
+    address: "customers#email=ada@example.com",
+    prepare: (user) => user.sees("still waiting for"),
+    parts: (page) => [title(page), panel(page, "Record in Onboarding")],
+  },
+  "onboarding-timeline.png": {
+    address: "customers#email=ada@example.com",
+    prepare: (user) => user.sees("email sent"),
+    parts: (page) => [panel(page, "Timeline")],
+    width: 1440,
+  },
+  "drop-off-map.png": {
+    address: "paths",
+    prepare: ({ page }) => page.locator("[data-settled] [data-activity]").first().waitFor(),
+    height: 720,
+  },
+  "drop-off-funnel.png": {
+    address: "analytics/checkout",
+    prepare: (user) => user.sees("mobile"),
+    parts: (page) => [panel(page, "From cart to order")],
+    width: 1040,
+  },
+};
+
+const consolePictures: Record<string, Picture> = {
+  "console-template.png": {
+    address: "templates/onboarding_welcome",
+    prepare: async (user) => {
+      await user.button("Use the latest customer").click();
+      await user.page.getByText("sample@example.org").waitFor({ state: "detached" });
+      await user.page.frameLocator("iframe").first().getByText("Choose a time").waitFor();
+    },
+    parts: (page) => [panel(page, "Content"), panel(page, "Preview")],
+    width: 1340,
+    height: 752,
+  },
+  "console-audience.png": {
+    address: "audiences",
+    prepare: async (user) => {
+      await user.page.locator('main a[href*="/audiences/"]').first().click();
+      await user.page.locator('main a[href$="/edit"]').click();
+      await user.sees(/@example\./);
+    },
+    height: 536,
+  },
+  "console-sankey.png": {
+    address: "paths#stages=webinar&view=flow",
+    prepare: (user) => user.sees("Step 1"),
+    parts: (page) => [page.locator("[data-near]").first()],
+  },
+  "console-dashboard.png": {
+    address: "analytics",
+    prepare: ({ page }) => page.locator("main svg text").first().waitFor(),
+    parts: (page) => [panel(page, "Buyer activity")],
+    height: 1100,
+  },
+};
+
+/** The smallest rectangle around the parts, with a margin. */
+async function boundsOf(parts: Locator[]) {
+  await Promise.all(parts.map((part) => part.first().waitFor()));
+  const elements = (await Promise.all(parts.map((part) => part.all()))).flat();
+  const boxes = (await Promise.all(elements.map((element) => element.boundingBox()))).filter((box) => box !== null);
+  const x = Math.min(...boxes.map((box) => box.x)) - margin;
+  const y = Math.min(...boxes.map((box) => box.y)) - margin;
+  const right = Math.max(...boxes.map((box) => box.x + box.width)) + margin;
+  const bottom = Math.max(...boxes.map((box) => box.y + box.height)) + margin;
+  return { x, y, width: right - x, height: bottom - y };
+}
+
+async function take(server: Sojourn, file: string, { address, width = 1200, height = 1000, prepare, parts }: Picture) {
+  const user = await User.with(browser, server.page, { width, height });
+  const { page } = user;
+  await user.open(`/w/default/${address}`);
+  await prepare(user);
+  await page.locator('[aria-label="Loading"], [data-loading]').first().waitFor({ state: "detached" });
+  // A page that watches a customer is never idle.
+  await page.waitForLoadState("networkidle", { timeout: 1_000 }).catch(() => undefined);
+  await page.mouse.move(0, 0);
+  const clip = parts ? await boundsOf(parts(page)) : await page.locator("main").boundingBox();
+  const image = await page.screenshot({ path: file, clip: clip ?? undefined });
+  expect.soft(image.length, `size of ${file}`).toBeLessThan(maxBytes);
+  await user.leave();
+}
+
+/** Matches a fenced block, with the name of the file that it is saved as, or an image. */
+const steps = /(?:as\s+`(?<file>[^`]+)`:\s+)?```(?<language>\w+)\n(?<text>.*?)```|!\[[^\]]*\]\((?<image>[^)]+)\)/gs;
+
+test.for(["abandoned-carts", "win-back", "onboarding", "drop-off"])("%s", async (guide) => {
+  const server = await startSojourn("--shards", "2");
+  const cwd = mkdtempSync(join(tmpdir(), "sojourn-guide-"));
+  onTestFinished(async () => {
+    await server.stop();
+    rmSync(cwd, { recursive: true });
+  });
+  const guides = join(docs, "guides");
+  symlinkSync(resolve(binary()), join(cwd, "sojourn"));
+  copyFileSync(join(guides, "checkout.csv"), join(cwd, "checkout.csv"));
+  const env = { ...process.env, PATH: `${cwd}:${process.env.PATH}`, SOJOURN_SERVER: server.url, XDG_CONFIG_HOME: cwd };
+
+  for (const { groups = {} } of readFileSync(join(guides, `${guide}.md`), "utf8").matchAll(steps)) {
+    const { file, language, text = "", image } = groups;
+    if (image) {
+      const picture = guidePictures[basename(image)];
+      if (!picture) throw new Error(`add ${basename(image)} to guidePictures`);
+      await take(server, join(guides, image), picture);
+    } else if (file) writeFileSync(join(cwd, file), text);
+    else if (language === "sh" && text !== "sojourn dev\n")
+      execFileSync("bash", ["-ec", text], { cwd, env, stdio: "pipe" });
+  }
+});
+
+test("console", async () => {
+  const demo = await startDemo(600);
+  onTestFinished(() => demo.stop());
+  mkdirSync(join(docs, "images"), { recursive: true });
+  for (const [name, picture] of Object.entries(consolePictures)) await take(demo, join(docs, "images", name), picture);
+});
