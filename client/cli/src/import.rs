@@ -322,8 +322,9 @@ async fn send(
     }
     let seconds = progress.elapsed().as_secs_f64();
     output.talk(format_args!(
-        "{name}: {} rows in {seconds:.1} s, {} per second",
+        "{name}: {} {} in {seconds:.1} s, {} per second",
         show::count(progress.rows()),
+        if progress.rows() == 1 { "row" } else { "rows" },
         show::count((progress.rows() as f64 / seconds.max(0.001)) as u64)
     ));
     if batch.history && !matches!(end, End::Complete) {

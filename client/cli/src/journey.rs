@@ -391,10 +391,10 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
         }
         match compiled {
             Some(c) => output.talk(format_args!(
-                "{}: journey {} can be published: {} stages, {}",
+                "{}: journey {} can be published: {}, {}",
                 path.display(),
                 c.name,
-                c.stages.len(),
+                count_of(c.stages.len(), "stage"),
                 count_of(problems.len(), "warning")
             )),
             None => {
