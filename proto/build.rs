@@ -20,6 +20,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .btree_map(".")
         // This rare event would otherwise make every event larger.
         .boxed(".sojourn.v1.Event.what.unrendered")
+        // The same goes for this rare field and the cause of every decision.
+        .boxed(".sojourn.stored.v1.CommandCause.left")
         .codec_path("crate::codec::NamingCodec")
         .compile_fds_with_config(set, config)?;
     Ok(())

@@ -88,11 +88,11 @@ fn decision() -> Decision {
 }
 
 fn stored(c: &mut Criterion) {
-    let mut decision = decision();
+    let decision = decision();
     let bytes = decision.encode();
     eprintln!("a decision: {} bytes", bytes.len());
     c.bench_function("decision/encode", |b| {
-        b.iter(|| black_box(&mut decision).encode_own());
+        b.iter(|| black_box(&decision).encode());
     });
     c.bench_function("decision/decode", |b| {
         b.iter(|| Decision::decode(black_box(&bytes)).expect("it was encoded"));

@@ -191,7 +191,10 @@ impl Clock {
 
     /// Whether it stands still until the next comparison, as it does just after a cluster's node has slept.
     pub fn has_lapsed(&self) -> bool {
-        matches!(self, Clock::Wall) && setting().lapsed(read()).is_some()
+        let setting = setting();
+        matches!(self, Clock::Wall)
+            && setting.leased_at.is_some()
+            && setting.lapsed(read()).is_some()
     }
 
     /// Like [`is_future`], by this clock.

@@ -13,6 +13,7 @@ mod expiry;
 pub mod fault;
 pub mod give;
 pub mod index;
+mod receipt_filter;
 mod receipts;
 pub mod scan;
 mod scrub;

@@ -3,6 +3,7 @@
 use crate::catalog::ClusterState;
 use sojourn_journey::feature::Feature;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use tokio::sync::watch;
 
 /// The cluster's feature level: the one stored in the catalog, or a higher one that this node knows the cluster has
@@ -11,6 +12,8 @@ use tokio::sync::watch;
 pub struct ClusterLevel {
     catalog: watch::Receiver<Arc<ClusterState>>,
     reached: watch::Sender<u32>,
+    /// The highest level at which a feature was found available. It saves every decision a dozen locks.
+    seen: Arc<AtomicU32>,
 }
 
 impl ClusterLevel {
@@ -19,6 +22,7 @@ impl ClusterLevel {
         ClusterLevel {
             catalog,
             reached: watch::Sender::new(0),
+            seen: Arc::default(),
         }
     }
 
@@ -38,7 +42,15 @@ impl ClusterLevel {
 
     /// Whether the cluster may use a feature.
     pub fn has(&self, feature: Feature) -> bool {
-        feature.is_available_at(self.get())
+        if feature.is_available_at(self.seen.load(Relaxed)) {
+            return true;
+        }
+        let level = self.get();
+        let is_available = feature.is_available_at(level);
+        if is_available {
+            self.seen.fetch_max(level, Relaxed);
+        }
+        is_available
     }
 
     /// Records that the cluster has reached a level. A lower level is ignored.

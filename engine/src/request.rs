@@ -269,11 +269,26 @@ pub struct Back {
     pub until: Instant,
 }
 
+/// A signal and its receipt.
+#[derive(Clone, Copy)]
+pub struct Receipted<'a> {
+    /// The signal's workspace.
+    pub workspace: &'a Arc<str>,
+    /// The parsed signal.
+    pub signal: &'a Signal,
+    /// The signal as it was sent.
+    pub sent: &'a v1::Signal,
+    /// Its receipt.
+    pub receipt: &'a v1::Receipt,
+    /// The encoded decision, if [`crate::shard::receipt::with_signal`] returns exactly `sent` and `receipt` for it.
+    pub record: Option<&'a [u8]>,
+}
+
 /// Learns of each signal that is about to get its receipt from this node. It runs while entries are applied, so it must
 /// be quick.
 pub trait ReceiptObserver: Send + Sync {
-    /// Takes a signal, both parsed and as it was sent, with its receipt.
-    fn observe(&self, space: &Arc<str>, signal: &Signal, sent: &v1::Signal, receipt: &v1::Receipt);
+    /// Takes a signal with its receipt.
+    fn observe(&self, receipted: Receipted<'_>);
 }
 
 /// Where an answer goes. One that is dropped unanswered (an actor stopped) answers *unknown* by itself.
@@ -283,6 +298,8 @@ pub struct Responder {
     observer: Option<Arc<dyn ReceiptObserver>>,
     /// The audited operation that waits for the answer.
     pub(crate) operation: Option<Arc<crate::audit::Operation>>,
+    /// Keeps the scheduler's turn open until the request has been decided.
+    pub(crate) share: Option<Arc<crate::actions::scheduler::turns::Share>>,
 }
 
 enum Recipient {
@@ -316,6 +333,7 @@ impl Responder {
             back: None,
             observer: None,
             operation: None,
+            share: None,
         }
     }
 
@@ -335,6 +353,7 @@ impl Responder {
             back: None,
             observer: None,
             operation: None,
+            share: None,
         }
     }
 
@@ -392,11 +411,22 @@ impl Drop for Responder {
 
 impl Request {
     /// Gives the answer and lets the permit go.
-    pub fn reply(mut self, reply: Reply) {
+    pub fn reply(self, reply: Reply) {
+        self.reply_with_record(reply, None);
+    }
+
+    /// Like [`Self::reply`], and shows the observer the [record](Receipted::record) of the receipt.
+    pub(crate) fn reply_with_record(mut self, reply: Reply, record: Option<&[u8]>) {
         if let (Some(observer), Input::Signal { signal, sent, .. }, Reply::Receipt(receipt)) =
             (&self.responder.observer, &*self.input, &reply)
         {
-            observer.observe(&self.customer.workspace, signal, sent, receipt);
+            observer.observe(Receipted {
+                workspace: &self.customer.workspace,
+                signal,
+                sent,
+                receipt,
+                record,
+            });
         }
         if !matches!(reply, Reply::NotOwner) || !self.go_back() {
             self.responder.give_once(reply);

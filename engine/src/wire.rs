@@ -1,4 +1,9 @@
-//! Reads protobuf fields in place, for scans that need little of each message and cannot afford to allocate.
+//! Reads protobuf fields in place, for scans that need little of each message and cannot afford to allocate. [`Writer`]
+//! does the reverse.
+
+mod writer;
+
+pub(crate) use writer::Writer;
 
 use crate::convert::Unreadable;
 

@@ -1,5 +1,6 @@
 //! Normalised identifiers, the customer hash from which a shard is chosen, and execution IDs.
 
+use crate::id_text::IdText;
 use crate::limits;
 use crate::problem::short;
 use crate::signal::{Identifier, Signal};
@@ -151,7 +152,10 @@ impl Origin {
 
 impl fmt::Display for ExecutionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:016x}-{:016x}-{}", self.customer, self.slot, self.run)
+        let mut text = IdText::default();
+        text.hex(self.customer, 16).separator(b'-');
+        text.hex(self.slot, 16).separator(b'-');
+        f.write_str(text.decimal(self.run.into()).as_str())
     }
 }
 

@@ -155,6 +155,7 @@ pub mod enter;
 pub mod evolve;
 #[cfg(feature = "rules")]
 pub mod experiment;
+pub mod id_text;
 pub mod identifier;
 mod idle;
 pub mod limits;

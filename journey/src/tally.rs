@@ -165,8 +165,22 @@ impl<D: Distribution> JourneyTally<D> {
         if !self.stages.contains_key(name) {
             self.stages.insert(name.to_owned(), StageTally::default());
         }
-        // inserted just above when it was missing
-        self.stages.entry(name.to_owned()).or_default()
+        let stage = self.stages.get_mut(name);
+        stage.unwrap_or_else(|| unreachable!("the stage was inserted above"))
+    }
+}
+
+/// Adds one to a count, and copies its key only if it is new.
+fn increment<K>(counts: &mut BTreeMap<K::Owned, u64>, key: &K)
+where
+    K: Ord + ToOwned + ?Sized,
+    K::Owned: Ord,
+{
+    match counts.get_mut(key) {
+        Some(count) => *count += 1,
+        None => {
+            counts.insert(key.to_owned(), 1);
+        }
     }
 }
 
@@ -289,13 +303,9 @@ impl<D: Distribution> Tally<D> {
                 let counters = self.of(workspace, before.journey, before.version);
                 counters.stage(from).leave(micros);
                 counters.stage(to).enter();
-                *counters
-                    .flows
-                    .entry((from.clone(), to.clone()))
-                    .or_default() += 1;
-                let ways = counters.ways.entry((from.clone(), to.clone()));
-                let way = ways.or_default().entry(cause.place().to_owned());
-                *way.or_default() += 1;
+                let flow = (from.clone(), to.clone());
+                increment(&mut counters.flows, &flow);
+                increment(counters.ways.entry(flow).or_default(), cause.place());
                 if matches!(cause, Cause::Override(_)) {
                     counters.overrides += 1;
                 }

@@ -6,7 +6,7 @@ use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::{Client, wire};
+use sojourn_client::{Client, Receipt, wire};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -38,9 +38,15 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     publish(&client, CART).await?;
     let data = json!({ "cart": { "total": 42.5 }, "Due date": "Friday" });
     let updated = signal("shop.cart.updated", &customer("ann"), "1").data(&data)?;
-    send(&client, updated.attributes(&json!({ "country": "US" }))?).await?;
+    let started = send(&client, updated.attributes(&json!({ "country": "US" }))?).await?;
     // Nothing else records a signal that concerns nobody.
-    send(&client, signal("web.viewed", &customer("nobody"), "1")).await?;
+    let ignored = send(&client, signal("web.viewed", &customer("nobody"), "1")).await?;
+    let feed = client.recent_signals(Default::default()).await?.signals;
+    let first = feed.first().and_then(|recent| recent.signal.as_ref());
+    let shown: serde_json::Value = serde_json::from_slice(&first.context("no signal")?.data)?;
+    ensure!(shown == data);
+    let receipts = feed.into_iter().filter_map(|recent| recent.receipt);
+    ensure!(Vec::from_iter(receipts.map(Receipt::of_wire)) == [started, ignored]);
     let null = signal("shop.cart.updated", &customer("ann"), "2");
     send(&client, null.data(&json!({ "Due date": null }))?).await?;
 

@@ -3,6 +3,7 @@
 
 mod audiences;
 mod batch;
+mod claim;
 mod draft;
 mod enrol;
 mod erasing;
@@ -137,7 +138,7 @@ impl AwakeCustomer {
     }
 
     /// Answers a request, or proposes the decision that will.
-    pub(super) async fn handle(&mut self, request: Request) -> Result<(), Fault> {
+    pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), Fault> {
         if matches!(self.unread, Unread::Woken)
             && let Err(error) = self.wake()
         {
@@ -158,21 +159,24 @@ impl AwakeCustomer {
             // while they are still about to leave, a decision finds no customer there and is made again
             Unread::Left(by) => !self.context.pending.waits(by),
         };
-        if read && let Err(error) = self.read().await {
+        if read && let Err(error) = Box::pin(self.read()).await {
             request.reply(Reply::Internal(error.to_string()));
             return Err(error);
         }
         self.undo_catching_up();
-        let request = match self.may_be_erased(&request.input) {
-            true => Box::pin(self.unless_erased(request)).await?,
-            false => Some(request),
-        };
-        let Some(request) = request else {
-            return Ok(());
-        };
-        let Some(request) = self.unless_diverted(request)? else {
-            return Ok(());
-        };
+        if let Some(offer) = self.offer_with(&request.input) {
+            Box::pin(self.take_offer(offer)).await?;
+        }
+        if self.may_be_erased(&request.input) {
+            match Box::pin(self.unless_erased(request)).await? {
+                Some(kept) => request = kept,
+                None => return Ok(()),
+            }
+        }
+        match self.unless_diverted(request)? {
+            Some(kept) => request = kept,
+            None => return Ok(()),
+        }
         // A timer that was armed by a time that stands still would fire early.
         if self.context.env.clock.has_lapsed() {
             Box::pin(time::until_confirmed(&self.context.env.clock)).await;
@@ -194,7 +198,7 @@ impl AwakeCustomer {
             Input::Signal { sent, .. } => sent.history(),
             _ => v1::History::Unspecified,
         };
-        // History's futures are boxed so that they do not enlarge that of every live request.
+        // A turn's future is as large as its largest branch and is copied several times, so the rarer ones are boxed.
         match history {
             v1::History::Unspecified | v1::History::More => self.decide(request).await.map(drop),
             v1::History::Last => Box::pin(self.last_of_history(request)).await,
@@ -213,7 +217,11 @@ impl AwakeCustomer {
             Box::pin(self.catch_up(&input)).await?;
         }
         let now = Moment::now(self.now());
-        match self.draft(&input, now).await {
+        let drafted = match self.is_plain_signal(&input, now) {
+            true => self.signal(&input, None, now.at).await,
+            false => Box::pin(self.draft(&input, now)).await,
+        };
+        match drafted {
             Ok(draft) => self.propose(request, draft).map(|()| true),
             Err(Reply::Internal(why)) => {
                 // some executions may have gone ahead of what was decided: begin again from what is committed
@@ -235,11 +243,16 @@ impl AwakeCustomer {
         }
     }
 
-    /// Drafts the decision on an input.
+    /// Whether an input is a signal that is decided as it was sent.
+    fn is_plain_signal(&self, input: &Input, moment: Moment) -> bool {
+        matches!(input, Input::Signal { signal, sent, .. } if self.reading(signal, sent, moment.at).is_none())
+    }
+
+    /// Drafts the decision on any input.
     async fn draft(&mut self, input: &Arc<Input>, moment: Moment) -> Result<Draft, Reply> {
         match &**input {
             Input::Signal { signal, sent, .. } => match self.reading(signal, sent, moment.at) {
-                None => self.signal(input, None, moment.at).await,
+                None => Box::pin(self.signal(input, None, moment.at)).await,
                 Some(reading) => Box::pin(self.signal_read_as(input, reading, moment.at)).await,
             },
             Input::Command {
@@ -312,8 +325,9 @@ impl AwakeCustomer {
         }
     }
 
-    /// Some may have decided their part of what was not proposed: the next input wakes them from what is pending.
-    fn let_executions_go(&mut self) {
+    /// Releases the actors, with any part that they decided but was not proposed. The next input wakes the executions
+    /// from the pending state.
+    pub(super) fn let_executions_go(&mut self) {
         for (_, actor) in self.executions.drain(..) {
             self.session.executions.release(actor);
         }
@@ -440,7 +454,7 @@ impl AwakeCustomer {
         if decision.erasure().is_some() {
             decision.customer = RecordId::of(&decision.workspace, &decision.customer).key();
         }
-        let bytes = decision.encode_own();
+        let bytes = decision.encode();
         if bytes.len() > crate::limits::DECISION_BYTES {
             let why = format!(
                 "its result would be {} bytes, but the limit is {}; it affects {} executions",

@@ -4,12 +4,10 @@
 use super::active_customers::{ActiveCustomers, Turn};
 use super::customer::AwakeCustomer;
 use crate::shard::apply::panic_text;
-use crate::shard::state::idle_before;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use std::panic::AssertUnwindSafe;
 use std::task::Poll;
-use tokio::time::Instant;
 
 /// Runs until it is dropped at the end of the leadership. About `keep` customers stay awake.
 pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize) {
@@ -29,9 +27,8 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize) {
             }
             customers.end_turn(customer, result.is_err());
         }
-        // The slack spreads the cost of a scan over many customers.
-        if has_started && customers.count() > keep + keep / 4 {
-            customers.passivate(idle_before(Instant::now()), keep);
+        if has_started {
+            customers.make_room(keep);
         }
         Poll::Pending
     })
@@ -39,8 +36,13 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize) {
 }
 
 async fn take(mut turn: Turn) -> (Box<AwakeCustomer>, Result<(), String>) {
-    let handled = AssertUnwindSafe(turn.customer.handle(turn.request));
-    let result = match handled.catch_unwind().await {
+    let _share = turn.request.responder.share.take();
+    let handled = {
+        // Pinning it first saves each wrapper a copy of the whole future.
+        let handling = std::pin::pin!(turn.customer.handle(turn.request));
+        AssertUnwindSafe(handling).catch_unwind().await
+    };
+    let result = match handled {
         Ok(result) => result.map_err(|error| error.to_string()),
         Err(panic) => Err(panic_text(panic.as_ref())),
     };

@@ -159,10 +159,11 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
 
 /// A hash of what a signal says, its id and trace aside. Stored: its order and framing stay as they are.
 fn content(sent: &v1::Signal) -> u64 {
-    let mut hasher = xxhash_rust::xxh3::Xxh3::new();
+    // Hashing one buffer is faster than feeding a streaming hasher many small pieces.
+    let mut framed = Vec::with_capacity(sent.data.len() + sent.attributes.len() + 256);
     let mut add = |bytes: &[u8]| {
-        hasher.update(&(bytes.len() as u64).to_le_bytes());
-        hasher.update(bytes);
+        framed.extend_from_slice(&(bytes.len() as u64).to_le_bytes());
+        framed.extend_from_slice(bytes);
     };
     add(sent.source.as_bytes());
     add(sent.r#type.as_bytes());
@@ -178,7 +179,7 @@ fn content(sent: &v1::Signal) -> u64 {
     add(&sent.data);
     add(&sent.attributes);
     add(sent.schema_version.as_bytes());
-    hasher.digest()
+    xxhash_rust::xxh3::xxh3_64(&framed)
 }
 
 fn object(json: &[u8]) -> Result<BTreeMap<String, Value>, String> {

@@ -165,6 +165,14 @@ impl Space {
         }
     }
 
+    /// The approximate number of rows, found without reading them.
+    pub(super) fn rows(&self) -> usize {
+        match self {
+            Space::Fjall(space) => space.approximate_len(),
+            Space::Memory(..) => self.iter().count(),
+        }
+    }
+
     /// Begins to move what is in memory to a table.
     pub(super) fn start_flush(&self) -> Result<()> {
         match self {

@@ -21,6 +21,7 @@ impl Store {
             return Ok(());
         }
         let keyspace = self.day(day)?;
+        self.receipt_filters.add(shard, receipts.keys().copied());
         let mut sorted: Vec<_> = receipts.iter().collect();
         sorted.sort_unstable();
         // written before the mark: an index entry whose record did not make it is corrected by the replay
@@ -114,6 +115,9 @@ impl Store {
     /// # Errors
     /// It cannot be read.
     pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, Damaged> {
+        if self.receipt_filters.rules_out(shard, hash) {
+            return Ok(None);
+        }
         let days: Vec<Space> = self.days.lock().values().rev().cloned().collect();
         for keyspace in days {
             let found = self.faults.reading("reading receipts", || {

@@ -8,6 +8,7 @@
 use super::Record;
 use super::engine::{Db, Memory, Rows, Space};
 use super::fault::{Damaged, Faults, listed, opening};
+use super::receipt_filter::ReceiptFilters;
 use super::take::ShardWriter;
 use super::waiting::Batch;
 use fjall::config::PartitioningPolicy;
@@ -36,6 +37,7 @@ pub struct Store {
     pub(super) audit: Space,
     pub(super) audit_keep_days: AtomicU32,
     pub(super) days: Mutex<BTreeMap<u32, Space>>,
+    pub(super) receipt_filters: ReceiptFilters,
     /// One a shard, made when it is first asked for.
     pub(super) writers: Mutex<HashMap<u16, Arc<Mutex<ShardWriter>>>>,
     /// The names of all keyspaces, as in the list on disk.
@@ -185,6 +187,7 @@ impl Store {
             streamed,
             audit_keep_days: AtomicU32::new(crate::audit::KEEP_DAYS),
             days: Mutex::new(days),
+            receipt_filters: ReceiptFilters::default(),
             writers: Mutex::default(),
             names: Mutex::new(names),
             shortened: AtomicU64::new(0),
@@ -247,6 +250,7 @@ impl Store {
             self.db.sync()
         })?;
         self.caught_up(&mut writer, mark.up_to);
+        self.update_receipt_filter(shard);
         Ok(())
     }
 
@@ -490,7 +494,8 @@ pub(super) fn pack(records: &[Record]) -> Vec<u8> {
             })
             .collect(),
     };
-    let mut out = vec![FORMAT];
+    let mut out = Vec::with_capacity(1 + message.encoded_len());
+    out.push(FORMAT);
     // encoding into a Vec cannot fail: it grows
     message.encode(&mut out).unwrap_or_default();
     out

@@ -331,6 +331,8 @@ impl Store {
         for day in receipts.keys() {
             self.day(*day)?;
         }
+        let hashes = receipts.values().flatten().map(|(hash, _)| *hash);
+        self.receipt_filters.add(shard, hashes);
         // held until they are written: a day that is dropped meanwhile takes nothing any more
         let days = self.days.lock();
         for (day, receipts) in receipts {
@@ -489,6 +491,7 @@ impl Store {
         let mut writer = writer.lock();
         self.begin_forgetting(shard)?;
         self.forget_rest(shard)?;
+        self.drop_receipt_filter(shard);
         *writer = ShardWriter::default();
         Ok(())
     }

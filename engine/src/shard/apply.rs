@@ -43,7 +43,6 @@ pub fn apply(
 ) -> Result<Verdict, Unreadable> {
     if let Some(step) = decision.erasure() {
         state.journals.record_everywhere(decision.hash);
-        state.indexes.drop_personal();
         return tombstone::apply(state, (index, sub), decision, step, bytes);
     }
     state.journals.record(&decision.workspace, decision.hash);
@@ -370,7 +369,7 @@ fn left(decision: &Decision) -> Option<Arc<Execution>> {
     let Cause::Command(command) = &decision.cause else {
         return None;
     };
-    let execution = execution_from(command.left.clone()?, &decision.customer);
+    let execution = execution_from(*command.left.clone()?, &decision.customer);
     execution.map(Arc::new).ok()
 }
 

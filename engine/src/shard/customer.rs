@@ -8,6 +8,7 @@ use crate::linking::record::Record;
 use prost::Message;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
+use sojourn_journey::id_text::IdText;
 use sojourn_journey::owed::{next_due, owes_release};
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Time;
@@ -41,7 +42,11 @@ impl std::fmt::Display for DecisionId {
             epoch,
             counter,
         } = self;
-        write!(f, "{term:x}.{node:x}.{epoch:x}.{counter:x}")
+        let mut text = IdText::default();
+        for part in [term, node, epoch] {
+            text.hex(*part, 1).separator(b'.');
+        }
+        f.write_str(text.hex(*counter, 1).as_str())
     }
 }
 
@@ -233,6 +238,11 @@ impl CustomerState {
     }
 
     fn to_stored(&self) -> stored::CustomerState {
+        let mut hashes = Vec::with_capacity(16 * self.recent.len());
+        for recent in &self.recent {
+            hashes.extend_from_slice(&recent.hash.to_be_bytes());
+        }
+        let mut hashes = bytes::Bytes::from(hashes);
         let mut to = stored::CustomerState {
             workspace: self.workspace.clone(),
             last: self.last.map(Into::into),
@@ -242,7 +252,7 @@ impl CustomerState {
                 .recent
                 .iter()
                 .map(|r| stored::RecentId {
-                    hash: bytes::Bytes::copy_from_slice(&r.hash.to_be_bytes()),
+                    hash: hashes.split_to(16),
                     index: r.index,
                 })
                 .collect(),
@@ -360,6 +370,8 @@ const _: () = assert!(size_of::<Slot>() <= 24);
 /// number is, the flags say.
 const HEAD: usize = 10;
 const FORMAT: u8 = 1;
+/// Most customers fit in this many bytes, apart from their trace.
+const USUAL_BYTES: usize = 1_024;
 /// When something is due next.
 const HAS_DUE: u8 = 1;
 /// Nothing can become due: the `at` of the last decision.
@@ -469,6 +481,7 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
     };
     let mut out = head(FORMAT, flags, number, audiences_due(bucket));
     for customer in bucket {
+        out.reserve(USUAL_BYTES + customer.trace.bytes().len());
         // encoding into a Vec cannot fail: it grows
         customer
             .to_stored()

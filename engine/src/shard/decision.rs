@@ -1,12 +1,14 @@
 //! A decision: the result of one input for one customer. The owner uses it as values, and the log and history store it
 //! as bytes.
 
+mod encode;
+
 use super::customer::DecisionId;
-use crate::convert::event::{event_from_stored, event_to_stored, fate_to};
-use crate::convert::linking::{origin_from, origin_to};
-use crate::convert::state::{change_from, change_to};
-use crate::convert::tally::{engagement_from, engagement_to};
-use crate::convert::value::{identifier_from, identifier_to};
+use crate::convert::event::{event_from_stored, fate_to};
+use crate::convert::linking::origin_from;
+use crate::convert::state::change_from;
+use crate::convert::tally::engagement_from;
+use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
 use bytes::Bytes;
 use prost::Message;
@@ -181,62 +183,6 @@ impl Decision {
     /// Whether it corrects times that a wrong clock left in the future.
     pub fn corrects_time(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if [TIME_REPAIR, BACKDATED_CONSENT].contains(&sweep.why.as_str()))
-    }
-
-    /// The stored bytes.
-    pub fn encode(&self) -> Bytes {
-        self.clone().encode_own()
-    }
-
-    /// The same, without copying the input, which is by far the largest part: it is lent.
-    pub fn encode_own(&mut self) -> Bytes {
-        let nothing = stored::cause::Cause::Leave(stored::LeaveCause::default());
-        let cause = std::mem::replace(&mut self.cause, nothing);
-        let mut message = stored::Decision {
-            id: Some(self.id.into()),
-            previous: self.previous.map(Into::into),
-            workspace: self.workspace.clone(),
-            customer: Some(identifier_to(&self.customer)),
-            at: self.at.0,
-            occurred: self.occurred.0,
-            cause: Some(stored::Cause { cause: Some(cause) }),
-            change: change_to(&self.change),
-            parts: self
-                .parts
-                .iter()
-                .map(|p| stored::Part {
-                    journey: p.journey.clone(),
-                    instance: p.instance.clone(),
-                    run: p.run,
-                    origin: origin_to(p.origin.as_deref()),
-                    first: p.events.first().map_or(0, |e| e.number),
-                    events: p.events.iter().map(event_to_stored).collect(),
-                    fate: p.fate.clone(),
-                    at: p
-                        .events
-                        .first()
-                        .map(|e| e.at.0)
-                        .filter(|at| *at != self.at.0),
-                })
-                .collect(),
-            catalog: self.catalog,
-            content: self.content,
-            time_ahead: self.time_ahead,
-            notes: self.notes.clone(),
-            returned: self.returned.clone().unwrap_or_default(),
-            traced: self.traced,
-            counted: self.counted.as_ref().map(|counted| stored::Counted {
-                engagement: counted.engagement.as_deref().map(engagement_to),
-                sends: counted.sends.clone(),
-                hourly: counted.hourly,
-                streamed: counted.streamed,
-            }),
-        };
-        let bytes = message.encode_to_vec().into();
-        if let Some(cause) = message.cause.take().and_then(|c| c.cause) {
-            self.cause = cause;
-        }
-        bytes
     }
 
     /// From the stored bytes.

@@ -177,6 +177,7 @@ impl ShardMachine {
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
         let mut applied = Vec::with_capacity(entry.decisions.len());
+        let mut erased_indexes = Vec::new();
         {
             let mut state = self.state.lock();
             for (sub, bytes) in entry.decisions.iter().enumerate() {
@@ -197,6 +198,9 @@ impl ShardMachine {
                     state.ignored += 1;
                     Verdict::Ignored
                 };
+                if decision.erasure().is_some() {
+                    erased_indexes.extend(state.indexes.take_personal());
+                }
                 if shard_changes::is_change(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
                 }
@@ -204,6 +208,7 @@ impl ShardMachine {
                 applied.push(AppliedDecision {
                     hash: decision.hash,
                     due: state.next_due(decision.hash),
+                    is_claim: decision.is_claim(),
                 });
                 verdicts.push((decision, verdict));
             }
@@ -222,6 +227,7 @@ impl ShardMachine {
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
             self.history_full.store(full, Ordering::Relaxed);
         }
+        drop(erased_indexes);
         audit::store(&self.history, Some(self.shard), &rows);
         if mine.is_some() {
             rows.iter().for_each(audit::log);
@@ -230,8 +236,8 @@ impl ShardMachine {
             // The scheduler may have stopped.
             let _ = actions.send(applied);
         }
-        for (decision, verdict) in verdicts {
-            self.pending.resolve(self.shard, &decision, verdict);
+        for ((decision, verdict), record) in verdicts.into_iter().zip(&entry.decisions) {
+            self.pending.resolve(self.shard, &decision, record, verdict);
             if matches!(verdict, Verdict::Applied { .. }) && self.watchers.receiver_count() > 0 {
                 let _ = self.watchers.send(WatchedDecision {
                     shard: self.shard,
@@ -326,6 +332,7 @@ impl Machine for ShardMachine {
     fn rest(&self) {
         self.state.lock().rest();
         self.pending.shrink();
+        self.history.drop_receipt_filter(self.shard);
         let (history, executor) = (self.history.clone(), self.env.executor.clone());
         // a failure stops the node, as that of any write does
         tokio::spawn(async move { executor.blocking(move || history.rest()).await });

@@ -33,7 +33,8 @@ struct Waiter {
 
 /// Answers once the leadership that decided it is confirmed; it may have ended.
 fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
-    if !request.input.is_from_outside() {
+    let is_hint = matches!(&reply, Reply::Link(answer) if answer.is_hint());
+    if is_hint || !request.input.is_from_outside() {
         return request.reply(reply);
     }
     if let Err(back) = confirm.send((request, reply)) {
@@ -183,8 +184,8 @@ impl Pending {
         same.then_some(mine)
     }
 
-    /// A decision was applied or ignored: answers all that wait for it.
-    pub fn resolve(&self, shard: u16, decision: &Arc<Decision>, verdict: Verdict) {
+    /// Answers everything that waits for a decision, which was applied or ignored. `record` is its encoding.
+    pub fn resolve(&self, shard: u16, decision: &Decision, record: &[u8], verdict: Verdict) {
         let Some(waiter) = self.waiters.lock().remove(decision.id) else {
             return;
         };
@@ -197,7 +198,9 @@ impl Pending {
                     follower.reply(Reply::Receipt(again));
                 }
                 if let Some(request) = waiter.request {
-                    request.reply(Reply::Receipt(receipt));
+                    let is_unchanged = receipt::records_unchanged(decision, &request.input);
+                    let record = is_unchanged.then_some(record);
+                    request.reply_with_record(Reply::Receipt(receipt), record);
                 }
                 for (request, reply, confirm) in waiter.after {
                     answer_confirmed(request, reply, &confirm);

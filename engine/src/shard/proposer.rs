@@ -95,16 +95,18 @@ pub async fn run(
                 first || bytes <= BATCH_BYTES
             })
             .count();
-        let batch: Vec<Proposal> = gathered.drain(..fits).collect();
+        let mut batch: Vec<Proposal> = gathered.drain(..fits).collect();
         let ids: Vec<DecisionId> = batch.iter().map(|p| p.decision.id).collect();
         entry += 1;
         let audit = (0..).zip(&batch).filter_map(|(sub, proposal)| {
             let row = Some(proposal.audit.as_deref()?.clone());
             Some(stored::DecisionAudit { sub, row })
         });
+        let audit = audit.collect();
+        let encoded = batch.iter_mut().map(|p| std::mem::take(&mut p.bytes));
         let message = stored::Decisions {
-            audit: audit.collect(),
-            decisions: batch.iter().map(|p| p.bytes.clone()).collect(),
+            audit,
+            decisions: encoded.collect(),
             node,
             epoch,
             entry,
@@ -113,6 +115,7 @@ pub async fn run(
         let hashes: Vec<(u64, DecisionId)> = decisions.iter().map(|d| (d.hash, d.id)).collect();
         pending.entries.lock().insert((epoch, entry), decisions);
         let body: Bytes = message.encode_to_vec().into();
+        drop(message);
         let until = Instant::now() + deadline;
         pending.mark_proposed(&ids);
         let begun = Instant::now();

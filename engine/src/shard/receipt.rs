@@ -3,6 +3,8 @@
 
 use super::decision::Decision;
 use crate::convert::value::identifier_to;
+use crate::request::Input;
+use bytes::Bytes;
 use sojourn_proto::{stored, v1};
 
 /// The receipt of an applied decision.
@@ -31,6 +33,24 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         parts: decision.parts.iter().map(|p| part(decision, p)).collect(),
         notes: decision.notes.clone(),
     }
+}
+
+/// The signal and the receipt of an encoded decision, unless it is unreadable or has another cause.
+pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal, v1::Receipt)> {
+    let decision = Decision::decode(record).ok()?;
+    let receipt = of(&decision, position.shard.try_into().ok()?, position.index);
+    match decision.cause {
+        stored::cause::Cause::Signal(signal) => Some((signal, receipt)),
+        _ => None,
+    }
+}
+
+/// Whether a decision records an input's signal exactly as it was sent.
+pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
+    matches!(
+        (&decision.cause, input),
+        (stored::cause::Cause::Signal(recorded), Input::Signal { sent, .. }) if *recorded == **sent
+    )
 }
 
 fn is_signal(decision: &Decision) -> bool {

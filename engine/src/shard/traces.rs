@@ -6,10 +6,11 @@
 
 use super::customer::CustomerState;
 use super::decision::Decision;
+use crate::hashing::HashMap;
 use crate::limits::{TRACE_EVENTS, TRACE_TYPES};
 use sojourn_proto::stored::ShardMeta;
 use sojourn_proto::stored::cause::Cause;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 /// What the traces of a shard have in common.
 #[derive(Clone, Debug, Default)]

@@ -65,7 +65,7 @@ impl Messages {
                 }
             }
             Cause::Command(command) => {
-                if let Some(left) = &command.left {
+                if let Some(left) = command.left.as_deref() {
                     self.take_over(&execution_from(left.clone(), &decision.customer)?);
                 }
             }

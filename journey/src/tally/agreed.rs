@@ -4,7 +4,7 @@
 //! Moves decided at feature level 8 are therefore also counted separately, as *agreed*. For the moves before them, all
 //! replicas adopt the counts of one owner, once.
 
-use super::{Distribution, JourneyTally, Standing, Tally};
+use super::{Distribution, JourneyTally, Standing, Tally, increment};
 use crate::event::{Event, EventKind};
 use crate::execution::Execution;
 
@@ -21,10 +21,7 @@ impl<D: Distribution> Tally<D> {
             {
                 let journey = self.of(workspace, standing.journey, standing.version);
                 let ways = journey.agreed_ways.entry((from.clone(), to.clone()));
-                *ways
-                    .or_default()
-                    .entry(cause.place().to_owned())
-                    .or_default() += 1;
+                increment(ways.or_default(), cause.place());
             }
         }
     }

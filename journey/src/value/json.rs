@@ -17,13 +17,25 @@ pub(super) fn read(json: &[u8]) -> Result<Value, String> {
     reader
         .end()
         .map_err(|e| format!("the JSON cannot be read: {e}"))?;
-    if let Some(number) = too_large(text) {
+    if has_huge_double(&value)
+        && let Some(number) = too_large(text)
+    {
         return Err(format!(
             "the whole number {} does not fit in 64 bits; send it as a string",
             crate::problem::short(number)
         ));
     }
     Ok(value)
+}
+
+/// Whether a value has a double that may have been written as a whole number beyond `i64`.
+fn has_huge_double(value: &Value) -> bool {
+    match value {
+        Value::Double(number) => number.abs() >= i64::MAX as f64,
+        Value::List(list) => list.iter().any(has_huge_double),
+        Value::Map(map) => map.values().any(has_huge_double),
+        _ => false,
+    }
 }
 
 /// The first whole number beyond `i64`. The reader has made a double of it if it was beyond `u64` too, so only the text

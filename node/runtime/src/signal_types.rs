@@ -14,9 +14,8 @@ use feed::Feed;
 use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::clock;
-use sojourn_engine::request::ReceiptObserver;
+use sojourn_engine::request::{ReceiptObserver, Receipted};
 use sojourn_journey::seen::{Fields, Seen};
-use sojourn_journey::signal::Signal;
 use sojourn_journey::time::Span;
 use sojourn_proto::{stored, v1};
 use std::io::{self, Write};
@@ -44,13 +43,14 @@ pub struct SignalTypes {
 }
 
 impl ReceiptObserver for SignalTypes {
-    fn observe(&self, space: &Arc<str>, signal: &Signal, sent: &v1::Signal, receipt: &v1::Receipt) {
+    fn observe(&self, receipted: Receipted<'_>) {
+        let (space, signal, sent) = (receipted.workspace, receipted.signal, receipted.sent);
         if matches!(sent.history(), v1::History::End | v1::History::Wake) {
             return;
         }
         let now = clock::wall().0;
-        self.feed.push(space, sent, receipt, now);
-        if receipt.duplicate {
+        self.feed.push(receipted, now);
+        if receipted.receipt.duplicate {
             return;
         }
         let shape = describe::shape(space, signal);

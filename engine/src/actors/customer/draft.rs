@@ -373,7 +373,7 @@ impl AwakeCustomer {
         let id = id.unwrap_or_default();
         let mut cause = cause(id);
         if let stored::cause::Cause::Command(command) = &mut cause {
-            command.left = left.as_deref().map(execution_to);
+            command.left = left.as_deref().map(execution_to).map(Box::new);
         }
         Ok(Draft {
             cause,

@@ -3,6 +3,8 @@
 use crate::limits;
 use parking_lot::Mutex;
 use prost::Message;
+use sojourn_engine::request::Receipted;
+use sojourn_engine::shard::receipt::with_signal;
 use sojourn_proto::v1;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -15,14 +17,78 @@ struct Ring {
     next: u64,
 }
 
-/// Encoding is cheaper than cloning, and does not keep the request's buffer alive.
 #[derive(Clone)]
 struct Item {
     workspace: Arc<str>,
     at: i64,
-    signal: Vec<u8>,
-    receipt: Vec<u8>,
-    shortened: bool,
+    content: Content,
+}
+
+/// An item owns its bytes, because a slice would keep a whole request or log entry alive.
+#[derive(Clone)]
+enum Content {
+    /// A copy of the signal's decision. The signal and receipt are derived from it only if someone reads the feed.
+    Record(Vec<u8>, v1::Position),
+    /// A signal without a suitable record, such as a duplicate or a large signal.
+    Encoded {
+        signal: Vec<u8>,
+        receipt: Vec<u8>,
+        shortened: bool,
+    },
+    /// An erasure has removed it.
+    Forgotten,
+}
+
+impl Content {
+    fn of(receipted: Receipted<'_>) -> Content {
+        let (sent, receipt) = (receipted.sent, receipted.receipt);
+        if let (Some(record), Some(position)) = (receipted.record, receipt.position)
+            && record.len() <= limits::FEED_DATA_BYTES
+        {
+            return Content::Record(record.to_vec(), position);
+        }
+        let shortened = sent.data.len() + sent.attributes.len() > limits::FEED_DATA_BYTES;
+        let signal = if shortened {
+            let mut bare = sent.clone();
+            bare.data.clear();
+            bare.attributes.clear();
+            bare.encode_to_vec()
+        } else {
+            sent.encode_to_vec()
+        };
+        Content::Encoded {
+            signal,
+            receipt: receipt.encode_to_vec(),
+            shortened,
+        }
+    }
+}
+
+impl Item {
+    fn decode(self) -> Option<v1::RecentSignal> {
+        let (signal, receipt, shortened) = match self.content {
+            Content::Record(record, position) => {
+                let (signal, receipt) = with_signal(&record.into(), position)?;
+                (signal, receipt, false)
+            }
+            Content::Encoded {
+                signal,
+                receipt,
+                shortened,
+            } => (
+                v1::Signal::decode(signal.as_slice()).ok()?,
+                v1::Receipt::decode(receipt.as_slice()).ok()?,
+                shortened,
+            ),
+            Content::Forgotten => return None,
+        };
+        Some(v1::RecentSignal {
+            signal: Some(signal),
+            receipt: Some(receipt),
+            at: self.at,
+            shortened,
+        })
+    }
 }
 
 impl Feed {
@@ -33,22 +99,11 @@ impl Feed {
         }))
     }
 
-    pub fn push(&self, space: &Arc<str>, sent: &v1::Signal, receipt: &v1::Receipt, at: i64) {
-        let shortened = sent.data.len() + sent.attributes.len() > limits::FEED_DATA_BYTES;
-        let signal = if shortened {
-            let mut bare = sent.clone();
-            bare.data.clear();
-            bare.attributes.clear();
-            bare.encode_to_vec()
-        } else {
-            sent.encode_to_vec()
-        };
+    pub fn push(&self, receipted: Receipted<'_>, at: i64) {
         let item = Item {
-            workspace: space.clone(),
+            workspace: receipted.workspace.clone(),
             at,
-            signal,
-            receipt: receipt.encode_to_vec(),
-            shortened,
+            content: Content::of(receipted),
         };
         let mut ring = self.0.lock();
         if ring.items.len() == limits::FEED_SIGNALS {
@@ -63,7 +118,7 @@ impl Feed {
         let mut ring = self.0.lock();
         let items = ring.items.iter_mut();
         for item in items.filter(|item| *item.workspace == *space && item.at <= until) {
-            (item.signal, item.receipt) = (Vec::new(), Vec::new());
+            item.content = Content::Forgotten;
         }
     }
 
@@ -95,18 +150,13 @@ impl Feed {
             request.r#type.to_lowercase(),
             request.customer.to_lowercase(),
         );
-        let mut matching = items.iter().rev().filter_map(|item| {
-            let signal = v1::Signal::decode(item.signal.as_slice()).ok()?;
+        let is_wanted = |signal: &v1::Signal| {
             let mut values = signal.identifiers.iter().map(|i| i.value.to_lowercase());
-            let wanted = signal.r#type.to_lowercase().contains(&kind)
-                && values.any(|value| value.contains(&customer));
-            wanted.then(|| v1::RecentSignal {
-                signal: Some(signal),
-                receipt: v1::Receipt::decode(item.receipt.as_slice()).ok(),
-                at: item.at,
-                shortened: item.shortened,
-            })
-        });
+            signal.r#type.to_lowercase().contains(&kind)
+                && values.any(|value| value.contains(&customer))
+        };
+        let newest_first = items.into_iter().rev().filter_map(Item::decode);
+        let mut matching = newest_first.filter(|item| item.signal.as_ref().is_some_and(is_wanted));
         let mut signals: Vec<_> = matching.by_ref().take(request.limit as usize).collect();
         signals.reverse();
         v1::ListRecentSignalsResponse {

@@ -1,0 +1,199 @@
+//! An in-memory filter over all days of a busy shard's receipts, so that a new ID needs no lookup in any day's keyspace.
+//!
+//! Nothing of it is stored. Checkpoints fill it from the index while the shard has many lookups, and it is dropped when
+//! they stop, so a start does not wait for it and an idle node has none.
+//!
+//! It never denies a receipt that the index has. It is created and filled under the shard's writer lock, under which every
+//! writer also adds its receipts before it commits them, and it is consulted only once the scan is complete.
+
+use super::engine::Space;
+use super::fault::Damaged;
+use super::receipts::receipt_key;
+use super::store::Store;
+use crate::hashing::HashMap;
+use parking_lot::Mutex;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+
+/// A shard gets a filter after this many lookups between two checkpoints, and keeps it while it has a tenth as many.
+const BUSY_LOOKUPS: usize = 1_000;
+/// A checkpoint scans this many receipts for each keyspace that a lookup has had to ask, which takes about as long.
+const SCANNED_PER_PROBE: usize = 4;
+/// The most receipts that one checkpoint scans.
+const SCANNED_MAX: usize = 500_000;
+/// A node with more receipts than this builds no filters. They take two bytes per receipt.
+const RECEIPTS_MAX: usize = 64 << 20;
+/// A full filter has this many receipts per word, and lets about one new ID in 30 through to the index.
+const PER_WORD: usize = 8;
+
+/// A Bloom filter in which each hash sets four bits of one word.
+struct Bloom {
+    words: Box<[AtomicU64]>,
+    added: AtomicUsize,
+}
+
+impl Bloom {
+    /// A filter with room for twice as many receipts.
+    fn new(receipts: usize) -> Bloom {
+        let words = (2 * receipts.max(BUSY_LOOKUPS)).div_ceil(PER_WORD);
+        Bloom {
+            words: (0..words).map(|_| AtomicU64::new(0)).collect(),
+            added: AtomicUsize::new(0),
+        }
+    }
+
+    fn capacity(&self) -> usize {
+        self.words.len() * PER_WORD
+    }
+
+    fn is_full(&self) -> bool {
+        self.added.load(Relaxed) > self.capacity()
+    }
+
+    fn place(&self, hash: u128) -> (&AtomicU64, u64) {
+        let word = hash as u64 % self.words.len() as u64;
+        let bit = |shift: u32| 1u64 << ((hash >> shift) as u32 % 64);
+        let bits = bit(64) | bit(70) | bit(76) | bit(82);
+        (&self.words[word as usize], bits)
+    }
+
+    // Relaxed is enough: a receipt stays among the waiting ones until after it is added, and those are read under a lock.
+    fn add(&self, hash: u128) {
+        let (word, bits) = self.place(hash);
+        word.fetch_or(bits, Relaxed);
+        self.added.fetch_add(1, Relaxed);
+    }
+
+    fn may_have(&self, hash: u128) -> bool {
+        let (word, bits) = self.place(hash);
+        word.load(Relaxed) & bits == bits
+    }
+}
+
+/// The day and the hash at which a scan continues.
+type Cursor = (u32, u128);
+
+#[derive(Clone)]
+struct Filter {
+    bloom: Arc<Bloom>,
+    /// `None` once the scan is complete.
+    unscanned: Option<Cursor>,
+}
+
+impl Filter {
+    fn new(receipts: usize) -> Filter {
+        Filter {
+            bloom: Arc::new(Bloom::new(receipts)),
+            unscanned: Some((0, 0)),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Shard {
+    /// Lookups since the last checkpoint.
+    lookups: usize,
+    filter: Option<Filter>,
+}
+
+/// The filters of a node's shards.
+#[derive(Default)]
+pub(super) struct ReceiptFilters(Mutex<HashMap<u16, Shard>>);
+
+impl ReceiptFilters {
+    /// Counts a lookup, and returns whether the index certainly lacks the receipt.
+    pub(super) fn rules_out(&self, shard: u16, hash: u128) -> bool {
+        let mut shards = self.0.lock();
+        let shard = shards.entry(shard).or_default();
+        shard.lookups += 1;
+        let filter = shard.filter.as_ref();
+        filter.is_some_and(|filter| filter.unscanned.is_none() && !filter.bloom.may_have(hash))
+    }
+
+    /// Adds receipts that are about to be committed. The caller must hold the shard's writer lock until they are.
+    pub(super) fn add(&self, shard: u16, hashes: impl Iterator<Item = u128>) {
+        let filter = self.0.lock().get(&shard).and_then(|s| s.filter.clone());
+        if let Some(filter) = filter {
+            hashes.for_each(|hash| filter.bloom.add(hash));
+        }
+    }
+}
+
+impl Store {
+    /// Frees a shard's filter. Lookups read the index until a new one is complete.
+    pub fn drop_receipt_filter(&self, shard: u16) {
+        self.receipt_filters.0.lock().remove(&shard);
+    }
+
+    /// Starts, continues, renews or drops a shard's filter. The caller must hold the shard's writer lock.
+    pub(super) fn update_receipt_filter(&self, shard: u16) {
+        let (lookups, current) = match self.receipt_filters.0.lock().get_mut(&shard) {
+            Some(state) => (std::mem::take(&mut state.lookups), state.filter.clone()),
+            None => return,
+        };
+        // Without a filter, lookups read the index, and they report its damage themselves.
+        let next = self.next_filter(shard, lookups, current).ok().flatten();
+        if let Some(state) = self.receipt_filters.0.lock().get_mut(&shard) {
+            state.filter = next;
+        }
+    }
+
+    fn next_filter(
+        &self,
+        shard: u16,
+        lookups: usize,
+        current: Option<Filter>,
+    ) -> Result<Option<Filter>, Damaged> {
+        let mut filter = match current {
+            _ if lookups < BUSY_LOOKUPS / 10 => return Ok(None),
+            Some(filter) if !filter.bloom.is_full() => filter,
+            None if lookups < BUSY_LOOKUPS => return Ok(None),
+            // A full filter is replaced, which also clears the bits of expired days.
+            full => {
+                let all: usize = self.days().iter().map(|(_, day)| day.rows()).sum();
+                if all > RECEIPTS_MAX {
+                    return Ok(None);
+                }
+                // If it filled up during its scan, the shard has more than its share.
+                let too_small = full.filter(|filter| filter.unscanned.is_some());
+                let at_least = too_small.map_or(0, |filter| filter.bloom.added.load(Relaxed));
+                Filter::new(at_least.max(all / self.shards()?.len().max(1)))
+            }
+        };
+        if let Some(from) = filter.unscanned {
+            let days = Vec::from(self.days());
+            let budget = SCANNED_MAX.min(lookups.saturating_mul(days.len() * SCANNED_PER_PROBE));
+            let scan = || scan(&days, shard, from, budget, &filter.bloom);
+            filter.unscanned = self.faults.reading("reading receipts", scan)?;
+        }
+        Ok(Some(filter))
+    }
+}
+
+/// Adds up to `budget` of a shard's receipts to a filter, and returns where to continue if there are more.
+fn scan(
+    days: &[(u32, Space)],
+    shard: u16,
+    (first_day, first_hash): Cursor,
+    mut budget: usize,
+    bloom: &Bloom,
+) -> fjall::Result<Option<Cursor>> {
+    for (day, keyspace) in days.iter().filter(|(day, _)| *day >= first_day) {
+        let low = if *day == first_day { first_hash } else { 0 };
+        let mut rows = keyspace.range(receipt_key(shard, low)..=receipt_key(shard, u128::MAX));
+        while let Some(key) = rows.next_key()? {
+            let Some(hash) = key.last_chunk().copied().map(u128::from_be_bytes) else {
+                continue;
+            };
+            if budget == 0 {
+                return Ok(Some((*day, hash)));
+            }
+            budget -= 1;
+            bloom.add(hash);
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,222 @@
+//! Writes a decision as a `stored::Decision`, without building that message.
+//!
+//! Fields are written in the order of their numbers, so the bytes are those that prost would write.
+
+use super::{Counted, Decision, DecisionPart};
+use crate::convert::event::event_to_stored;
+use crate::convert::linking::origin_to;
+use crate::convert::state::change_to;
+use crate::convert::tally::engagement_to;
+use crate::wire::Writer;
+use bytes::Bytes;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{self, cause::Cause};
+
+/// Most decisions fit in this many bytes, apart from a signal's data and a returning customer.
+const USUAL_BYTES: usize = 384;
+
+impl Decision {
+    /// The stored bytes.
+    pub fn encode(&self) -> Bytes {
+        let Decision {
+            id,
+            previous,
+            workspace,
+            customer,
+            hash: _,
+            at,
+            occurred,
+            cause,
+            id_hash: _,
+            change,
+            parts,
+            catalog,
+            content,
+            time_ahead,
+            notes,
+            returned,
+            traced,
+            counted,
+            outcome: _,
+        } = self;
+        let returned = returned.as_deref().unwrap_or_default();
+        let data = match cause {
+            Cause::Signal(signal) => signal.data.len() + 2 * signal.attributes.len(),
+            _ => 0,
+        };
+        let mut out = Writer::with_capacity(USUAL_BYTES + data + returned.len());
+        out.message(1, &stored::DecisionId::from(*id));
+        if let Some(previous) = previous {
+            out.message(2, &stored::DecisionId::from(*previous));
+        }
+        out.bytes(3, workspace.as_bytes());
+        out.nested(4, |out| {
+            out.bytes(1, customer.name.as_bytes());
+            out.bytes(2, customer.value.as_bytes());
+        });
+        out.varint(5, at.0.cast_unsigned());
+        out.varint(6, occurred.0.cast_unsigned());
+        out.nested(7, |out| match cause {
+            Cause::Signal(signal) => out.message(1, signal),
+            other => other.encode(out.buffer()),
+        });
+        if let Some(change) = change_to(change) {
+            out.message(8, &change);
+        }
+        for part in parts {
+            out.nested(9, |out| write_part(out, part, *at));
+        }
+        out.varint(10, *catalog);
+        out.fixed(11, *content);
+        out.varint(12, u64::from(*time_ahead));
+        for note in notes {
+            out.present_bytes(13, note.as_bytes());
+        }
+        out.bytes(14, returned);
+        out.varint(15, u64::from(*traced));
+        if let Some(counted) = counted {
+            out.nested(40, |out| write_counted(out, counted));
+        }
+        out.finish().into()
+    }
+}
+
+fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
+    let DecisionPart {
+        journey,
+        instance,
+        run,
+        origin,
+        events,
+        fate,
+    } = part;
+    out.bytes(1, journey.as_bytes());
+    if let Some(instance) = instance {
+        out.present_bytes(2, instance.as_bytes());
+    }
+    out.varint(3, u64::from(*run));
+    out.varint(4, events.first().map_or(0, |first| first.number));
+    for event in events {
+        out.message(5, &event_to_stored(event));
+    }
+    if let Some(fate) = fate {
+        out.message(6, fate);
+    }
+    if let Some(first) = events.first().filter(|first| first.at != decided_at) {
+        out.present_varint(7, first.at.0.cast_unsigned());
+    }
+    if let Some(origin) = origin_to(origin.as_deref()) {
+        out.message(8, &origin);
+    }
+}
+
+fn write_counted(out: &mut Writer, counted: &Counted) {
+    let Counted {
+        engagement,
+        hourly,
+        sends,
+        streamed,
+    } = counted;
+    if let Some(engagement) = engagement {
+        out.message(1, &engagement_to(engagement));
+    }
+    out.varint(60, u64::from(*hourly));
+    if let Some(sends) = sends {
+        out.message(61, sends);
+    }
+    out.varint(62, u64::from(*streamed));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use prost::Message;
+    use sojourn_proto::v1;
+
+    /// A decision with every field set, whose signal has `size` bytes of data.
+    fn full(size: usize) -> stored::Decision {
+        let id = |counter| stored::DecisionId {
+            term: 1,
+            node: u64::MAX,
+            epoch: 3,
+            counter,
+        };
+        let customer = v1::Identifier {
+            name: "email".into(),
+            value: "ann@example.org".into(),
+        };
+        let signal = v1::Signal {
+            id: "1".into(),
+            data: vec![b' '; size].into(),
+            ..Default::default()
+        };
+        let acted = v1::event::Acted { place: "p".into() };
+        let event = v1::Event {
+            what: Some(v1::event::What::Acted(acted)),
+            ..Default::default()
+        };
+        let part = stored::Part {
+            journey: "cart".into(),
+            instance: Some(String::new()),
+            run: 2,
+            first: 300,
+            events: vec![event; 2],
+            fate: Some(v1::Fate::default()),
+            at: Some(0),
+            origin: Some(stored::Origin {
+                key: Some(customer.clone()),
+                run: 1,
+            }),
+        };
+        stored::Decision {
+            id: Some(id(5)),
+            previous: Some(id(4)),
+            workspace: "default".into(),
+            customer: Some(customer.clone()),
+            at: 1_700_000_000_000_000,
+            occurred: -1,
+            cause: Some(stored::Cause {
+                cause: Some(Cause::Signal(signal)),
+            }),
+            change: Some(stored::CustomerChange {
+                identifiers: vec![customer],
+                ..Default::default()
+            }),
+            parts: vec![part, stored::Part::default()],
+            catalog: 7,
+            content: 8,
+            time_ahead: true,
+            notes: vec!["a note".into(), String::new()],
+            returned: vec![1; size].into(),
+            traced: true,
+            counted: Some(stored::Counted {
+                engagement: Some(stored::Engagement {
+                    opened: true,
+                    ..Default::default()
+                }),
+                hourly: true,
+                sends: Some(stored::Sends::default()),
+                streamed: true,
+            }),
+        }
+    }
+
+    #[test]
+    fn a_decision_is_written_exactly_as_prost_writes_it() {
+        let bare = stored::Decision {
+            id: Some(stored::DecisionId::default()),
+            customer: Some(v1::Identifier::default()),
+            cause: Some(stored::Cause {
+                cause: Some(Cause::Leave(stored::LeaveCause::default())),
+            }),
+            ..Default::default()
+        };
+        // At these sizes, the length of a nested message needs one more byte.
+        let sizes = (0..140).chain(16_360..16_400).chain([1 << 21]);
+        for message in sizes.map(full).chain([bare]) {
+            let bytes = Bytes::from(message.encode_to_vec());
+            let decision = Decision::decode(&bytes).expect("a decision");
+            assert!(decision.encode() == bytes, "{} bytes", bytes.len());
+        }
+    }
+}
