@@ -3,9 +3,11 @@
 //! The [`record`] at an identifier's hash is a customer, frozen, or a pointer to another record. Merging A into B takes
 //! three decisions: A freezes, B adopts A's state, and A finishes by becoming a pointer. The customer decides these
 //! steps. A's scheduler drives the last two ([`owed`]), so any owner of A completes a merge. The node that receives a
-//! signal follows pointers and starts merges ([`route`]). `docs/decisions/0012-linking.md` explains the design.
+//! signal follows pointers and starts merges ([`route`]), with a shortcut for identifiers that have no record
+//! ([`claim`]). `docs/decisions/0012-linking.md` explains the design.
 
 pub mod audit;
+pub mod claim;
 pub mod owed;
 pub mod progress;
 pub mod record;
@@ -49,6 +51,8 @@ pub struct Routing {
     pub receipt_only: bool,
     /// The signal's identifiers that could not be linked. The customer must own all the others.
     pub conflicts: Vec<Conflict>,
+    /// The identifier that was just claimed for this record. The customer adopts it first, and must then own it.
+    pub claim: Option<claim::Claim>,
 }
 
 /// A record's answer to a step, or its reason for not deciding a signal. Clients never see one.
@@ -64,14 +68,21 @@ pub enum Answer {
     Pointer(Identifier),
     /// The record is a customer. An identifier without a record is an empty customer at revision 0.
     Customer(route::Resolved),
-    /// The customer does not own all of the signal's identifiers.
-    Unlinked,
+    /// The customer does not own all of the signal's identifiers. With its state, the router may claim the others.
+    Unlinked(Option<route::Resolved>),
     /// The step is not possible, for this reason.
     Refused(String),
     /// A batch does not apply to the execution, for this reason.
     Skipped(String),
     /// The request was decided just now, or has a receipt.
     Done,
+}
+
+impl Answer {
+    /// Whether an owner may give this answer without confirming its leadership, because the router checks it later.
+    pub(crate) fn is_hint(&self) -> bool {
+        matches!(self, Answer::Unlinked(Some(_)))
+    }
 }
 
 /// Randomised pauses that double up to a limit, so that competing merges stop colliding.

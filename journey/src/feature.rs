@@ -199,6 +199,8 @@ pub enum Feature {
     EventStreams,
     /// The `traceparent` of pending actions and waiting signals.
     TraceContext,
+    /// Claims, which link an identifier that has no record without reading either customer.
+    Claims,
 }
 
 impl Feature {
@@ -326,6 +328,7 @@ impl Feature {
             Feature::SendingPause => (9, "a pause of outgoing messages"),
             Feature::TimeRepair => (9, "the repair of a shard's time"),
             Feature::Liquid => (9, "Liquid tags and filters, `language` or `currency`"),
+            Feature::Claims => (9, "faster linking of new identifiers"),
             Feature::CatalogPieces => (9, "storing the catalog in pieces"),
         }
     }

@@ -27,6 +27,17 @@ impl World {
         1 + self.dice.below(self.plan.nodes)
     }
 
+    /// Crashes a node if it is running, and has it restarted a little later.
+    pub(super) fn cut_power(&mut self, id: NodeId, kind: &'static str) {
+        if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.runs()) {
+            node.crash(&mut self.dice);
+            let away = [50, 500, 3_000][self.dice.below(3) as usize] * 1_000;
+            let until = self.now + 1 + self.dice.below(away);
+            self.nemesis.down.push((until, id));
+            self.count(kind);
+        }
+    }
+
     /// One step of what goes wrong.
     pub(super) fn go_wrong(&mut self) -> Result<()> {
         let now = self.now;
@@ -40,14 +51,7 @@ impl World {
         self.restart_failed()?;
         if self.happens(self.plan.crashes) {
             let id = self.some_node();
-            let crash = self.nodes.get_mut(&id).filter(|node| node.runs());
-            if let Some(node) = crash {
-                node.crash(&mut self.dice);
-                let away = [50, 500, 3_000][self.dice.below(3) as usize] * 1_000;
-                let until = now + 1 + self.dice.below(away);
-                self.nemesis.down.push((until, id));
-                self.count("power cut");
-            }
+            self.cut_power(id, "power cut");
         }
         if self.happens(self.plan.stands) {
             let id = self.some_node();

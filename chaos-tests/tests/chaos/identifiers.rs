@@ -153,6 +153,32 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
         "{real}"
     );
     assert_eq!(simulated["reports"][0]["outcomes"], real["outcomes"]);
+    new_identifiers_go_to_one_customer_each(&client).await
+}
+
+/// Three people arrive at once with each new browser, and each brings a new phone number too.
+async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> {
+    let people = (0..24).map(|n| format!("crm_id=c{n} phone=555{n} visitor=b{}", n / 3));
+    let people: Vec<String> = people.collect();
+    let sent = people
+        .iter()
+        .map(|who| emit(client, "web.pricing.viewed", who));
+    let receipts = futures::future::try_join_all(sent).await?;
+    let asked: Vec<Identifier> = people
+        .iter()
+        .flat_map(|who| who.split(' ').map(id))
+        .collect();
+    let keys = client.resolve(&asked).await?;
+    let mut owners = 0;
+    for ((asked, keys), receipt) in asked.chunks(3).zip(keys.chunks(3)).zip(receipts) {
+        ensure!(keys[0] == asked[0] && keys[1] == asked[0], "{keys:?}");
+        let has_browser = keys[2] == asked[0];
+        ensure!(has_browser == receipt.notes.is_empty(), "{receipt:?}");
+        owners += usize::from(has_browser);
+        execution(client, &asked[1], "lead").await?;
+    }
+    assert_eq!(owners, 8);
+    assert_eq!(key_of(client, "visitor=unknown").await?, "visitor=unknown");
     Ok(())
 }
 

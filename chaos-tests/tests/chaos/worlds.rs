@@ -69,6 +69,7 @@ fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
 #[test]
 fn merges_lose_and_duplicate_nothing() -> Result<()> {
     let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
+    let (mut claimed, mut crashes) = (0, [0, 0]);
     for seed in [2, 3, 5] {
         let ended = world::run(&Plan {
             merges: 30,
@@ -85,10 +86,17 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
         linked += count("linked");
         unlinked += count("unlinked");
         backups += count("backup of merges");
+        claimed += count("claimed");
+        crashes[0] += count("crash after a claim");
+        crashes[1] += count("crash before a claim's finish");
     }
     ensure!(
         linked > 10 && unlinked > 0 && backups > 0,
         "only {linked} links, {unlinked} unlinks and {backups} backups"
+    );
+    ensure!(
+        claimed > 10 && !crashes.contains(&0),
+        "only {claimed} claims, with {crashes:?} crashes after their first and second parts"
     );
     Ok(())
 }

@@ -3,6 +3,7 @@
 use super::event::{by_from, by_to};
 use super::value::{identifier_from, identifier_to};
 use super::{Unreadable, need};
+use crate::linking::claim::Claim;
 use crate::linking::record::{Record, State};
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, Routing};
@@ -263,7 +264,9 @@ pub fn record_from(record: Option<stored::LinkRecord>) -> Result<Record, Unreada
 
 /// The routing of a signal for the record at `to`, as it travels between nodes.
 pub fn routing_to(routing: &Routing, to: &Identifier) -> stored::SignalRouting {
+    let claim = routing.claim.as_ref();
     stored::SignalRouting {
+        claim: claim.map(|claim| merge_to(&claim.identifier, claim.expected)),
         to: Some(identifier_to(to)),
         receipt_only: routing.receipt_only,
         conflicts: routing.conflicts.iter().map(conflict_to).collect(),
@@ -272,7 +275,14 @@ pub fn routing_to(routing: &Routing, to: &Identifier) -> stored::SignalRouting {
 
 /// Reads the result of [`routing_to`].
 pub fn routing_from(routing: stored::SignalRouting) -> Result<(Routing, Identifier), Unreadable> {
+    let claim = |claim: stored::MergeId| {
+        merge_from(Some(claim)).map(|(identifier, expected)| Claim {
+            identifier,
+            expected,
+        })
+    };
     let read = Routing {
+        claim: routing.claim.map(claim).transpose()?,
         receipt_only: routing.receipt_only,
         conflicts: conflicts_from(routing.conflicts)?,
     };
@@ -283,19 +293,26 @@ pub fn routing_from(routing: stored::SignalRouting) -> Result<(Routing, Identifi
 pub fn answer_to(answer: Answer) -> stored::RecordAnswer {
     use stored::record_answer::Kind;
     let mut to = stored::RecordAnswer::default();
+    let mut describe = |found: Resolved| {
+        to.packed = packed_to(found.customer, Vec::new(), found.last_at);
+        to.revision = found.revision;
+    };
     let kind = match answer {
         Answer::Busy => Kind::Busy,
         Answer::Yes => Kind::Yes,
         Answer::No => Kind::No,
-        Answer::Unlinked => Kind::Unlinked,
+        Answer::Unlinked(None) => Kind::Unlinked,
+        Answer::Unlinked(Some(found)) => {
+            describe(found);
+            Kind::Unlinked
+        }
         Answer::Done => Kind::Done,
         Answer::Pointer(key) => {
             to.to = Some(identifier_to(&key));
             Kind::Pointer
         }
         Answer::Customer(found) => {
-            to.packed = packed_to(found.customer, Vec::new(), found.last_at);
-            to.revision = found.revision;
+            describe(found);
             Kind::Customer
         }
         Answer::Refused(reason) => {
@@ -318,19 +335,22 @@ pub fn answer_from(answer: stored::RecordAnswer) -> Result<Answer, Unreadable> {
         Kind::Busy => Answer::Busy,
         Kind::Yes => Answer::Yes,
         Kind::No => Answer::No,
-        Kind::Unlinked => Answer::Unlinked,
+        Kind::Unlinked if answer.packed.is_empty() => Answer::Unlinked(None),
+        Kind::Unlinked => Answer::Unlinked(Some(resolved_from(&answer)?)),
         Kind::Done => Answer::Done,
         Kind::Pointer => Answer::Pointer(required(answer.to)?),
-        Kind::Customer => {
-            let record = packed_from(&answer.packed)?;
-            Answer::Customer(Resolved {
-                customer: record.customer,
-                revision: answer.revision,
-                last_at: record.last_at,
-            })
-        }
+        Kind::Customer => Answer::Customer(resolved_from(&answer)?),
         Kind::Refused => Answer::Refused(answer.reason),
         Kind::Skipped => Answer::Skipped(answer.reason),
+    })
+}
+
+fn resolved_from(answer: &stored::RecordAnswer) -> Result<Resolved, Unreadable> {
+    let record = packed_from(&answer.packed)?;
+    Ok(Resolved {
+        customer: record.customer,
+        revision: answer.revision,
+        last_at: record.last_at,
     })
 }
 

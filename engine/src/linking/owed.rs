@@ -45,6 +45,16 @@ pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::O
             _ => {}
         }
     };
+    finish(records, frozen, revision, adopted).await;
+}
+
+/// Finishes the merge for which a record was frozen at `revision`.
+pub(super) async fn finish(
+    records: &dyn Records,
+    frozen: &CustomerKey,
+    revision: u64,
+    adopted: bool,
+) {
     let finish = stored::Finish { revision, adopted };
     insist(records, frozen, Step::Finish(finish)).await;
 }

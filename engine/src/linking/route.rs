@@ -3,16 +3,16 @@
 //! Pointers are never cached or shortened. A repeated signal is recognised only because it passes the record that first
 //! decided it.
 
+mod commands;
+
+use super::claim::{self, Claim};
 use super::{Answer, MERGING, Pauses, Records, Routing, Step, ask, input};
 use crate::bugs;
-use crate::convert::event::by_to;
-use crate::convert::linking::{cause_to, conflict_to, merge_to};
-use crate::convert::value::identifier_to;
+use crate::convert::linking::merge_to;
 use crate::request::{CustomerKey, Input, Reply};
 use sojourn_journey::customer::Customer;
-use sojourn_journey::event::By;
-use sojourn_journey::linking::{Conflict, LinkCause, Route, Settings, exceeds_limits};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::linking::{Conflict, Route, Settings};
+use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
@@ -67,7 +67,7 @@ fn first_routing(route: &Route) -> Routing {
     Routing {
         // The first identifier's record may have decided the signal before linking was turned on.
         receipt_only: route.identifiers.first() != Some(&route.first),
-        conflicts: Vec::new(),
+        ..Routing::default()
     }
 }
 
@@ -146,6 +146,16 @@ impl<'a> Router<'a> {
                     self.records.ask(record, signal.clone(), self.until).await
                 }
             };
+            if let Some(claim) = routing.claim.take() {
+                self.complete(&claim, &at, &signal, &reply).await;
+                if matches!(reply, Reply::Link(Answer::Unlinked(_))) {
+                    // Completing the merge has made this reply out of date.
+                    match self.check_deadline() {
+                        Ok(()) => continue,
+                        Err(_) => return MERGING,
+                    }
+                }
+            }
             let waited = match reply {
                 Reply::Link(Answer::No) if routing.receipt_only => {
                     routing.receipt_only = false;
@@ -157,13 +167,19 @@ impl<'a> Router<'a> {
                     at = to;
                     self.check_deadline()
                 }
-                Reply::Link(Answer::Unlinked) => {
+                Reply::Link(Answer::Unlinked(hint)) => {
+                    if let Some(ours) = hint.as_ref().filter(|_| !has_linked) {
+                        routing.claim = self.claim(settings, route, ours, &signal).await;
+                    }
+                    if routing.claim.is_some() {
+                        continue;
+                    }
                     at = strongest.clone();
                     // This node and the owner may have different settings for a moment.
                     if std::mem::replace(&mut has_linked, true) && self.pause().await.is_err() {
                         return MERGING;
                     }
-                    let linked = self.link_for(settings, route, &signal).await;
+                    let linked = Box::pin(self.link_for(settings, route, hint, &signal)).await;
                     linked.map(|conflicts| routing.conflicts = conflicts)
                 }
                 Reply::Link(_) => self.pause().await,
@@ -179,69 +195,61 @@ impl<'a> Router<'a> {
         }
     }
 
+    /// Tries to claim the next identifier that the customer of a signal lacks.
+    async fn claim(
+        &self,
+        settings: &Settings,
+        route: &Route,
+        ours: &Resolved,
+        input: &Input,
+    ) -> Option<Claim> {
+        self.check_deadline().ok()?;
+        let (claim, signal) = (Claim::next(settings, route, ours)?, signal_of(input)?);
+        let customer = CustomerKey::new(self.workspace, ours.customer.key.clone());
+        let is_made = claim.make(self.records, &customer, signal, self.until);
+        is_made.await.then_some(claim)
+    }
+
+    /// Completes the merge of a claim, or leaves that to the record's owner if time runs out.
+    async fn complete(&self, claim: &Claim, customer: &Identifier, input: &Input, reply: &Reply) {
+        if let Some(signal) = signal_of(input) {
+            let customer = CustomerKey::new(self.workspace, customer.clone());
+            let completed = claim.complete(self.records, &customer, signal, reply);
+            let _ = tokio::time::timeout_at(self.until - LAST_MOMENT, completed).await;
+        }
+    }
+
+    /// Links a signal's identifiers by merging. Does nothing if `hint` turns out to be stale, because its customer may
+    /// have a reason to refuse the signal by now.
     async fn link_for(
         &mut self,
         settings: &Settings,
         route: &Route,
+        hint: Option<Resolved>,
         input: &Input,
     ) -> Result<Vec<Conflict>, Failure> {
-        let Input::Signal { signal, .. } = input else {
+        let (Some(signal), Some(strongest)) = (signal_of(input), route.identifiers.first()) else {
             return Ok(Vec::new());
         };
-        let cause = LinkCause::Signal {
-            source: signal.source.clone(),
-            id: signal.id.clone(),
-            kind: signal.kind.clone(),
+        let ours = self.resolve(strongest).await?;
+        let is_stale = |hint: Resolved| {
+            hint.customer.key != ours.customer.key || hint.revision != ours.revision
         };
-        let freeze = stored::Freeze {
-            cause: Some(cause_to(&cause)),
-            // History without a time occurred on arrival, and the adopting record caps this at its own clock.
-            history: signal
-                .history
-                .then(|| signal.time.map_or(i64::MAX, |t| t.0)),
-            occurred: signal.time.map(|time| time.0),
-            ..Default::default()
-        };
-        self.connect(settings, &route.identifiers, &freeze).await
-    }
-
-    /// Links identifiers, given strongest first, as a signal would. Returns the customer's key and the conflicts.
-    ///
-    /// # Errors
-    /// The deadline passed.
-    pub async fn link(
-        &mut self,
-        settings: &Settings,
-        identifiers: &[Identifier],
-        cause: &LinkCause,
-    ) -> Result<(Identifier, Vec<Conflict>), Failure> {
-        let Some(strongest) = identifiers.first() else {
-            return Err(Failure::Refused("there is no identifier to link".into()));
-        };
-        let freeze = stored::Freeze {
-            cause: Some(cause_to(cause)),
-            ..Default::default()
-        };
-        let conflicts = self.connect(settings, identifiers, &freeze).await?;
-        loop {
-            let key = self.resolve(strongest).await?.customer.key.clone();
-            let note = Step::Conflicts(stored::LinkConflicts {
-                conflicts: conflicts.iter().map(conflict_to).collect(),
-            });
-            if conflicts.is_empty()
-                || matches!(self.step(&key, note).await, Answer::Yes | Answer::Done)
-            {
-                return Ok((key, conflicts));
-            }
-            self.pause().await?;
+        if hint.is_some_and(is_stale) {
+            return Ok(Vec::new());
         }
+        let freeze = claim::terms(signal);
+        self.connect(settings, &route.identifiers, Some(ours), &freeze)
+            .await
     }
 
-    /// Merges the customers of the weaker identifiers with that of the strongest, unless they conflict.
+    /// Merges the customers of the weaker identifiers with that of the strongest, unless they conflict. `known` is
+    /// the latter, if it has just been read.
     async fn connect(
         &mut self,
         settings: &Settings,
         identifiers: &[Identifier],
+        mut known: Option<Resolved>,
         freeze: &stored::Freeze,
     ) -> Result<Vec<Conflict>, Failure> {
         let mut conflicts = Vec::new();
@@ -250,7 +258,10 @@ impl<'a> Router<'a> {
         };
         for connecting in weaker {
             loop {
-                let ours = self.resolve(strongest).await?;
+                let ours = match known.take() {
+                    Some(ours) => ours,
+                    None => self.resolve(strongest).await?,
+                };
                 if ours.customer.owns(connecting) {
                     break;
                 }
@@ -280,78 +291,6 @@ impl<'a> Router<'a> {
             }
         }
         Ok(conflicts)
-    }
-
-    /// Merges two customers even if they conflict. Returns the surviving key.
-    ///
-    /// # Errors
-    /// The customers do not fit into one record, or the deadline passed.
-    pub async fn merge(
-        &mut self,
-        settings: &Settings,
-        (from, into): (&Identifier, &Identifier),
-        by: By,
-        command_id: &str,
-    ) -> Result<Identifier, Failure> {
-        let freeze = stored::Freeze {
-            cause: Some(cause_to(&LinkCause::Manual(by))),
-            command_id: command_id.to_owned(),
-            target: Some(crate::convert::value::identifier_to(into)),
-            ..Default::default()
-        };
-        loop {
-            let ours = self.walk(into, command_id).await?;
-            let theirs = self.walk(from, command_id).await?;
-            let (Some(ours), Some(theirs)) = (ours, theirs) else {
-                break;
-            };
-            if ours.customer.owns(from) {
-                break;
-            }
-            if is_same(&ours, &theirs) {
-                continue;
-            }
-            if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
-                return Err(Failure::Refused(reason));
-            }
-            if self.join(settings, &ours, &theirs, &freeze).await? {
-                break;
-            }
-        }
-        Ok(self.resolve(into).await?.customer.key.clone())
-    }
-
-    /// Makes an identifier a customer again. Returns the key of the customer that it left, or its own if the command
-    /// had already been completed.
-    ///
-    /// # Errors
-    /// The identifier is a customer's key, or the deadline passed.
-    pub async fn unlink(
-        &mut self,
-        identifier: &Identifier,
-        by: &By,
-        command_id: &str,
-    ) -> Result<Identifier, Failure> {
-        let request = stored::UnlinkIdentifier {
-            identifier: Some(identifier_to(identifier)),
-            by: Some(by_to(by)),
-            command_id: command_id.to_owned(),
-        };
-        let mut left = identifier.clone();
-        // The walk waits for the detach, and then finds the command's receipt at the identifier's own record.
-        while let Some(owner) = self.walk(identifier, command_id).await? {
-            let key = &owner.customer.key;
-            match self.step(key, Step::Unlink(request.clone())).await {
-                Answer::Refused(reason) => return Err(Failure::Refused(reason)),
-                Answer::Done => left = key.clone(),
-                _ => {
-                    // The answer may have been lost after the step was taken.
-                    left = key.clone();
-                    self.pause().await?;
-                }
-            }
-        }
-        Ok(left)
     }
 
     /// Finds the customer that an identifier belongs to, and waits while a merge or unlink is in progress.
@@ -440,6 +379,13 @@ impl<'a> Router<'a> {
 /// Whether the two were merged between the two reads.
 fn is_same(ours: &Resolved, theirs: &Resolved) -> bool {
     theirs.customer.owns(&ours.customer.key) || ours.customer.owns(&theirs.customer.key)
+}
+
+fn signal_of(input: &Input) -> Option<&Signal> {
+    match input {
+        Input::Signal { signal, .. } => Some(signal),
+        _ => None,
+    }
 }
 
 fn history_of(input: &Input) -> v1::History {

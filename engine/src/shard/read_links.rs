@@ -1,13 +1,36 @@
 //! Scans a shard's customers, including evicted ones, for their links and conflicts.
 
-use super::customer::CustomerState;
+use super::customer::{CustomerState, customer_of};
 use super::read::{ReadError, Replica, bucket};
+use super::state::Look;
+use crate::linking::record::State;
 use sojourn_journey::customer::Customer;
+use sojourn_journey::identifier::customer_hash;
+use sojourn_journey::signal::Identifier;
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 /// The number of hashes to read under one lock.
 const BATCH: usize = 1_024;
+
+/// Whether the state in memory shows that an identifier leads to no other record.
+///
+/// # Errors
+/// The record cannot be read.
+pub fn is_own_key(
+    replica: &impl Replica,
+    workspace: &str,
+    identifier: &Identifier,
+) -> Result<bool, ReadError> {
+    let hash = customer_hash(workspace, identifier);
+    let look = replica.state().lock().look(hash)?;
+    Ok(match look {
+        Look::Nobody => true,
+        Look::Here(bucket) => customer_of(&bucket, workspace, identifier)
+            .is_none_or(|record| record.linking.state == State::Customer),
+        Look::Evicted { .. } => false,
+    })
+}
 
 /// Visits a workspace's customers in hash order, starting after the hash `after`. Returns the hash to continue after if
 /// `visit` stopped the scan or `is_late` returned true. This blocks while it reads from disk.

@@ -65,6 +65,12 @@ pub fn check(
     let mut broken = audit::disagreements(&history.records);
     signals(history, acknowledged, repeatable, &mut broken);
     executions(history, &mut broken);
+    for claim in history.decisions.iter().filter(|d| d.is_claim()) {
+        if claim.previous.is_some() {
+            let key = &claim.customer;
+            broken.push(format!("{key} was claimed although it had a record"));
+        }
+    }
     for key in history.records.iter().map(|record| &record.customer.key) {
         if !history
             .customer_of(key)

@@ -2,14 +2,16 @@
 //! simulated network ([`exchange`]), and [`crate::invariants::world::merges`] checks the result.
 //!
 //! Identifiers come in small families, and each request stays within one. That makes concurrent, chained and opposite
-//! merges common.
+//! merges common. Some signals bring a new identifier, which their router claims ([`claims`]).
 
+pub mod claims;
 pub mod exchange;
 
 use super::journey::{KINDS, SOURCE};
 use crate::invariants::world::merges::{self as invariants, Acknowledged, History};
 use crate::world::record::Record;
 use crate::world::{STEP, World};
+use claims::{Crashing, Victim};
 use exchange::Exchange;
 use sojourn_cluster::GroupId;
 use sojourn_cluster::sim::Dice;
@@ -101,6 +103,13 @@ impl Clients {
             data: format!("{{\"n\": {}}}", sent % 11).into(),
             ..v1::Signal::default()
         };
+        if self.dice.once_in(4) {
+            // Consecutive signals may share it, so that two customers compete for it or one finds it in use.
+            let name = NAMES[2].0.to_owned();
+            let value = format!("f{family}-new-{}", sent / 4);
+            signal.identifiers.retain(|other| other.name != name);
+            signal.identifiers.push(v1::Identifier { name, value });
+        }
         KINDS[self.dice.below(KINDS.len() as u64) as usize].clone_into(&mut signal.r#type);
         if self.dice.once_in(10) {
             signal.attributes = r#"{"unsubscribed": true}"#.into();
@@ -116,6 +125,15 @@ impl World {
         let Some(exchange) = self.common.as_ref().map(|common| common.exchange.clone()) else {
             return;
         };
+        for (victim, kind) in exchange.take_crashes() {
+            let id = match victim {
+                Victim::Router(id) => Some(id),
+                Victim::Owner(group) => self.owner(group),
+            };
+            if let Some(id) = id.filter(|_| self.now < self.plan.rough * 1_000) {
+                self.cut_power(id, kind);
+            }
+        }
         for request in exchange.take_due(self.now) {
             let stray = request
                 .is_stray
@@ -163,7 +181,13 @@ impl World {
                     exchange.count("unlinked");
                 }
             }),
-            _ => node.spawn(send(exchange, clients.signal(family).1)),
+            _ => {
+                let records = Crashing {
+                    exchange,
+                    node: node.id,
+                };
+                node.spawn(send(records, clients.signal(family).1));
+            }
         }
     }
 
@@ -208,13 +232,15 @@ impl World {
         self.faults.extend(books.counts);
         let pointers = history.records.iter().filter(|r| r.pointer().is_some());
         self.faults.insert("linked", pointers.count() as u64);
+        let claims = history.decisions.iter().filter(|d| d.is_claim());
+        self.faults.insert("claimed", claims.count() as u64);
         let mut broken = invariants::check(&history, &books.acknowledged, &repeatable);
         broken.extend(self.judge_batches(&history));
         broken
     }
 }
 
-async fn send(exchange: Arc<Exchange>, signal: v1::Signal) {
+async fn send(records: Crashing, signal: v1::Signal) {
     let (id, opts_out) = (signal.id.clone(), !signal.attributes.is_empty());
     let Ok((_, input)) = Input::signal(WORKSPACE, signal) else {
         return;
@@ -224,12 +250,12 @@ async fn send(exchange: Arc<Exchange>, signal: v1::Signal) {
         _ => Ok(None),
     };
     let Ok(Some(route)) = route else { return };
-    let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
+    let mut router = Router::new(&records, WORKSPACE, Instant::now() + DEADLINE);
     if let Reply::Receipt(receipt) = router.send(&settings(), &route, Arc::new(input)).await
         // A signal that concerns nobody is not recorded.
         && !receipt.decision.is_empty()
     {
-        exchange.acknowledge(Acknowledged {
+        records.exchange.acknowledge(Acknowledged {
             id,
             strongest: route.identifiers[0].clone(),
             opts_out,

@@ -8,6 +8,7 @@ use crate::linking::owed;
 use crate::linking::record::State;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
+use crate::shard::state::AppliedDecision;
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::activity::Occurrences;
 use sojourn_journey::customer::Customer;
@@ -15,9 +16,12 @@ use sojourn_journey::time::Time;
 use sojourn_proto::stored;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// The pause before an offer is prepared again after the record's history could not be read.
 const READ_AGAIN: Duration = Duration::from_secs(1);
+/// How long the router that claimed a record has to complete the merge, before the owner does it too.
+const CLAIM_GRACE: Duration = Duration::from_millis(500);
 
 /// A request that is being repeated until it is answered.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -31,6 +35,29 @@ pub(super) enum Errand {
 }
 
 impl Scheduler {
+    /// Notes a decision. A claimed record is left to its router for a moment, but a new owner offers it at once.
+    pub(super) fn applied(&mut self, decision: AppliedDecision) {
+        if decision.is_claim {
+            let until = Instant::now() + CLAIM_GRACE;
+            self.claims.push_back((until, decision.hash));
+        } else {
+            self.changed(decision.hash, decision.due);
+        }
+    }
+
+    /// Takes over the claims that their routers have not completed in time. Returns the time until the next check.
+    pub(super) fn check_claims(&mut self) -> Duration {
+        while let Some(&(until, hash)) = self.claims.front() {
+            let left = until.saturating_duration_since(Instant::now());
+            if !left.is_zero() {
+                return left;
+            }
+            self.claims.pop_front();
+            self.look(hash);
+        }
+        Duration::MAX
+    }
+
     /// Starts the requests that a record owes. A frozen record keeps its tasks, and the calls that workers have taken,
     /// in `work`.
     pub(super) fn examine_links(

@@ -158,7 +158,7 @@ impl AwakeCustomer {
     }
 
     /// A request that this customer makes of itself, and its reply.
-    fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
+    pub(super) fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
         let (tx, reply) = oneshot::channel();
         let request = Request {
             customer: self.me.clone(),

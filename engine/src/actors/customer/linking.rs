@@ -2,11 +2,13 @@
 //!
 //! Every step is safe to repeat. Steps are decided and answered on committed state only.
 
+mod unlink;
+
 use super::draft::Draft;
 use super::{AwakeCustomer, Fault};
 use crate::batch;
 use crate::convert::linking::{
-    cause_from, conflicts_from, link_to, merge_from, merge_to, packed_from, packed_to, result_from,
+    cause_from, conflicts_from, link_to, merge_from, packed_from, packed_to, result_from,
 };
 use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
@@ -68,13 +70,15 @@ impl AwakeCustomer {
             CustomerState::new(self.me.workspace.to_string(), empty, 0)
         });
         let response = match step {
-            Step::Result(result) => return self.forwarded(request, &record, result).await,
+            Step::Result(result) => {
+                return Box::pin(self.forwarded(request, &record, result)).await;
+            }
             Step::Batch(item) => {
                 return Box::pin(self.batch_item(request, &record, item)).await;
             }
             Step::Read(_) => Ok(self
                 .elsewhere()
-                .unwrap_or_else(|| self.resolved(record))
+                .unwrap_or_else(|| Answer::Customer(self.resolved()))
                 .into()),
             Step::Freeze(freeze) => self.freeze(record, freeze),
             Step::Offer(offer) => self.adopt(record, offer),
@@ -110,25 +114,38 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    fn resolved(&self, record: CustomerState) -> Answer {
+    pub(super) fn resolved(&self) -> Resolved {
+        let Some(record) = &self.known else {
+            return Resolved {
+                customer: Arc::new(Customer::new(self.me.key.clone())),
+                revision: 0,
+                last_at: Time(0),
+            };
+        };
         let has_expired = self.returning.is_some() && record.recent.is_empty();
-        Answer::Customer(Resolved {
-            customer: record.customer,
+        Resolved {
+            customer: record.customer.clone(),
             revision: record.linking.revision,
             last_at: if has_expired { Time(0) } else { record.last_at },
-        })
+        }
     }
 
     /// Waits for this customer's decisions, and returns whether they were all applied. If not, its pending state is about
     /// to be discarded.
     async fn is_committed(&self) -> Result<bool, Unreadable> {
-        let Some(last) = self.known.as_ref().and_then(|known| known.last) else {
-            return Ok(true);
-        };
-        if let Some(applied) = self.context.pending.fate_of(last) {
+        let last = self.known.as_ref().and_then(|known| known.last);
+        if let Some(applied) = last.and_then(|last| self.context.pending.fate_of(last)) {
             // The sender is dropped once the decision's fate is known.
             let _ = applied.await;
         }
+        self.is_applied()
+    }
+
+    /// Whether all of this customer's decisions have been applied by now.
+    pub(super) fn is_applied(&self) -> Result<bool, Unreadable> {
+        let Some(last) = self.known.as_ref().and_then(|known| known.last) else {
+            return Ok(true);
+        };
         let look = self.context.state.lock().look(self.me.hash)?;
         Ok(match look {
             Look::Nobody => false,
@@ -176,7 +193,12 @@ impl AwakeCustomer {
         if !is_current || self.elsewhere().is_some() || into == self.me.key {
             return Ok(Answer::No.into());
         }
-        if let Some(reason) = unmergeable(&record) {
+        if freeze.claim {
+            // An evicted record and a tombstone are known too.
+            if self.known.is_some() || !self.context.has(Feature::Claims) {
+                return Ok(Answer::No.into());
+            }
+        } else if let Some(reason) = unmergeable(&record) {
             return Ok(Answer::Refused(reason).into());
         }
         let mut freeze = freeze.clone();
@@ -376,65 +398,6 @@ impl AwakeCustomer {
         };
         let step = link_step::Step::Finish(*finish);
         self.take(record, step, &command_id)
-    }
-
-    fn unlink(
-        &self,
-        record: CustomerState,
-        request: &stored::UnlinkIdentifier,
-    ) -> Result<Response, Unreadable> {
-        let identifier = identifier_from(need(request.identifier.clone(), "an identifier")?);
-        if self.elsewhere().is_some() || !record.customer.owns(&identifier) {
-            return Ok(Answer::No.into());
-        }
-        let links = match (*record.customer).clone().unlink(&identifier) {
-            Ok(links) => links,
-            Err(reason) => return Ok(Answer::Refused(reason).into()),
-        };
-        let revision = need(links.first(), "the link of an identifier")?.revision;
-        let merge = Some(merge_to(&identifier, revision));
-        let stored_links = links.iter().map(link_to).collect();
-        let detached = Customer::detached(identifier, links, record.customer.consent());
-        let step = stored::Unlink {
-            links: stored_links,
-            by: request.by.clone(),
-            detach: Some(stored::Detach {
-                merge,
-                packed: packed_to(Arc::new(detached), Vec::new(), self.now()),
-                command_id: request.command_id.clone(),
-            }),
-        };
-        self.take(record, link_step::Step::Unlink(step), "")
-    }
-
-    fn detach(
-        &self,
-        record: CustomerState,
-        detach: &stored::Detach,
-    ) -> Result<Response, Unreadable> {
-        let (_, merge) = merge_from(detach.merge.clone())?;
-        match record.linking.state {
-            State::Pointer { revision, .. } if revision == merge => {
-                let step = link_step::Step::Detach(detach.clone());
-                self.take(record, step, &detach.command_id)
-            }
-            // The merge has not finished here yet, or this owner is out of date.
-            _ if record.linking.revision <= merge => Ok(Answer::Busy.into()),
-            _ => Ok(Answer::No.into()),
-        }
-    }
-
-    fn detached(
-        &self,
-        record: CustomerState,
-        merge: &stored::MergeId,
-    ) -> Result<Response, Unreadable> {
-        let mut owed = record.linking.detaches.iter();
-        if !owed.any(|detach| detach.merge.as_ref() == Some(merge)) {
-            return Ok(Answer::No.into());
-        }
-        let step = link_step::Step::Detached(merge.clone());
-        self.take(record, step, "")
     }
 
     fn record_conflicts(

@@ -78,7 +78,9 @@ impl AwakeCustomer {
         };
         let conflicts = |i: &_| routing.conflicts.iter().any(|c| c.identifier == *i);
         let has_all = route.identifiers.iter().all(|i| owns(i) || conflicts(i));
-        (!has_all).then_some(Reply::Link(Answer::Unlinked))
+        // The router takes a receipt as proof of this, even if its settings differ from the owner's.
+        let has_claimed = routing.claim.as_ref().is_none_or(|c| owns(&c.identifier));
+        (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(self.for_claims())))
     }
 
     /// The answer of a record that is not a customer.

@@ -4,12 +4,12 @@ pub mod commands;
 pub(crate) mod convert;
 mod preview;
 mod register;
+mod resolve;
 pub(crate) mod scan;
 
 pub(crate) use register::register;
 
 use crate::customers::{CustomersService, customer_to};
-use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::catalog::identities::{settings_from, settings_to};
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::customer::Customer;
@@ -260,15 +260,10 @@ impl LinkingService {
             return Err(errors::invalid_field("identifiers", why));
         }
         let sent = identifiers("identifiers", &request.identifiers)?;
-        let (api, call, is_on) = (&*self.api, &call, is_on(&self.api, space));
-        let keys = futures::stream::iter(sent).map(|one: Identifier| async move {
-            if !is_on {
-                return Ok(identifier_to(&one));
-            }
-            let customer = customer_or_empty(api, call, space, &one).await;
-            customer.map(|customer| identifier_to(&customer.key))
-        });
-        let keys = keys.buffered(CONCURRENCY).try_collect().await?;
+        let keys = match is_on(&self.api, space) {
+            true => resolve::keys(&self.api, &call, space, sent).await?,
+            false => sent.iter().map(identifier_to).collect(),
+        };
         Ok(v1::ResolveResponse { keys })
     }
 

@@ -4,10 +4,12 @@ use crate::context::ApiContext;
 use crate::errors;
 use crate::forward::context::CallContext;
 use crate::forward::to_owner::Kind;
+use crate::membership::topology::Owner;
 use crate::serve;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use futures::TryFutureExt;
 use prost::Message;
 use sojourn_engine::audit;
 use sojourn_engine::convert::linking::{answer_from, answer_to, routing_from, routing_to};
@@ -36,8 +38,27 @@ impl Rpc for Ask {
     type Response = RecordAnswer;
 }
 
-/// Sends a step to a record, on whichever node owns it.
+/// Sends a step, given as an input, to a record on whichever node owns it.
 pub(super) async fn ask(
+    api: &ApiContext,
+    call: &CallContext,
+    record: &CustomerKey,
+    input: &Arc<Input>,
+) -> Result<Answer, Status> {
+    let Input::Link(step) = &**input else {
+        return Err(Status::internal("the input is not a step"));
+    };
+    // A local owner needs neither the encoding nor the large future of a forwarded call.
+    if let Owner::Here(shard) = api.topology.owner(api.shards.of(record.hash)) {
+        match ask_here(shard, call, record.clone(), input.clone()).await {
+            Err(status) if errors::is_not_owner(&status) => {}
+            answer => return answer,
+        }
+    }
+    Box::pin(ask_anywhere(api, call, record, step)).await
+}
+
+async fn ask_anywhere(
     api: &ApiContext,
     call: &CallContext,
     record: &CustomerKey,
@@ -62,7 +83,10 @@ async fn at_owner(
         return Err(errors::invalid_field("step", "it is missing"));
     };
     let record = CustomerKey::new(&request.workspace, identifier_from(key.clone()));
-    let here = |shard| ask_here(shard, call, record.clone(), step.clone());
+    let here = |shard| {
+        let input = Arc::new(Input::Link(Box::new(step.clone())));
+        ask_here(shard, call, record.clone(), input).map_ok(answer_to)
+    };
     let shard = api.shards.of(record.hash);
     // Every step is safe to repeat, like a read.
     let owners = &api.owners;
@@ -76,17 +100,16 @@ async fn ask_here(
     shard: Arc<Shard>,
     call: &CallContext,
     record: CustomerKey,
-    step: Step,
-) -> Result<RecordAnswer, Status> {
+    input: Arc<Input>,
+) -> Result<Answer, Status> {
     let (tx, reply) = oneshot::channel();
-    let input = Arc::new(Input::Link(Box::new(step)));
     let customers = &shard.customers;
     if let Err(undelivered) = customers.submit_inner(record, input, Responder::once(tx)) {
         undelivered.responder.give(undelivered.reply);
     }
     match tokio::time::timeout_at(call.until, reply).await {
-        Ok(Ok(Reply::Link(answer))) => Ok(answer_to(answer)),
-        Ok(Ok(Reply::Receipt(_))) => Ok(answer_to(Answer::Done)),
+        Ok(Ok(Reply::Link(answer))) => Ok(answer),
+        Ok(Ok(Reply::Receipt(_))) => Ok(Answer::Done),
         Ok(Ok(reply)) => Err(errors::status_of(reply)),
         Ok(Err(_)) | Err(_) => Err(errors::unknown("the record did not answer in time")),
     }

@@ -271,17 +271,16 @@ fn will_be_repeated(reply: &Reply) -> bool {
 
 impl Records for SignalRouter {
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
-        let Input::Link(step) = &*input else {
+        if !matches!(*input, Input::Link(_)) {
             return Box::pin(self.deliver(record, input, until));
-        };
-        let step = step.clone();
+        }
         Box::pin(async move {
             let Some(api) = self.api.get().and_then(Weak::upgrade) else {
                 return Reply::NotOwner;
             };
             let mut call = CallContext::internal();
             call.until = call.until.min(until);
-            match peer::ask(&api, &call, &record, &step).await {
+            match peer::ask(&api, &call, &record, &input).await {
                 Ok(answer) => Reply::Link(answer),
                 Err(status) => Reply::Error(errors::item_error(&status)),
             }

@@ -1,6 +1,7 @@
 //! The network between routers and records. Until the faults end, it loses requests and replies, delivers some requests
 //! again much later, and takes some to nodes that may only believe that they own the shard.
 
+use super::claims::Victim;
 use crate::invariants::world::merges::Acknowledged;
 use crate::world::PATIENCE;
 use futures::FutureExt;
@@ -58,6 +59,7 @@ pub struct Exchange {
     /// they must not wake their callers directly.
     callers: Mutex<Vec<Caller>>,
     books: Mutex<Books>,
+    crashes: Mutex<Vec<(Victim, &'static str)>>,
 }
 
 fn is_unlucky(calm: &AtomicBool, once_in: u64) -> bool {
@@ -73,6 +75,7 @@ impl Exchange {
             transit: Mutex::default(),
             callers: Mutex::default(),
             books: Mutex::default(),
+            crashes: Mutex::default(),
         }
     }
 
@@ -154,6 +157,26 @@ impl Exchange {
         tokio::time::timeout_at(until, reply).await.ok()?.ok()?
     }
 
+    /// The group of a record's shard.
+    pub fn group_of(&self, record: &CustomerKey) -> GroupId {
+        GroupId::of_shard(shard_of(record.hash, self.shards))
+    }
+
+    /// Draws whether a fault occurs. None does after the faults have ended.
+    pub fn is_unlucky(&self, once_in: u64) -> bool {
+        is_unlucky(&self.calm, once_in)
+    }
+
+    /// Asks for a crash at the next step, which is counted as `kind`.
+    pub fn request_crash(&self, victim: Victim, kind: &'static str) {
+        self.crashes.lock().push((victim, kind));
+    }
+
+    /// Returns the crashes that were asked for.
+    pub fn take_crashes(&self) -> Vec<(Victim, &'static str)> {
+        std::mem::take(&mut *self.crashes.lock())
+    }
+
     /// Notes a signal's receipt.
     pub fn acknowledge(&self, signal: Acknowledged) {
         self.books.lock().acknowledged.push(signal);
@@ -172,7 +195,7 @@ impl Exchange {
 
 impl Records for Exchange {
     fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
-        let group = GroupId::of_shard(shard_of(record.hash, self.shards));
+        let group = self.group_of(&record);
         let handle = move |shard: Arc<Shard>| {
             let (record, input) = (record.clone(), input.clone());
             async move {

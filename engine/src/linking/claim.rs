@@ -1,0 +1,136 @@
+//! Links an identifier that has no record yet, which is by far the most common merge.
+//!
+//! A *claim* is a freeze that succeeds only if the record does not exist. The router then knows the whole state that the
+//! record will offer, so it reads nothing and sends the offer along with the signal. The decisions are those of any other
+//! merge, and the record's owner still completes it if the router does not.
+
+use super::route::Resolved;
+use super::{Answer, Records, Step, ask, input, owed};
+use crate::convert::linking::{cause_to, merge_to, packed_to};
+use crate::request::{CustomerKey, Reply};
+use crate::shard::decision::Decision;
+use sojourn_journey::customer::Customer;
+use sojourn_journey::linking::{LinkCause, Route, Settings};
+use sojourn_journey::signal::{Identifier, Signal};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{self, cause::Cause, link_step};
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// The revision of a record whose first step was a freeze.
+const CLAIMED: u64 = 1;
+
+/// An identifier that is claimed for the customer of a signal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Claim {
+    /// The key of the claimed record.
+    pub identifier: Identifier,
+    /// The customer's revision, as the router saw it.
+    pub expected: u64,
+}
+
+impl Decision {
+    /// Whether this decision freezes a record that did not exist before, at the request of a router that will complete
+    /// the merge.
+    pub fn is_claim(&self) -> bool {
+        let Cause::Link(link) = &self.cause else {
+            return false;
+        };
+        matches!(&link.step, Some(link_step::Step::Freeze(freeze)) if freeze.claim)
+    }
+}
+
+/// The terms of the merges that a signal causes, without the two records.
+pub(super) fn terms(signal: &Signal) -> stored::Freeze {
+    let cause = LinkCause::Signal {
+        source: signal.source.clone(),
+        id: signal.id.clone(),
+        kind: signal.kind.clone(),
+    };
+    stored::Freeze {
+        cause: Some(cause_to(&cause)),
+        // History without a time occurred on arrival, and the adopting record caps this at its own clock.
+        history: signal
+            .history
+            .then(|| signal.time.map_or(i64::MAX, |time| time.0)),
+        occurred: signal.time.map(|time| time.0),
+        ..Default::default()
+    }
+}
+
+impl Claim {
+    /// The next identifier to link, if the rules would link it to `ours` provided that it has no record.
+    pub(super) fn next(settings: &Settings, route: &Route, ours: &Resolved) -> Option<Claim> {
+        let customer = &*ours.customer;
+        let (strongest, weaker) = route.identifiers.split_first()?;
+        let identifier = weaker.iter().find(|one| !customer.owns(one))?;
+        let mut conflicts = customer.links.conflicts.iter();
+        let empty = Customer::new(identifier.clone());
+        let is_possible = customer.owns(strongest)
+            && settings.keeps_key(&customer.key, identifier)
+            && !conflicts.any(|conflict| conflict.identifier == *identifier)
+            && settings
+                .conflict(customer, &empty, &route.identifiers, identifier)
+                .is_none();
+        is_possible.then(|| Claim {
+            identifier: identifier.clone(),
+            expected: ours.revision,
+        })
+    }
+
+    fn freeze(&self, customer: &Identifier, signal: &Signal) -> stored::Freeze {
+        stored::Freeze {
+            into: Some(merge_to(customer, self.expected)),
+            claim: true,
+            ..terms(signal)
+        }
+    }
+
+    /// The offer that the claimed record owes to `customer`.
+    pub(crate) fn offer(&self, customer: &Identifier, signal: &Signal) -> stored::Offer {
+        let empty = Arc::new(Customer::new(self.identifier.clone()));
+        stored::Offer {
+            merge: Some(merge_to(&self.identifier, CLAIMED)),
+            freeze: Some(self.freeze(customer, signal)),
+            packed: packed_to(empty, Vec::new(), Time(0)),
+            ..Default::default()
+        }
+    }
+
+    /// Freezes the identifier's record unless it exists. Returns whether this very request is known to have frozen it.
+    pub(super) async fn make(
+        &self,
+        records: &dyn Records,
+        customer: &CustomerKey,
+        signal: &Signal,
+        until: Instant,
+    ) -> bool {
+        let step = input(Step::Freeze(self.freeze(&customer.key, signal)));
+        ask(records, self.record(customer), &step, until).await == Answer::Done
+    }
+
+    /// Completes the merge, given the customer's reply to the signal that carried the claim. It may be cancelled at any
+    /// point.
+    pub(super) async fn complete(
+        &self,
+        records: &dyn Records,
+        customer: &CustomerKey,
+        signal: &Signal,
+        reply: &Reply,
+    ) {
+        let record = self.record(customer);
+        match reply {
+            // A customer decides such a signal only if it owns the claimed identifier.
+            Reply::Receipt(receipt) if !receipt.duplicate && !receipt.decision.is_empty() => {
+                owed::finish(records, &record, CLAIMED, true).await;
+            }
+            // The sender must hear at once that the customer's shard is unavailable.
+            Reply::NotOwner | Reply::Unknown(_) => {}
+            _ => owed::offer(records, &record, self.offer(&customer.key, signal)).await,
+        }
+    }
+
+    fn record(&self, customer: &CustomerKey) -> CustomerKey {
+        CustomerKey::new(&customer.workspace, self.identifier.clone())
+    }
+}

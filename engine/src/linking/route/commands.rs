@@ -1,0 +1,117 @@
+//! Links, merges and unlinks that an operator or a backfill asks for.
+
+use super::{Failure, Router, is_same};
+use crate::convert::event::by_to;
+use crate::convert::linking::{cause_to, conflict_to};
+use crate::convert::value::identifier_to;
+use crate::linking::{Answer, Step};
+use sojourn_journey::event::By;
+use sojourn_journey::linking::{Conflict, LinkCause, Settings, exceeds_limits};
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::stored;
+
+impl Router<'_> {
+    /// Links identifiers, given strongest first, as a signal would. Returns the customer's key and the conflicts.
+    ///
+    /// # Errors
+    /// The deadline passed.
+    pub async fn link(
+        &mut self,
+        settings: &Settings,
+        identifiers: &[Identifier],
+        cause: &LinkCause,
+    ) -> Result<(Identifier, Vec<Conflict>), Failure> {
+        let Some(strongest) = identifiers.first() else {
+            return Err(Failure::Refused("there is no identifier to link".into()));
+        };
+        let freeze = stored::Freeze {
+            cause: Some(cause_to(cause)),
+            ..Default::default()
+        };
+        let conflicts = self.connect(settings, identifiers, None, &freeze).await?;
+        loop {
+            let key = self.resolve(strongest).await?.customer.key.clone();
+            let note = Step::Conflicts(stored::LinkConflicts {
+                conflicts: conflicts.iter().map(conflict_to).collect(),
+            });
+            if conflicts.is_empty()
+                || matches!(self.step(&key, note).await, Answer::Yes | Answer::Done)
+            {
+                return Ok((key, conflicts));
+            }
+            self.pause().await?;
+        }
+    }
+
+    /// Merges two customers even if they conflict. Returns the surviving key.
+    ///
+    /// # Errors
+    /// The customers do not fit into one record, or the deadline passed.
+    pub async fn merge(
+        &mut self,
+        settings: &Settings,
+        (from, into): (&Identifier, &Identifier),
+        by: By,
+        command_id: &str,
+    ) -> Result<Identifier, Failure> {
+        let freeze = stored::Freeze {
+            cause: Some(cause_to(&LinkCause::Manual(by))),
+            command_id: command_id.to_owned(),
+            target: Some(identifier_to(into)),
+            ..Default::default()
+        };
+        loop {
+            let ours = self.walk(into, command_id).await?;
+            let theirs = self.walk(from, command_id).await?;
+            let (Some(ours), Some(theirs)) = (ours, theirs) else {
+                break;
+            };
+            if ours.customer.owns(from) {
+                break;
+            }
+            if is_same(&ours, &theirs) {
+                continue;
+            }
+            if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
+                return Err(Failure::Refused(reason));
+            }
+            if self.join(settings, &ours, &theirs, &freeze).await? {
+                break;
+            }
+        }
+        Ok(self.resolve(into).await?.customer.key.clone())
+    }
+
+    /// Makes an identifier a customer again. Returns the key of the customer that it left, or its own if the command
+    /// had already been completed.
+    ///
+    /// # Errors
+    /// The identifier is a customer's key, or the deadline passed.
+    pub async fn unlink(
+        &mut self,
+        identifier: &Identifier,
+        by: &By,
+        command_id: &str,
+    ) -> Result<Identifier, Failure> {
+        let request = stored::UnlinkIdentifier {
+            identifier: Some(identifier_to(identifier)),
+            by: Some(by_to(by)),
+            command_id: command_id.to_owned(),
+        };
+        let mut left = identifier.clone();
+        // The walk waits for the detach, and then finds the command's receipt at the identifier's own record.
+        while let Some(owner) = self.walk(identifier, command_id).await? {
+            let key = &owner.customer.key;
+            match self.step(key, Step::Unlink(request.clone())).await {
+                Answer::Refused(reason) => return Err(Failure::Refused(reason)),
+                Answer::Done => left = key.clone(),
+                _ => {
+                    // The answer may have been lost after the step was taken.
+                    left = key.clone();
+                    self.pause().await?;
+                }
+            }
+        }
+        Ok(left)
+    }
+}
