@@ -146,10 +146,10 @@ install_console() {
     export npm_config_prefer_offline=true
 }
 
-# docs/site/build downloads its pinned version of mdBook with micromamba.
+# docs/site/build installs its pinned version of mdBook before it reads its arguments.
 install_site_tools() {
     install_python
-    has mdbook || has micromamba || missing "mdbook (install it, or install micromamba so that this script can)"
+    docs/site/build --help >/dev/null
 }
 
 # Older distributions ship promtool with the server. Unpacking the package, instead of installing it, starts no service.

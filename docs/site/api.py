@@ -10,6 +10,15 @@ from schema import PACKAGE, Field, Method, Schema, Service, Type
 
 SHARED = "Types"
 ACCESS = {"Public": "None; no credentials are needed", "AnyIdentity": "None; any valid credentials will do"}
+# Descriptions of the scalar fields that mean the same everywhere, for when they have no comment.
+COMMON_FIELDS = {
+    "workspace": "The name of the [workspace](../workspaces.md).",
+    "actor": "[Who made the change](../access.md#who-made-a-change).",
+    "page_size": "The number of items to return in a [page](../api.md#paging).",
+    "page_token": "The previous page's `next_page_token`, or empty for the first page.",
+    "next_page_token": "Empty on the last page. A short or empty page is not necessarily the last.",
+    "missing_shards": "The shards whose data is missing from this result.",
+}
 
 
 def prose(comment: str) -> str:
@@ -150,7 +159,9 @@ class Reference:
         name = f"{message.name}.{field.name}"
         kind = "JSON" if name in self.json else self.link(field.type) if field.type in self.schema.types else field.type
         required = "**Required.** " if name in self.required and message.name in self.in_requests else ""
-        return [f"`{field.name}`", f"{field.label} {kind}".strip(), required + sentence(field.comment)]
+        common = "" if field.type in self.schema.types else COMMON_FIELDS.get(field.name, "")
+        description = sentence(field.comment) or common
+        return [f"`{field.name}`", f"{field.label} {kind}".strip(), required + description]
 
     def link(self, name: str) -> str:
         return f"[{name}]({file_name(self.page_of[name])}#{anchor(name)})"

@@ -10,9 +10,12 @@ from pathlib import Path
 from pages import ROOT
 
 MANUAL = {
-    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](access.md)\n- [API](api-reference.md)\n",
+    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](access.md)\n- [API](api-reference.md)\n"
+    "- [API guide](api.md)\n- [Workspaces](workspaces.md)\n",
     "docs/README.md": "# Overview\n\n[Example](../examples/a.yaml), [access](access.md#permissions), `[code](gone.md)`, --flag\n",
-    "docs/access.md": "# Access\n\n## Permissions\n",
+    "docs/access.md": "# Access\n\n## Permissions\n\n## Who made a change\n",
+    "docs/api.md": "# API guide\n\n## Paging\n",
+    "docs/workspaces.md": "# Workspaces\n",
     "docs/api-reference.md": "# API reference\n",
     "examples/a.yaml": "journey: welcome\n",
 }
