@@ -5,9 +5,9 @@ mod arrows;
 mod documents;
 mod examples;
 mod packaging;
-mod readme;
 mod released;
 mod released_sdk;
+mod rust_sdk;
 mod vectors;
 
 use std::path::{Path, PathBuf};
