@@ -38,9 +38,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use turns::Turns;
+use turns::{Share, Turns};
 
-/// Inputs of the scheduler under way at once: after a long downtime timers fire late, and not all together.
+/// The most inputs that the scheduler has in flight, from sending them until they are applied.
 const PACE: usize = 256;
 /// Customers examined before other tasks get a turn. A pause or a resume can make millions due at once.
 const EXAMINED_AT_ONCE: usize = 256;
@@ -68,8 +68,6 @@ struct Sent {
     forward: Option<ForwardedResult>,
     /// Nothing may have been to be done: then it is not tried again.
     once: bool,
-    /// The number of the turn in which it was sent; 0: in none.
-    turn: u64,
 }
 
 /// An execution with something that could not be done.
@@ -128,6 +126,8 @@ struct Scheduler {
     /// Requests to other records, and which of them are running.
     errands: JoinSet<(CustomerKey, Errand)>,
     running: HashSet<(CustomerKey, Errand)>,
+    /// The hashes of claimed records, and when to check that their merges have finished.
+    claims: VecDeque<(tokio::time::Instant, u64)>,
     queues: AttemptQueues,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     counter: u64,
@@ -173,6 +173,7 @@ pub async fn run(
         blocked,
         errands: JoinSet::new(),
         running: HashSet::default(),
+        claims: VecDeque::new(),
         queues: AttemptQueues::default(),
         replies,
         counter: 0,
@@ -185,18 +186,21 @@ pub async fn run(
     if !bugs::has(bugs::Bug::ForgottenTimers) {
         scheduler.scan();
     }
-    let mut batch = Vec::new();
+    let (mut batch, mut answers) = (Vec::new(), Vec::new());
+    let turn_ended = scheduler.turns.ended();
     let (mut outlet, board) = (scheduler.context.outlet.changes(), scheduler.board.clone());
     // This outlives each pass of the loop, so that it keeps its place in the queue for turns.
     let mut turn = std::pin::pin!(Fuse::terminated());
     loop {
+        let next_claim = scheduler.check_claims();
         let has_more = scheduler.work();
         scheduler.lag.publish(&scheduler.due, &scheduler.context);
         let sleep = if has_more {
             tokio::task::yield_now().await;
             Duration::ZERO
         } else {
-            scheduler.until_next()
+            let next = scheduler.until_next();
+            scheduler.turns.left().map_or(next, |left| left.min(next))
         };
         if turn.is_terminated()
             && let Some(all) = scheduler.wanted_turn()
@@ -205,19 +209,25 @@ pub async fn run(
         }
         tokio::select! {
             Ok(permit) = &mut turn => scheduler.turns.begin(permit),
+            () = turn_ended.notified() => {}
             n = applied.recv_many(&mut batch, 16) => {
                 if n == 0 {
                     return;
                 }
                 for decision in batch.drain(..).flatten() {
-                    scheduler.changed(decision.hash, decision.due);
+                    scheduler.applied(decision);
                 }
             }
             Some(let_go) = let_go.recv() => match let_go {
                 LetGo::Journey { workspace, journey } => scheduler.reopen(&workspace, &journey),
                 LetGo::Endpoint { workspace, name } => scheduler.hurry(&workspace, &name),
             },
-            Some((token, reply)) = answered.recv() => scheduler.answered(token, &reply),
+            // The scheduler holds a sender, so there is at least one.
+            _ = answered.recv_many(&mut answers, PACE) => {
+                for (token, reply) in answers.drain(..) {
+                    scheduler.answered(token, &reply);
+                }
+            }
             Some(done) = scheduler.attempts.join_next(), if !scheduler.attempts.is_empty() => {
                 match done {
                     Ok((attempt, result)) => scheduler.attempted(attempt, result),
@@ -233,7 +243,7 @@ pub async fn run(
             // This includes every change of the catalog, which may also have raised a quota.
             Ok(()) = outlet.changed() => scheduler.outlet_changed(),
             () = board.lease_changed() => {}
-            () = tokio::time::sleep(sleep) => {}
+            () = tokio::time::sleep(sleep.min(next_claim)) => {}
         }
     }
 }
@@ -290,12 +300,9 @@ impl Scheduler {
             .since(self.context.env.clock.now())
             .0
             .clamp(0, SLEEP_MAX.as_micros() as i64);
-        // what is due and waits for room is woken by an answer, not by the clock
-        if micros == 0 && self.sent.len() >= PACE {
+        // Work that is waiting for room is woken by an answer or a turn, not by the clock.
+        if micros == 0 && (self.sent.len() >= PACE || self.turns.is_waiting()) {
             return SLEEP_MAX;
-        }
-        if micros == 0 && self.turns.all.is_some() {
-            return self.turns.left().unwrap_or(SLEEP_MAX);
         }
         Duration::from_micros(micros as u64)
     }
@@ -367,17 +374,18 @@ impl Scheduler {
             result_of: None,
             forward: None,
             once,
-            turn: self.turns.fired(),
         };
-        self.send(sent, input);
+        let share = self.turns.fired();
+        self.send(sent, input, share);
     }
 
-    fn send(&mut self, sent: Sent, input: Input) {
+    fn send(&mut self, sent: Sent, input: Input, share: Option<Arc<Share>>) {
         self.counter += 1;
         let token = self.counter;
         let customer = sent.customer.clone();
         self.sent.insert(token, sent);
-        let responder = Responder::stream(token, self.replies.clone(), None);
+        let mut responder = Responder::stream(token, self.replies.clone(), None);
+        responder.share = share;
         if let Err(Undelivered {
             responder, reply, ..
         }) = self
@@ -392,14 +400,15 @@ impl Scheduler {
         let Some(sent) = self.sent.remove(&token) else {
             return;
         };
-        self.turns.decided(sent.turn);
         self.lag.answered(token, reply, &self.context);
         let hash = sent.customer.hash;
         let ours = (sent.customer, sent.key);
         if let (Some(result), Reply::Link(_) | Reply::NotFound(_)) = (sent.forward, reply) {
             return self.forward(ours, result);
         }
-        let changed = self.next_of(&ours).is_none_or(|next| next != sent.next);
+        // A receipt with a position had events, which saves unpacking the customer to find out.
+        let changed = matches!(reply, Reply::Receipt(receipt) if receipt.position.is_some())
+            || self.next_of(&ours).is_none_or(|next| next != sent.next);
         match sent.result_of {
             Some(number) => self.finish(&(ours.0.clone(), ours.1.clone(), number)),
             None => {

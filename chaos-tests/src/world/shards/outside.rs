@@ -19,6 +19,7 @@ use sojourn_proto::stored::EntryReservation;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tokio::sync::Semaphore;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The endpoint, as one replica reaches it.
@@ -33,6 +34,8 @@ pub struct Endpoint {
     pub exchange: Arc<Exchange>,
     /// The places under entry caps.
     pub places: Arc<Places>,
+    /// The turns in which the node's shards fire timers.
+    pub turns: Arc<Semaphore>,
     /// The node's clock.
     pub clock: Clock,
     /// The world's time.
@@ -53,6 +56,10 @@ impl Remote for Endpoint {
 impl ActionRunner for Endpoint {
     fn limiter(&self, _workspace: &str, _name: &str) -> Option<Arc<EndpointLimiter>> {
         None
+    }
+
+    fn turns(&self) -> Option<Arc<Semaphore>> {
+        Some(self.turns.clone())
     }
 
     fn make<'a>(

@@ -35,7 +35,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 /// What the owners' clocks show when a world begins, if they are right.
@@ -89,6 +89,7 @@ pub struct NodeShards {
     store: Arc<Store>,
     root: ActorCell,
     in_flight: Arc<InFlight>,
+    turns: Arc<Semaphore>,
     executor: Executor,
     clock: Clock,
     now: Arc<dyn Fn() -> u64 + Send + Sync>,
@@ -123,6 +124,7 @@ impl NodeShards {
             store: Arc::new(store),
             root: root.get_cell(),
             in_flight: Arc::default(),
+            turns: Arc::new(Semaphore::new(1)),
             executor,
             clock,
             now,
@@ -179,6 +181,7 @@ impl NodeShards {
             calm: self.common.calm.clone(),
             exchange: self.common.exchange.clone(),
             places: self.common.places.clone(),
+            turns: self.turns.clone(),
             clock: self.clock.clone(),
             now: self.now.clone(),
         };

@@ -193,8 +193,7 @@ impl Scheduler {
             result_of: Some(number),
             forward,
             once: false,
-            turn: 0,
         };
-        self.send(sent, input);
+        self.send(sent, input, None);
     }
 }

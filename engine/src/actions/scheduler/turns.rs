@@ -1,16 +1,17 @@
 //! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
-//! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry.
-//! Audiences that change for many customers use the same turns.
+//! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry. The next
+//! shard has its turn while that entry is committed and applied. Audiences that change for many customers use the same turns.
 
 use super::Scheduler;
-use std::sync::Arc;
+use parking_lot::Mutex;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 /// How many decisions one turn may ask for.
 pub(crate) const DECISIONS: usize = 80;
-/// A turn that takes longer is over: a shard that nobody answers does not hold up the others.
+/// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 
 /// The turns of one node: half as many at once as it has processors.
@@ -33,28 +34,48 @@ pub(crate) async fn take<T>(all: Option<Arc<Semaphore>>, work: impl Future<Outpu
     }
 }
 
-/// The turn of a shard.
-pub(super) struct Turn {
-    _permit: OwnedSemaphorePermit,
-    number: u64,
-    begun: Instant,
-    started: usize,
-    /// Those that are not decided yet.
-    open: usize,
+/// Each input of a turn holds this until it has been decided. The turn ends when the last one lets go.
+pub(crate) struct Share {
+    permit: Mutex<Option<OwnedSemaphorePermit>>,
+    ended: Arc<Notify>,
 }
 
-/// What a scheduler knows of its turns; without `all` there are none, and it fires what is due.
+impl Drop for Share {
+    fn drop(&mut self) {
+        *self.permit.get_mut() = None;
+        self.ended.notify_one();
+    }
+}
+
+/// A shard's turn. Dropping it ends the turn, even if some inputs are undecided.
+struct Turn {
+    share: Weak<Share>,
+    begun: Instant,
+    started: usize,
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        if let Some(share) = self.share.upgrade() {
+            *share.permit.lock() = None;
+        }
+    }
+}
+
+/// One scheduler's turns. Without the node's semaphore, it fires whatever is due.
 #[derive(Default)]
 pub(super) struct Turns {
-    pub all: Option<Arc<Semaphore>>,
-    now: Option<Turn>,
-    count: u64,
-    /// Something is due, and others have their turns.
-    pub wanted: bool,
+    all: Option<Arc<Semaphore>>,
+    current: Option<Turn>,
+    /// Keeps the turn open while the scheduler is firing.
+    held: Option<Arc<Share>>,
+    ended: Arc<Notify>,
+    /// Something is due, but other shards have all the turns.
+    wanted: bool,
 }
 
 impl Turns {
-    /// Those of a node.
+    /// Shares the turns in `all` with the node's other shards.
     pub fn new(all: Option<Arc<Semaphore>>) -> Turns {
         Turns {
             all,
@@ -62,69 +83,71 @@ impl Turns {
         }
     }
 
-    /// The next one has come.
-    pub fn begin(&mut self, permit: OwnedSemaphorePermit) {
-        self.wanted = false;
-        self.count += 1;
-        self.now = Some(Turn {
-            _permit: permit,
-            number: self.count,
-            begun: Instant::now(),
-            started: 0,
-            open: 0,
-        });
+    /// Notified when all inputs of a turn have been decided.
+    pub fn ended(&self) -> Arc<Notify> {
+        self.ended.clone()
     }
 
-    /// Whether another timer may be fired now.
+    /// Begins a turn. It lasts at least until [`Self::rest`].
+    pub fn begin(&mut self, permit: OwnedSemaphorePermit) {
+        let share = Arc::new(Share {
+            permit: Mutex::new(Some(permit)),
+            ended: self.ended(),
+        });
+        self.wanted = false;
+        self.current = Some(Turn {
+            share: Arc::downgrade(&share),
+            begun: Instant::now(),
+            started: 0,
+        });
+        self.held = Some(share);
+    }
+
+    /// Whether another timer may be fired now. Begins a turn if the shard has none and one is free.
     pub fn has_room(&mut self) -> bool {
-        let Some(all) = &self.all else {
+        if self.all.is_none() {
             return true;
-        };
-        if self
-            .now
-            .as_ref()
-            .is_some_and(|turn| turn.begun.elapsed() > LONGEST)
-        {
-            self.now = None;
         }
-        if self.now.is_none() {
+        self.forget_ended();
+        self.held = self.current.as_ref().and_then(|turn| turn.share.upgrade());
+        if let (None, Some(all)) = (&self.held, &self.all) {
+            self.current = None;
             match all.clone().try_acquire_owned() {
                 Ok(permit) => self.begin(permit),
                 Err(_) => self.wanted = true,
             }
         }
-        self.now
-            .as_ref()
-            .is_some_and(|turn| turn.started < DECISIONS)
+        let turn = self.current.as_ref();
+        turn.is_some_and(|turn| turn.started < DECISIONS)
     }
 
-    /// One was fired; gives the number of its turn.
-    pub fn fired(&mut self) -> u64 {
-        self.now.as_mut().map_or(0, |turn| {
-            turn.started += 1;
-            turn.open += 1;
-            turn.number
-        })
+    /// Counts an input towards the current turn, if there is one, and returns its share.
+    pub fn fired(&mut self) -> Option<Arc<Share>> {
+        let turn = self.current.as_mut()?;
+        turn.started += 1;
+        turn.share.upgrade()
     }
 
-    /// One was decided.
-    pub fn decided(&mut self, number: u64) {
-        if let Some(turn) = self.now.as_mut().filter(|turn| turn.number == number) {
-            turn.open = turn.open.saturating_sub(1);
-        }
-        self.rest();
-    }
-
-    /// Ends the turn when nothing of it is under way.
+    /// Lets the turn end once the inputs that were fired have been decided.
     pub fn rest(&mut self) {
-        if self.now.as_ref().is_some_and(|turn| turn.open == 0) {
-            self.now = None;
-        }
+        self.held = None;
+        self.forget_ended();
     }
 
-    /// How long the turn may still take.
+    fn forget_ended(&mut self) {
+        self.current
+            .take_if(|turn| turn.share.strong_count() == 0 || turn.begun.elapsed() >= LONGEST);
+    }
+
+    /// Whether nothing can be fired until this shard's turn ends or its next one begins.
+    pub fn is_waiting(&self) -> bool {
+        let turn = self.current.as_ref();
+        turn.map_or(self.wanted, |turn| turn.started >= DECISIONS)
+    }
+
+    /// How much longer the current turn may last.
     pub fn left(&self) -> Option<Duration> {
-        let turn = self.now.as_ref()?;
+        let turn = self.current.as_ref()?;
         Some(LONGEST.saturating_sub(turn.begun.elapsed()))
     }
 }
@@ -133,5 +156,57 @@ impl Scheduler {
     /// The node's turns, if this shard is waiting for one.
     pub(super) fn wanted_turn(&self) -> Option<Arc<Semaphore>> {
         self.turns.all.clone().filter(|_| self.turns.wanted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt;
+
+    fn two_shards(turns: usize) -> [Turns; 2] {
+        let all = Arc::new(Semaphore::new(turns));
+        [(); 2].map(|()| Turns::new(Some(all.clone())))
+    }
+
+    /// Fires as many timers as there is room for, and returns their shares.
+    fn fire(turns: &mut Turns) -> Vec<Arc<Share>> {
+        let fired = std::iter::from_fn(|| turns.has_room().then(|| turns.fired())?).collect();
+        turns.rest();
+        fired
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_turn_ends_when_its_last_timer_is_decided() {
+        let [mut first, mut second] = two_shards(1);
+        let mut undecided = fire(&mut first);
+        assert_eq!(undecided.len(), DECISIONS);
+        undecided.truncate(1);
+        assert!(fire(&mut second).is_empty() && second.is_waiting());
+        assert!(first.ended().notified().now_or_never().is_none());
+        undecided.clear();
+        assert!(first.ended().notified().now_or_never().is_some());
+        assert_eq!(fire(&mut second).len(), DECISIONS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_shard_has_one_turn_at_a_time() {
+        let [mut first, mut second] = two_shards(2);
+        assert!(!first.is_waiting());
+        let _undecided = fire(&mut first);
+        assert!(fire(&mut first).is_empty() && first.is_waiting());
+        assert_eq!(fire(&mut second).len(), DECISIONS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stalled_or_closed_shard_loses_its_turn() {
+        let [mut first, mut second] = two_shards(1);
+        let _stalled = fire(&mut first);
+        tokio::time::advance(first.left().expect("a turn")).await;
+        first.rest();
+        let abandoned = fire(&mut second);
+        assert_eq!(abandoned.len(), DECISIONS);
+        drop(second);
+        assert_eq!(fire(&mut first).len(), DECISIONS);
     }
 }

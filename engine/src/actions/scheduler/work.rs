@@ -39,9 +39,8 @@ impl Scheduler {
                 result_of: Some(item.number),
                 forward: None,
                 once: false,
-                turn: 0,
             };
-            self.send(sent, input);
+            self.send(sent, input, None);
         }
     }
 }
