@@ -2,6 +2,7 @@
 //! [`decision_loop`] takes each request to its customer, which asks the actors of the affected executions.
 
 pub mod active_customers;
+mod arrivals;
 mod customer;
 pub mod decision_loop;
 pub mod execution;

@@ -27,6 +27,7 @@ pub mod limits;
 pub mod linking;
 pub mod owner;
 pub mod quota;
+mod recently;
 pub mod request;
 pub mod secrets;
 pub mod shard;

@@ -10,8 +10,8 @@ pub const IN_FLIGHT_NODE: usize = 8_192;
 pub const IN_FLIGHT_SHARD: usize = 1_024;
 /// Inputs under way for one customer.
 pub const IN_FLIGHT_CUSTOMER: usize = 64;
-/// The customers that may be awake on one node. Beyond this, the least recently used are passivated. Most have one
-/// execution, whose actor takes about 8 KiB.
+/// The customers that may be awake on one node. Beyond this, the least recently used are passivated. One with a
+/// single execution takes about 15 KB, of which its actor takes half. At most half of them may be newcomers.
 pub const AWAKE_CUSTOMERS: usize = 25_000;
 /// How long an actor may be idle.
 pub const IDLE: Duration = Duration::from_secs(30);

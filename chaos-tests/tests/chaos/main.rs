@@ -104,6 +104,7 @@ mod outages;
 mod oversized;
 mod ownership;
 mod packages;
+mod passivation;
 mod path_cache;
 mod path_reports;
 mod paths;

@@ -2,12 +2,14 @@
 //!
 //! A customer handles one request at a time, in order of arrival. [`super::decision_loop`] runs these turns.
 
+use super::arrivals::{Arrivals, Stay};
 use super::customer::AwakeCustomer;
 use super::session::Session;
 use crate::request::{
     CustomerKey, InFlight, Input, Permit, Reply, Request, Responder, Undelivered,
 };
 use crate::shard::customer::DecisionId;
+use crate::shard::state::idle_before;
 use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 use std::collections::{HashMap, VecDeque};
@@ -34,8 +36,15 @@ struct Row {
     in_flight: Arc<InFlight>,
     state: State,
     used: Instant,
+    stay: Stay,
     /// How many decision IDs had been given out when the customer woke. Its own decisions have later ones.
     since: u64,
+}
+
+impl Row {
+    fn can_passivate(&self) -> bool {
+        matches!(self.state, State::Idle(_)) && self.in_flight.count() == 0
+    }
 }
 
 /// The awake customers of one shard.
@@ -52,6 +61,7 @@ struct Inner {
     customers: HashMap<CustomerKey, Row, FixedState>,
     /// Customers that had requests in flight when their pending state was discarded.
     left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
+    arrivals: Arrivals,
     /// The turns that the loop has not started yet.
     ready: Vec<Turn>,
     /// The customers whose current turn [`ActiveCustomers::finish_decisions`] is waiting for.
@@ -78,6 +88,8 @@ impl Inner {
         let customer = match self.customers.get_mut(&request.customer) {
             Some(row) => {
                 row.used = Instant::now();
+                let is_alone = row.in_flight.count() <= 1;
+                self.arrivals.input(&mut row.stay, &request.input, is_alone);
                 match std::mem::replace(&mut row.state, State::Busy(VecDeque::new())) {
                     State::Idle(customer) => customer,
                     mut state => {
@@ -91,7 +103,10 @@ impl Inner {
             }
             None => {
                 let Some(session) = &self.session else { return };
+                let mut stay = self.arrivals.woke(request.customer.hash);
+                self.arrivals.input(&mut stay, &request.input, true);
                 let row = Row {
+                    stay,
                     in_flight,
                     state: State::Busy(VecDeque::new()),
                     used: Instant::now(),
@@ -295,7 +310,12 @@ impl ActiveCustomers {
         };
         match next {
             Some(request) => inner.ready.push(Turn { customer, request }),
-            None => row.state = State::Idle(customer),
+            None => {
+                if !inner.arrivals.keeps_actors(row.stay) {
+                    customer.let_executions_go();
+                }
+                row.state = State::Idle(customer);
+            }
         }
         unlock(guard);
     }
@@ -348,8 +368,33 @@ impl ActiveCustomers {
         }
     }
 
+    /// Passivates the newcomers of a flood, or the customers beyond `keep`, once there are enough to be worth a scan.
+    pub(super) fn make_room(&self, keep: usize) {
+        let mut guard = self.inner.lock();
+        let inner = &mut *guard;
+        if inner.customers.len() > keep + keep / 4 {
+            drop(guard);
+            self.passivate(idle_before(Instant::now()), keep);
+        } else if inner.arrivals.begin_sweep(keep) {
+            let swept = inner.customers.extract_if(|key, row| {
+                row.can_passivate() && inner.arrivals.sweep(key.hash, row.stay, keep)
+            });
+            let swept: Vec<_> = swept.collect();
+            drop(guard);
+            drop(swept);
+        }
+    }
+
+    /// Passivates the customers that have been idle since `since`, and notices the end of a flood.
+    pub(super) fn tick(&self, since: Instant, keep: usize) {
+        self.passivate(since, keep);
+        let inner = &mut *self.inner.lock();
+        let stays = inner.customers.values().map(|row| row.stay);
+        inner.arrivals.tick(stays, keep);
+    }
+
     /// Passivates the customers that have been idle since `since`, and the least recently used ones beyond `keep`.
-    pub fn passivate(&self, since: Instant, keep: usize) {
+    fn passivate(&self, since: Instant, keep: usize) {
         let mut inner = self.inner.lock();
         let is_idle = |row: &Row| matches!(row.state, State::Idle(_));
         let idle = inner.customers.values().filter(|row| is_idle(row));
@@ -361,7 +406,7 @@ impl ActiveCustomers {
         };
         let passivated = inner
             .customers
-            .extract_if(|_, row| row.used <= until && is_idle(row) && row.in_flight.count() == 0);
+            .extract_if(|_, row| row.used <= until && row.can_passivate());
         let passivated: Vec<_> = passivated.collect();
         inner.left.retain(|_, in_flight| in_flight.count() > 0);
         let awake = inner.customers.len();

@@ -110,7 +110,7 @@ impl Actor for ShardActor {
         state: &mut ShardArgs,
     ) -> Result<(), ActorProcessingErr> {
         let idle = idle_before(Instant::now());
-        state.customers.passivate(idle, state.keep);
+        state.customers.tick(idle, state.keep);
         if let Some(session) = state.customers.session() {
             session.executions.stop_spares();
         }

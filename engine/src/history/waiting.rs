@@ -72,7 +72,11 @@ impl Waiting {
                 .entry(hash)
                 .or_insert((record.index, record.sub));
         }
-        self.now.records.entry(customer).or_default().push(record);
+        // Most customers have one record between two checkpoints, and a first push would make room for four.
+        let records = self.now.records.entry(customer);
+        records
+            .or_insert_with(|| Vec::with_capacity(1))
+            .push(record);
     }
 
     /// Notes a decision that event streams read.

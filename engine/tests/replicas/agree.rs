@@ -2,9 +2,10 @@
 
 use crate::{Both, Owner, WAY, log, take};
 use bytes::Bytes;
+use sojourn_engine::shard::awake::NEW_MAX;
 use sojourn_engine::shard::customer::{Slot, pack};
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::state::{Look, ShardState, Verdict};
+use sojourn_engine::shard::state::{Look, ShardState, Verdict, idle_before};
 use sojourn_journey::identifier::customer_hash;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -160,4 +161,25 @@ fn a_replay_makes_no_history_up_to_the_mark() {
         take(&mut state, index, &decision, &decision.encode());
         assert_eq!(state.waiting.bytes() > 0, waits, "entry {index}");
     }
+}
+
+#[test]
+fn a_flood_of_new_customers_is_packed_sooner_than_customers_who_return() {
+    let mut owners: Vec<Owner> = (0..NEW_MAX + 20).map(Owner::new).collect();
+    let (mut state, mut index) = (ShardState::default(), 0);
+    let never = idle_before(Instant::now());
+    for (kind, awake) in [(WAY[0], NEW_MAX), (WAY[1], NEW_MAX + 20)] {
+        for owner in &mut owners {
+            let decision = owner.decide(kind);
+            index += 1;
+            take(&mut state, index, &decision, &decision.encode());
+            state.pack_idle(never, 2);
+        }
+        let slots = state.buckets.iter().map(|(_, slot)| slot);
+        assert_eq!(slots.filter(|s| matches!(s, Slot::Awake(_))).count(), awake);
+    }
+    assert_eq!(state.ignored, 0);
+    state.rest();
+    let mut slots = state.buckets.iter();
+    assert!(slots.all(|(_, slot)| matches!(slot, Slot::Packed(_))));
 }

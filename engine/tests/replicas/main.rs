@@ -21,6 +21,7 @@ use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -36,7 +37,7 @@ const WAY: [&str; 6] = [
 
 /// An owner that decides for one customer, one decision after the other.
 struct Owner {
-    journey: Compiled,
+    journey: &'static Compiled,
     customer: Customer,
     state: Option<Execution>,
     last: Option<DecisionId>,
@@ -46,10 +47,13 @@ struct Owner {
 
 impl Owner {
     fn new(number: usize) -> Owner {
-        let checked = Journey::compile(LOAN, &Known::default()).expect("the example compiles");
+        static JOURNEY: LazyLock<Compiled> = LazyLock::new(|| {
+            let checked = Journey::compile(LOAN, &Known::default());
+            checked.expect("the example compiles").compiled
+        });
         let key = Identifier::new("application_id", &number.to_string()).expect("an identifier");
         Owner {
-            journey: checked.compiled,
+            journey: &JOURNEY,
             customer: Customer::new(key),
             state: None,
             last: None,
@@ -76,10 +80,10 @@ impl Owner {
         };
         let moment = Moment::of(&signal, at);
         let events = match &self.state {
-            None => enter(&self.journey, 1, &self.customer, &signal, None, 1, moment),
+            None => enter(self.journey, 1, &self.customer, &signal, None, 1, moment),
             Some(state) => {
                 let input = Input::Signal(&signal);
-                decide(&self.journey, state, &self.customer, input, moment).expect("it is decided")
+                decide(self.journey, state, &self.customer, input, moment).expect("it is decided")
             }
         };
         self.state = match self.state.take() {

@@ -1,0 +1,115 @@
+//! Decides which customers are worth keeping awake.
+//!
+//! An import or a burst of timers wakes far more customers than a shard can keep, and most of them have no further input.
+//! During such a *flood*, a customer is passivated almost at once, unless a second signal has made it a *regular*.
+
+use crate::recently::Recently;
+use crate::request::Input;
+
+/// Why a customer is awake.
+#[derive(Clone, Copy)]
+pub(super) enum Stay {
+    /// It has had signals on separate occasions, so more are likely.
+    Regular,
+    Newcomer {
+        /// The hash of its first signal's ID.
+        first_signal: Option<u64>,
+        /// The number of sweeps before it woke.
+        sweeps: u64,
+    },
+}
+
+/// Follows the customers that wake in one shard.
+#[derive(Default)]
+pub(super) struct Arrivals {
+    /// The awake customers who are not regulars. Passivation is accounted for only at the next tick.
+    newcomers: usize,
+    since_tick: usize,
+    since_sweep: usize,
+    sweeps: u64,
+    is_flooded: bool,
+    /// The first signals of the newcomers that were swept.
+    swept: Recently<u64>,
+}
+
+/// How many customers wake between two sweeps, in a shard that may keep `keep` awake.
+fn sweep_every(keep: usize) -> usize {
+    keep.div_ceil(16)
+}
+
+impl Arrivals {
+    /// Notes that a customer has woken. Its input goes to [`Self::input`] next.
+    pub(super) fn woke(&mut self, hash: u64) -> Stay {
+        self.newcomers += 1;
+        self.since_tick += 1;
+        self.since_sweep += 1;
+        Stay::Newcomer {
+            first_signal: self.swept.remove(hash),
+            sweeps: self.sweeps,
+        }
+    }
+
+    /// Notes an input. A signal makes a regular only if it `is_alone`, because adjacent rows of a file arrive together.
+    pub(super) fn input(&mut self, stay: &mut Stay, input: &Input, is_alone: bool) {
+        let (Stay::Newcomer { first_signal, .. }, Input::Signal { sent, .. }) = (&mut *stay, input)
+        else {
+            return;
+        };
+        // Linking sends the same signal again.
+        let signal = xxhash_rust::xxh3::xxh3_64(sent.id.as_bytes());
+        if *first_signal.get_or_insert(signal) != signal && is_alone {
+            *stay = Stay::Regular;
+            self.newcomers = self.newcomers.saturating_sub(1);
+        }
+    }
+
+    /// Whether a customer that has become idle keeps the actors of its executions. Otherwise the next customer gets them,
+    /// while they are still in the processor's cache.
+    pub(super) fn keeps_actors(&self, stay: Stay) -> bool {
+        match stay {
+            Stay::Regular => true,
+            Stay::Newcomer { first_signal, .. } => first_signal.is_some() && !self.is_flooded,
+        }
+    }
+
+    /// Begins a sweep of the newcomers, if one is due.
+    pub(super) fn begin_sweep(&mut self, keep: usize) -> bool {
+        self.is_flooded |= self.newcomers > keep / 2;
+        let is_due = self.is_flooded && self.since_sweep >= sweep_every(keep);
+        if is_due {
+            self.since_sweep = 0;
+            self.sweeps += 1;
+        }
+        is_due
+    }
+
+    /// Whether this sweep passivates an idle customer. A newcomer survives its first sweep, so that its decision can be
+    /// applied and the inputs that follow from it can arrive.
+    pub(super) fn sweep(&mut self, hash: u64, stay: Stay, keep: usize) -> bool {
+        let Stay::Newcomer {
+            first_signal,
+            sweeps,
+        } = stay
+        else {
+            return false;
+        };
+        let leaves = sweeps + 1 < self.sweeps;
+        if let Some(signal) = first_signal.filter(|_| leaves) {
+            self.swept.insert(hash, signal, keep);
+        }
+        leaves
+    }
+
+    /// Recounts the newcomers among those who are `awake`, and ends a flood if few customers have woken since the last
+    /// call. The shard's actor calls this every few seconds.
+    pub(super) fn tick(&mut self, awake: impl Iterator<Item = Stay>, keep: usize) {
+        self.newcomers = awake.filter(|stay| !matches!(stay, Stay::Regular)).count();
+        if std::mem::take(&mut self.since_tick) < sweep_every(keep) {
+            self.is_flooded = false;
+            self.swept = Recently::default();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

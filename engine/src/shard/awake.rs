@@ -1,0 +1,55 @@
+//! Chooses which of a shard's unpacked buckets to pack next. This is local to a replica, and does not affect its hash.
+//!
+//! An unpacked bucket takes about ten times the memory of a packed one. An import or a burst of timers uses each bucket
+//! once, so only buckets that are woken again soon after being packed get the full allowance.
+
+use crate::recently::Recently;
+use std::collections::VecDeque;
+use tokio::time::Instant;
+
+/// The most buckets of one shard that stay unpacked.
+pub const AWAKE_MAX: usize = 2_048;
+/// The most of those that had not been packed recently.
+pub const NEW_MAX: usize = 768;
+
+/// The unpacked buckets, in the order in which they woke. Some may have been evicted since.
+#[derive(Default)]
+pub struct AwakeBuckets {
+    new: VecDeque<(u64, Instant)>,
+    returned: VecDeque<(u64, Instant)>,
+    packed: Recently<()>,
+}
+
+impl AwakeBuckets {
+    /// Notes that a bucket has just been unpacked or created.
+    pub(super) fn push(&mut self, hash: u64) {
+        let queue = match self.packed.remove(hash) {
+            Some(()) => &mut self.returned,
+            None => &mut self.new,
+        };
+        queue.push_back((hash, Instant::now()));
+    }
+
+    /// Removes a bucket that is over a limit or has been awake since `idle`, for the caller to pack.
+    pub(super) fn pop(&mut self, idle: Instant) -> Option<u64> {
+        let is_idle = |(_, since): &(u64, Instant)| *since <= idle;
+        let (hash, _) = if self.new.len() > NEW_MAX || self.new.front().is_some_and(is_idle) {
+            self.new.pop_front()?
+        } else if self.new.len() + self.returned.len() > AWAKE_MAX
+            || self.returned.front().is_some_and(is_idle)
+        {
+            self.returned.pop_front()?
+        } else {
+            return None;
+        };
+        self.packed.insert(hash, (), AWAKE_MAX);
+        Some(hash)
+    }
+
+    /// Releases the memory that a load has left behind.
+    pub(super) fn shrink(&mut self) {
+        self.new.shrink_to_fit();
+        self.returned.shrink_to_fit();
+        self.packed = Recently::default();
+    }
+}
