@@ -78,13 +78,6 @@ pub enum Answer {
     Done,
 }
 
-impl Answer {
-    /// Whether an owner may give this answer without confirming its leadership, because the router checks it later.
-    pub(crate) fn is_hint(&self) -> bool {
-        matches!(self, Answer::Unlinked(Some(_)))
-    }
-}
-
 /// Randomised pauses that double up to a limit, so that competing merges stop colliding.
 pub struct Pauses {
     next: Duration,

@@ -22,6 +22,8 @@ use tokio::time::Instant;
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 /// A request that is sent later than this before its deadline could only end with an unknown outcome.
 const LAST_MOMENT: Duration = Duration::from_millis(20);
+/// The longest that a signal's reply waits for the merge of its claim to finish.
+const COMPLETION_WAIT: Duration = Duration::from_secs(1);
 
 /// Why a request did not complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -167,8 +169,8 @@ impl<'a> Router<'a> {
                     at = to;
                     self.check_deadline()
                 }
-                Reply::Link(Answer::Unlinked(hint)) => {
-                    if let Some(ours) = hint.as_ref().filter(|_| !has_linked) {
+                Reply::Link(Answer::Unlinked(ours)) => {
+                    if let Some(ours) = ours.as_ref().filter(|_| !has_linked) {
                         routing.claim = self.claim(settings, route, ours, &signal).await;
                     }
                     if routing.claim.is_some() {
@@ -179,7 +181,7 @@ impl<'a> Router<'a> {
                     if std::mem::replace(&mut has_linked, true) && self.pause().await.is_err() {
                         return MERGING;
                     }
-                    let linked = Box::pin(self.link_for(settings, route, hint, &signal)).await;
+                    let linked = Box::pin(self.link_for(settings, route, &signal)).await;
                     linked.map(|conflicts| routing.conflicts = conflicts)
                 }
                 Reply::Link(_) => self.pause().await,
@@ -215,41 +217,28 @@ impl<'a> Router<'a> {
         if let Some(signal) = signal_of(input) {
             let customer = CustomerKey::new(self.workspace, customer.clone());
             let completed = claim.complete(self.records, &customer, signal, reply);
-            let _ = tokio::time::timeout_at(self.until - LAST_MOMENT, completed).await;
+            let until = (self.until - LAST_MOMENT).min(Instant::now() + COMPLETION_WAIT);
+            let _ = tokio::time::timeout_at(until, completed).await;
         }
     }
 
-    /// Links a signal's identifiers by merging. Does nothing if `hint` turns out to be stale, because its customer may
-    /// have a reason to refuse the signal by now.
     async fn link_for(
         &mut self,
         settings: &Settings,
         route: &Route,
-        hint: Option<Resolved>,
         input: &Input,
     ) -> Result<Vec<Conflict>, Failure> {
-        let (Some(signal), Some(strongest)) = (signal_of(input), route.identifiers.first()) else {
+        let Some(freeze) = signal_of(input).map(claim::terms) else {
             return Ok(Vec::new());
         };
-        let ours = self.resolve(strongest).await?;
-        let is_stale = |hint: Resolved| {
-            hint.customer.key != ours.customer.key || hint.revision != ours.revision
-        };
-        if hint.is_some_and(is_stale) {
-            return Ok(Vec::new());
-        }
-        let freeze = claim::terms(signal);
-        self.connect(settings, &route.identifiers, Some(ours), &freeze)
-            .await
+        self.connect(settings, &route.identifiers, &freeze).await
     }
 
-    /// Merges the customers of the weaker identifiers with that of the strongest, unless they conflict. `known` is
-    /// the latter, if it has just been read.
+    /// Merges the customers of the weaker identifiers with that of the strongest, unless they conflict.
     async fn connect(
         &mut self,
         settings: &Settings,
         identifiers: &[Identifier],
-        mut known: Option<Resolved>,
         freeze: &stored::Freeze,
     ) -> Result<Vec<Conflict>, Failure> {
         let mut conflicts = Vec::new();
@@ -258,10 +247,7 @@ impl<'a> Router<'a> {
         };
         for connecting in weaker {
             loop {
-                let ours = match known.take() {
-                    Some(ours) => ours,
-                    None => self.resolve(strongest).await?,
-                };
+                let ours = self.resolve(strongest).await?;
                 if ours.customer.owns(connecting) {
                     break;
                 }

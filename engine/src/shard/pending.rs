@@ -33,8 +33,7 @@ struct Waiter {
 
 /// Answers once the leadership that decided it is confirmed; it may have ended.
 fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
-    let is_hint = matches!(&reply, Reply::Link(answer) if answer.is_hint());
-    if is_hint || !request.input.is_from_outside() {
+    if !request.input.is_from_outside() {
         return request.reply(reply);
     }
     if let Err(back) = confirm.send((request, reply)) {

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 /// The pause before an offer is prepared again after the record's history could not be read.
 const READ_AGAIN: Duration = Duration::from_secs(1);
 /// How long the router that claimed a record has to complete the merge, before the owner does it too.
-const CLAIM_GRACE: Duration = Duration::from_millis(500);
+const CLAIM_GRACE: Duration = Duration::from_secs(2);
 
 /// A request that is being repeated until it is answered.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

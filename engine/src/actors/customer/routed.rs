@@ -42,8 +42,13 @@ impl AwakeCustomer {
         } else {
             Some(request)
         };
-        if let Some(request) = request {
-            self.answer(request, reply);
+        match (request, &reply) {
+            // This needs no leadership check: if the record exists by now, it checks the offer and the signal again.
+            (Some(request), Reply::Link(Answer::Unlinked(_))) if self.known.is_none() => {
+                request.reply(reply);
+            }
+            (Some(request), _) => self.answer(request, reply),
+            (None, _) => {}
         }
         Ok(None)
     }

@@ -28,7 +28,7 @@ impl Router<'_> {
             cause: Some(cause_to(cause)),
             ..Default::default()
         };
-        let conflicts = self.connect(settings, identifiers, None, &freeze).await?;
+        let conflicts = self.connect(settings, identifiers, &freeze).await?;
         loop {
             let key = self.resolve(strongest).await?.customer.key.clone();
             let note = Step::Conflicts(stored::LinkConflicts {
