@@ -168,6 +168,11 @@ impl MailRelay {
         self.inner().greetings.clone()
     }
 
+    /// How many messages have arrived.
+    pub fn count(&self) -> usize {
+        self.inner().got.len()
+    }
+
     /// What has arrived, in order.
     pub fn got(&self) -> Vec<Mail> {
         self.inner().got.clone()

@@ -1,8 +1,9 @@
-"""Compares what the console's Home and Records pages and its searches cost in two builds. See docs/performance.md."""
+"""Measures the console's Home and Records pages and its searches, alternating between builds. See docs/performance.md."""
 
 import argparse
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
+import time
+from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -32,8 +33,21 @@ PAGES: dict[str, list[tuple[str, dict[str, Any]]]] = {
         ("executions/count", {}),
     ],
     "The search box": [("customers/find", {"prefix": "u1234"})],
+    "The search box, matching everyone": [("customers/find", {"prefix": "u"})],
     "A customer search without a match": [("customers/list", {"search": "nobody@nowhere"})],
 }
+# The customers who are added before each page is loaded.
+CHANGES = 100
+
+
+def fill(server: Server, executions: int) -> None:
+    server.publish("journey", JOURNEY)
+    file = server.folder / "customers.csv"
+    with file.open("w") as out:
+        out.write("user,name,country\n")
+        out.writelines(f"u{n},Ada Lovelace,GB\n" for n in range(executions))
+    mapping = "--type-const cart.updated --source shop --customer user=user --attributes name,country"
+    server.run("signal", "import", str(file), *mapping.split(), "--no-resume", "--yes")
 
 
 def enter(server: Server, numbers: range) -> None:
@@ -42,42 +56,56 @@ def enter(server: Server, numbers: range) -> None:
 
 
 def ask(server: Server, method: str, request: dict[str, Any]) -> None:
-    """Repeats or continues a query until its result is complete."""
+    """Repeats or continues a query until it has a complete result, or a page that is not empty."""
     while True:
         response = server.call(f"{method}?timeout=60", request)
-        if method == "customers/list" and response.get("next_page_token"):
+        if response.get("next_page_token") and not response.get("executions"):
             request = {**request, "page_token": response["next_page_token"]}
         elif not response.get("at_least"):
             return
 
 
-def measure(binary: Path, executions: int, quiet: float) -> dict[str, float]:
-    with tempfile.TemporaryDirectory() as folder, Server(binary, Path(folder), SHARDS) as server:
-        server.publish("journey", JOURNEY)
-        with ThreadPoolExecutor(3) as pool:
-            list(pool.map(lambda first: enter(server, range(first, min(first + 1000, executions))), range(0, executions, 1000)))
-        meter = Meter(server, quiet)
-        for turn in range(ROUNDS + 1):
-            for page, queries in PAGES.items():
-                # Some customers change between refreshes.
-                enter(server, range(executions, executions := executions + 100))
-                with meter.measure(page if turn else f"{page}, first time"):
-                    for method, request in queries:
-                        ask(server, method, request)
-    return {name: median(values) for name, values in meter.figures.items() if "CPU" in name}
+def load(server: Server, meter: Meter, page: str, name: str) -> None:
+    """Runs a page's queries one after another."""
+    with meter.measure(name):
+        start = time.monotonic()
+        for method, request in PAGES[page]:
+            ask(server, method, request)
+        milliseconds = (time.monotonic() - start) * 1000
+    meter.figures.setdefault(f"{name}: wall time in ms", []).append(milliseconds)
+
+
+def measure(binaries: list[Path], executions: int, rounds: int, quiet: float) -> list[dict[str, float]]:
+    with ExitStack() as stack:
+        servers = []
+        for binary in binaries:
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            servers.append(stack.enter_context(Server(binary, folder, SHARDS)))
+            fill(servers[-1], executions)
+        meters = [Meter(server, quiet) for server in servers]
+        for turn in range(rounds + 1):
+            for page in PAGES:
+                added = range(executions, executions := executions + CHANGES)
+                for server, meter in zip(servers, meters, strict=True):
+                    enter(server, added)
+                    load(server, meter, page, page if turn else f"{page}, first time")
+    return [{name: median(values) for name, values in meter.figures.items() if "MiB" not in name} for meter in meters]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binaries", type=Path, nargs="+", help="the builds to compare")
+    parser.add_argument("binaries", type=Path, nargs="+", help="the builds to measure, oldest first")
     parser.add_argument("--executions", type=int, default=200_000)
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help="refreshes of each page; the table shows their median")
     parser.add_argument("--quiet", type=float, default=10, help="seconds without work after which a server counts as idle")
     args = parser.parse_args()
-    results = [measure(binary, args.executions, args.quiet) for binary in args.binaries]
-    print("| Measurement |", " | ".join(binary.name for binary in args.binaries), "|")
-    print("| --- " * (len(results) + 1) + "|")
-    for name in results[0]:
-        print(f"| {name} |", " | ".join(f"{result[name]:.2f}" for result in results), "|")
+    results = measure(args.binaries, args.executions, args.rounds, args.quiet)
+    print("| Measurement |", " | ".join(binary.name for binary in args.binaries), "| Last to first |")
+    print("| --- " * (len(results) + 2) + "|")
+    for name, first in results[0].items():
+        digits = 2 if name.endswith("in s") else 0
+        ratio = f"{results[-1][name] / first:.3f}" if len(results) > 1 and first > 0 else ""
+        print(f"| {name} |", " | ".join(f"{result[name]:.{digits}f}" for result in results), f"| {ratio} |")
 
 
 if __name__ == "__main__":

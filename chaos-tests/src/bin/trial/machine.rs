@@ -32,14 +32,17 @@ pub fn about() -> Result<String> {
         true => "",
         false => " and changes on top",
     };
-    let build = if cfg!(debug_assertions) {
-        "debug"
+    let mut build = if cfg!(debug_assertions) {
+        "debug build".to_owned()
     } else {
-        "release"
+        "release build".to_owned()
     };
+    if let Some(server) = std::env::var_os("SOJOURN_BIN") {
+        build += &format!(" running {}", server.display());
+    }
     let processors = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
     Ok(format!(
-        "commit {}{changed}, {build} build, {processors} processors, {}, {}",
+        "commit {}{changed}, {build}, {processors} processors, {}, {}",
         git(&["rev-parse", "--short", "HEAD"])?,
         load()?,
         jiff::Timestamp::now().strftime("%F %TZ")

@@ -1,9 +1,11 @@
-//! Measures the table in docs/performance.md. Rounds alternate between this build and another, so that a change in the
-//! machine's speed affects both alike.
+//! Measures the figures in docs/performance.md. Rounds alternate between this build and another, if one is given, so that
+//! a change in the machine's speed affects both alike.
 
 mod audiences;
 mod bench;
+mod emails;
 mod growth;
+mod imports;
 mod rates;
 mod redis;
 mod resources;
@@ -28,9 +30,26 @@ pub struct Args {
     /// Rounds per measurement; the table shows their median
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
-    /// How long to measure latency at half the maximum rate, in seconds
-    #[arg(long, default_value_t = 300, value_name = "N")]
+    /// The cluster sizes for the parts from `signals` to `memory`
+    #[arg(long, default_value = "1,3", value_name = "N,…", value_delimiter = ',', value_parser = clap::value_parser!(u8).range(1..))]
+    nodes: Vec<u8>,
+    /// The rates at which to measure latency, in signals per second
+    #[arg(
+        long,
+        default_value = "200,1000,3000",
+        value_name = "N,…",
+        value_delimiter = ','
+    )]
+    rates: Vec<u32>,
+    /// How long to measure latency at each rate, in seconds
+    #[arg(long, default_value_t = 60, value_name = "N")]
     sustain: u64,
+    /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for the other parts
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    rows: Option<u32>,
+    /// Seconds until the timers are due. Their import must finish 11 seconds earlier
+    #[arg(long, default_value_t = 60, value_name = "N")]
+    lead: u64,
     /// The number of executions for the measurements of many customers, memory and restarts
     #[arg(long, default_value_t = 1_000_000, value_name = "N")]
     executions: u64,
@@ -48,26 +67,36 @@ pub struct Args {
 }
 
 /// A part of the table. Each starts its own nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, clap::ValueEnum)]
 enum Part {
-    /// One node: unary and streamed signals, and Redis
-    One,
-    /// Three nodes, under load and idle
-    Three,
-    /// Latency at half the maximum rate
-    Tail,
-    /// Signals for customers who are not awake
-    Cold,
+    /// The highest rates of unary and streamed signals
+    Signals,
+    /// Latency at fixed rates
+    Latency,
+    /// The rate and peak memory of an import
+    Imports,
+    /// The cost of a new customer with two identifiers
+    Identifiers,
+    /// An import into a journey with `at_most`
+    Capped,
+    /// A mailing through a relay on this machine
+    Emails,
     /// Timers that are due together
     Timers,
+    /// Memory and restart time with many executions
+    Memory,
+    /// The longest gap in service when one of three nodes is killed
+    Failover,
+    /// The CPU use of three idle nodes
+    Idle,
+    /// Unary signals compared with an echo server and Redis
+    References,
+    /// Signals for customers who are not awake
+    Cold,
     /// The cost of linked identifiers and tokens
     Links,
     /// The cost of a signal as history, journeys and stages grow
     Growth,
-    /// Memory and restart time with many executions
-    Memory,
-    /// The longest gap in service when an owner is killed
-    Failover,
     /// The cost of 100 audiences with many customers
     Audiences,
 }
@@ -81,6 +110,31 @@ impl Args {
         });
         [self.cluster.setup()].into_iter().chain(other).collect()
     }
+
+    /// Runs a job on new nodes of each build in turn. Returns each build's median for each of the job's figures.
+    async fn alternate<const N: usize>(
+        &self,
+        job: impl AsyncFn(Setup) -> Result<[f64; N]>,
+    ) -> Result<[Vec<f64>; N]> {
+        let mut builds = vec![Vec::new(); self.builds().len()];
+        for _ in 0..self.rounds {
+            for (setup, rounds) in self.builds().into_iter().zip(&mut builds) {
+                rounds.push(job(setup).await?);
+            }
+        }
+        Ok(std::array::from_fn(|figure| {
+            let of_build = |rounds: &Vec<[f64; N]>| median(rounds.iter().map(|one| one[figure]));
+            builds.iter().map(of_build).collect()
+        }))
+    }
+}
+
+/// Names a cluster at the start of a row.
+fn size(nodes: usize) -> String {
+    match nodes {
+        1 => "1 node".to_owned(),
+        _ => format!("{nodes} nodes"),
+    }
 }
 
 /// The table, which is printed as it grows.
@@ -93,8 +147,17 @@ enum Target {
     None,
     AtLeast(f64),
     AtMost(f64),
-    RatioAtLeast(f64),
     RatioAtMost(f64),
+}
+
+impl Target {
+    /// No worse than the other build, allowing for noise.
+    const NO_WORSE: Target = Target::RatioAtMost(1.05);
+
+    /// Keeps a target that applies only to a single node.
+    fn if_single(self, nodes: usize) -> Target {
+        if nodes == 1 { self } else { Target::None }
+    }
 }
 
 impl Page {
@@ -111,7 +174,6 @@ impl Page {
             Target::None => None,
             Target::AtLeast(least) => ours.map(|n| (format!("≥ {least}"), n >= least)),
             Target::AtMost(most) => ours.map(|n| (format!("≤ {most}"), n <= most)),
-            Target::RatioAtLeast(least) => ratio.map(|n| (format!("Ratio ≥ {least}"), n >= least)),
             Target::RatioAtMost(most) => ratio.map(|n| (format!("Ratio ≤ {most}"), n <= most)),
         };
         let target = target.map_or_else(String::new, |(text, is_met)| {
@@ -142,10 +204,30 @@ fn medians(builds: Vec<Vec<f64>>) -> Vec<f64> {
     rounds.map(median).collect()
 }
 
+async fn measure(part: Part, args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    match part {
+        Part::Signals => rates::signals(args, nodes, page).await,
+        Part::Latency => traffic::latency(args, nodes, page).await,
+        Part::Imports => imports::plain(args, nodes, page).await,
+        Part::Identifiers => imports::identifiers(args, nodes, page).await,
+        Part::Capped => imports::capped(args, nodes, page).await,
+        Part::Emails => emails::run(args, nodes, page).await,
+        Part::Timers => traffic::timers(args, nodes, page).await,
+        Part::Memory => resources::memory(args, nodes, page).await,
+        Part::Failover => resources::failover(args, page).await,
+        Part::Idle => resources::idle(args, page).await,
+        Part::References => rates::references(args, page).await,
+        Part::Cold => traffic::cold(args, page).await,
+        Part::Links => traffic::links(args, page).await,
+        Part::Growth => growth::run(args, page).await,
+        Part::Audiences => audiences::run(args, page).await,
+    }
+}
+
 pub async fn run(args: &Args) -> Result<bool> {
     ensure!(
-        !cfg!(debug_assertions),
-        "a debug build is too slow to measure; run this with --release"
+        !cfg!(debug_assertions) || std::env::var_os("SOJOURN_BIN").is_some(),
+        "a debug build is too slow to measure; run this with --release, or name a release build in SOJOURN_BIN"
     );
     let page = &mut Page::default();
     page.line("| Measurement | This build | Other build | Ratio | Target |")?;
@@ -156,17 +238,11 @@ pub async fn run(args: &Args) -> Result<bool> {
     } else {
         &args.only
     } {
-        match part {
-            Part::One => rates::one_node(args, page).await?,
-            Part::Three => rates::three_nodes(args, page).await?,
-            Part::Tail => traffic::tail(args, page).await?,
-            Part::Cold => traffic::cold(args, page).await?,
-            Part::Timers => traffic::timers(args, page).await?,
-            Part::Links => traffic::links(args, page).await?,
-            Part::Growth => growth::run(args, page).await?,
-            Part::Memory => resources::memory(args, page).await?,
-            Part::Failover => resources::failover(args, page).await?,
-            Part::Audiences => audiences::run(args, page).await?,
+        // The variants up to `Memory` are measured for each cluster size.
+        let is_sized = *part <= Part::Memory;
+        let sizes = if is_sized { &args.nodes[..] } else { &[1] };
+        for nodes in sizes {
+            Box::pin(measure(*part, args, usize::from(*nodes), page)).await?;
         }
     }
     if let Some(file) = &args.report {

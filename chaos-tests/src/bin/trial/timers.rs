@@ -57,15 +57,25 @@ fn after(seconds: u64) -> Result<(String, Duration)> {
     Ok((when.to_string(), left))
 }
 
-/// Creates timers that are due in the same second, and waits until they have fired.
-pub async fn together(client: &Client, args: &Args) -> Result<Burst> {
+/// Creates timers that are due in the same second, and waits until they have fired. `create` sends a `t.now` signal for
+/// each, with its argument in the field `when`.
+pub async fn together(
+    client: &Client,
+    args: &Args,
+    create: impl AsyncFnOnce(&str) -> Result<()>,
+) -> Result<Burst> {
     for text in [JOURNEY, sojourn_chaos_tests::load::JOURNEY] {
         let published = client.publish(text, "trial").await?;
         ensure!(published.live, "a journey is not live: {published:?}");
     }
     let begun = Instant::now();
     let (when, left) = after(args.making)?;
-    start_all(client, "t.now", 0..args.timers, Some(&when)).await?;
+    create(&when).await?;
+    let created = waiting(client).await?;
+    ensure!(
+        created == args.timers as u64,
+        "only {created} timers are waiting; allow more time before they are due"
+    );
     say(format_args!(
         "{} timers made in {} ({})",
         args.timers,
@@ -74,7 +84,7 @@ pub async fn together(client: &Client, args: &Args) -> Result<Burst> {
     ))?;
     ensure!(
         begun.elapsed() + WARM + CALM < left,
-        "making them took too long: give --making"
+        "creating the timers took too long; allow more time before they are due"
     );
     let ticks = ticking(client.clone(), args.rate, "tick");
     let due = begun + left;
@@ -95,7 +105,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     };
     let mut server = Server::start(setup).await?;
     let client = server.client()?;
-    let burst = together(&client, args).await?;
+    let create = async |when: &str| start_all(&client, "t.now", 0..args.timers, Some(when)).await;
+    let burst = together(&client, args, create).await?;
     let mut good = burst.report("due in the same second")?;
 
     let (when, left) = after(args.making)?;
@@ -132,7 +143,7 @@ async fn fired(
     calm: (Duration, Duration),
 ) -> Result<Burst> {
     until("all timers fire", WITHIN, async || {
-        tokio::time::sleep(Duration::from_millis(250)).await;
+        tokio::time::sleep(Duration::from_millis(50)).await;
         Ok((waiting(client).await? == 0).then_some(()))
     })
     .await?;

@@ -6,12 +6,12 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
-use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::process::{Server, Setup};
 
 /// The nodes of one build.
 pub(super) struct Subject {
     pub cluster: Cluster,
-    cli: Cli,
+    pub cli: Cli,
 }
 
 /// The result of one round.
@@ -33,16 +33,13 @@ impl Subject {
         Ok(Subject { cluster, cli })
     }
 
-    /// Starts nodes. This build runs as in production, with access control and linking; the other may have neither.
+    /// Starts nodes that run as in production, with access control and linking.
     pub async fn start(nodes: usize, setup: Setup) -> Result<Subject> {
-        let is_this_build = setup.binary.is_none();
         let mut subject = Subject::plain(nodes, setup).await?;
-        if is_this_build {
-            let linking = ["identity", "put", "bench_id", "visitor"];
-            subject.cli.ends(0, &linking).await?;
-            let token = crate::access::enable(subject.cluster.node(0), "admin").await?;
-            subject.cli = subject.cli.with_token(token);
-        }
+        let linking = ["identity", "put", "bench_id", "visitor"];
+        subject.cli.ends(0, &linking).await?;
+        let token = crate::access::enable(subject.cluster.node(0), "admin").await?;
+        subject.cli = subject.cli.with_token(token);
         Ok(subject)
     }
 
@@ -55,10 +52,24 @@ impl Subject {
         Ok(subjects)
     }
 
+    /// Publishes a journey.
+    pub async fn publish(&self, journey: &str) -> Result<()> {
+        let published = self.cluster.client()?.publish(journey, "trial").await?;
+        ensure!(published.live, "a journey is not live: {published:?}");
+        Ok(())
+    }
+
     /// The seconds of CPU that all of its nodes have used.
     pub fn cpu(&self) -> Result<f64> {
         let nodes = self.cluster.running().into_iter();
         nodes.map(|n| cpu(self.cluster.node(n).process())).sum()
+    }
+
+    /// The mean of a figure over its nodes.
+    pub fn mean(&self, figure: fn(&Server) -> Result<f64>) -> Result<f64> {
+        let nodes = self.cluster.running();
+        let figures = nodes.iter().map(|n| figure(self.cluster.node(*n)));
+        Ok(figures.sum::<Result<f64>>()? / nodes.len() as f64)
     }
 
     /// Runs one round, with further flags of `bench signals`.

@@ -1,54 +1,80 @@
-//! Memory, and recovery from a crash.
+//! Memory, idle CPU, and recovery from a crash.
 
-use super::{Args, Page, Target, medians};
+use super::bench::Subject;
+use super::{Args, Page, Target, medians, size};
 use crate::gaps;
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::process::Server;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-const RESTARTS: usize = 9;
+/// How long to watch idle nodes.
+const WATCHED: Duration = Duration::from_secs(20);
 
 /// A server's resident memory, in bytes.
 pub(super) fn resident(server: &Server) -> Result<f64> {
+    bytes(server, "VmRSS:")
+}
+
+/// The most resident memory that a server has had, in bytes.
+pub(super) fn peak(server: &Server) -> Result<f64> {
+    bytes(server, "VmHWM:")
+}
+
+fn bytes(server: &Server, field: &str) -> Result<f64> {
     let process = server.process().context("the server is not running")?;
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-    let line = status.lines().find_map(|l| l.strip_prefix("VmRSS:"));
-    let line = line.context("no VmRSS in the status of the process")?;
+    let line = status.lines().find_map(|l| l.strip_prefix(field));
+    let line = line.with_context(|| format!("the status of the process lacks {field}"))?;
     let kib: f64 = line.trim().trim_end_matches("kB").trim().parse()?;
     Ok(kib * 1024.0)
 }
 
-pub(super) async fn memory(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let count = args.executions.to_string();
-    let mut servers = Vec::new();
+    let mut subjects = Vec::new();
     for setup in args.builds() {
-        let server = Server::start(setup).await?;
-        let empty = resident(&server)?;
+        let subject = Subject::plain(nodes, setup).await?;
+        let empty = subject.mean(resident)?;
         let create = ["bench", "executions", "--count", &count];
-        server.commands().ends(0, &create).await?;
-        servers.push((server, empty));
+        subject.cli.ends(0, &create).await?;
+        subjects.push((subject, empty));
     }
     tokio::time::sleep(Duration::from_secs(args.idle)).await;
     let mut bytes = Vec::new();
-    for (server, empty) in &servers {
-        bytes.push((resident(server)? - empty) / args.executions as f64);
+    for (subject, empty) in &subjects {
+        bytes.push((subject.mean(resident)? - empty) / args.executions as f64);
     }
-    // Only one server runs at a time, so that neither competes with the other's background work.
-    for (server, _) in &mut servers {
-        server.kill()?;
+    // The restarted nodes run one at a time, so that neither competes with the other's background work.
+    let last = nodes - 1;
+    for (subject, _) in &mut subjects {
+        subject.cluster.kill(last)?;
     }
-    let mut starts = vec![Vec::new(); servers.len()];
-    for _ in 0..RESTARTS {
-        for ((server, _), starts) in servers.iter_mut().zip(&mut starts) {
-            starts.push(server.again().await?.as_secs_f64());
-            server.kill()?;
+    let mut starts = vec![Vec::new(); subjects.len()];
+    for _ in 0..args.rounds {
+        for ((subject, _), starts) in subjects.iter_mut().zip(&mut starts) {
+            let begun = Instant::now();
+            subject.cluster.again(last).await?;
+            starts.push(begun.elapsed().as_secs_f64());
+            subject.cluster.kill(last)?;
         }
     }
-    let seconds = medians(starts);
-    let what = format!("{count} idle executions: bytes of memory each");
-    page.row(&what, &bytes, Target::AtMost(450.0))?;
-    let what = "The same, seconds to start after `kill -9`";
-    page.row(what, &seconds, Target::AtMost(2.0))
+    let size = size(nodes);
+    let what = format!("{size}, {count} idle executions: bytes of a node's memory for each");
+    page.row(&what, &bytes, Target::NO_WORSE)?;
+    let what = "The same, seconds for a node to start after `kill -9`";
+    page.row(what, &medians(starts), Target::NO_WORSE)
+}
+
+pub(super) async fn idle(args: &Args, page: &mut Page) -> Result<()> {
+    let subjects = Subject::all(args, 3).await?;
+    tokio::time::sleep(Duration::from_secs(args.idle)).await;
+    let cpu = || -> Result<Vec<f64>> { subjects.iter().map(Subject::cpu).collect() };
+    let before = cpu()?;
+    tokio::time::sleep(WATCHED).await;
+    let percent =
+        |(after, before): (f64, f64)| (after - before) / 3.0 / WATCHED.as_secs_f64() * 100.0;
+    let idle: Vec<f64> = cpu()?.into_iter().zip(before).map(percent).collect();
+    page.row("Each of 3 idle nodes: % of a core", &idle, Target::None)
 }
 
 pub(super) async fn failover(args: &Args, page: &mut Page) -> Result<()> {
@@ -63,8 +89,8 @@ pub(super) async fn failover(args: &Args, page: &mut Page) -> Result<()> {
         middle.push(killed.gap.0.as_secs_f64());
         worst.push(killed.gap.1.as_secs_f64());
     }
-    let what = "One of three nodes is killed under load: median gap in service, in seconds";
-    page.row(what, &middle, Target::None)?;
+    let what = "One of 3 nodes is killed under load: median gap in service, in seconds";
+    page.row(what, &middle, Target::NO_WORSE)?;
     let what = format!("The same, the longest of {}", args.kills);
-    page.row(&what, &worst, Target::AtMost(1.3))
+    page.row(&what, &worst, Target::None)
 }

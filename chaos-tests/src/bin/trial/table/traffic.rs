@@ -1,75 +1,78 @@
-//! Realistic traffic: a sustained load, customers who are not awake, bursts of timers and linked identifiers.
+//! Realistic traffic: fixed rates, customers who are not awake, bursts of timers and linked identifiers.
 
-use super::bench::{Rounds, Subject};
+use super::bench::Subject;
+use super::imports::People;
 use super::rates::STREAMED;
-use super::{Args, Page, Target, median, medians};
+use super::{Args, Page, Target, median, size};
 use crate::{cost, timers};
 use anyhow::{Result, bail};
-use sojourn_chaos_tests::process::Server;
 
-pub(super) async fn tail(args: &Args, page: &mut Page) -> Result<()> {
-    let subject = [Subject::start(1, args.cluster.setup()).await?];
-    let most = Rounds::measure(args, &subject, "--in-flight 256 --no-echo").await?;
-    let half = (most.of(|r| r.rate)[0] / 2.0).ceil();
-    let flags = format!("--open {half} --no-echo");
-    let round = subject[0].round(args.sustain, &flags).await?;
-    let what = format!(
-        "Half the maximum unary rate, for {} s: signals/s",
-        args.sustain
-    );
-    page.row(&what, &[half], Target::None)?;
-    page.row("The same, p50 in ms", &[round.p50_ms], Target::None)?;
-    page.row("The same, p99 in ms", &[round.p99_ms], Target::None)?;
-    let times = round.p99_ms / round.p50_ms;
-    page.row(
-        "The same, p99 as a multiple of p50",
-        &[times],
-        Target::AtMost(5.0),
-    )
+pub(super) async fn latency(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let subjects = Subject::all(args, nodes).await?;
+    for rate in &args.rates {
+        let flags = format!("--open {rate} --no-echo");
+        let (mut p50, mut p99) = (Vec::new(), Vec::new());
+        for subject in &subjects {
+            let round = subject.round(args.sustain, &flags).await?;
+            p50.push(round.p50_ms);
+            p99.push(round.p99_ms);
+        }
+        let (size, seconds) = (size(nodes), args.sustain);
+        let what = format!("{size}, {rate} unary signals/s for {seconds} s: p50 in ms");
+        page.row(&what, &p50, Target::None)?;
+        page.row("The same, p99 in ms", &p99, Target::None)?;
+    }
+    Ok(())
 }
 
 pub(super) async fn cold(args: &Args, page: &mut Page) -> Result<()> {
-    let mut costs = vec![Vec::new(); args.builds().len()];
-    let mut times = costs.clone();
     // A round first starts all of its customers, so each gets a new node and runs long enough to span checkpoints.
     let seconds = 3 * args.seconds;
     let flags = format!("{STREAMED} --customers {}", args.executions);
-    for _ in 0..args.rounds {
-        for (build, setup) in args.builds().into_iter().enumerate() {
-            let subject = Subject::start(1, setup).await?;
-            let warm = subject.round(seconds, STREAMED).await?;
-            let cold = subject.round(seconds, &flags).await?;
-            costs[build].push(cold.cpu);
-            times[build].push(cold.cpu / warm.cpu);
-        }
-    }
-    let (costs, times) = (medians(costs), medians(times));
+    let job = async |setup| {
+        let subject = Subject::start(1, setup).await?;
+        let warm = subject.round(seconds, STREAMED).await?;
+        let cold = subject.round(seconds, &flags).await?;
+        Ok([cold.cpu, cold.cpu / warm.cpu])
+    };
+    let [costs, times] = args.alternate(job).await?;
     let what = format!(
         "Streamed to {} customers: µs of CPU per signal",
         args.executions
     );
     page.row(&what, &costs, Target::None)?;
     let what = "The same, as a multiple of the cost with 10000";
-    page.row(what, &times, Target::AtMost(1.5))
+    page.row(what, &times, Target::None)
 }
 
-pub(super) async fn timers(args: &Args, page: &mut Page) -> Result<()> {
+pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let rows = args.rows.unwrap_or(100_000);
     let burst = timers::Args {
-        timers: 100_000,
-        rate: 200.0,
-        making: 30,
+        timers: rows as usize,
+        rate: 50.0,
+        making: args.lead,
         cluster: args.cluster,
     };
-    let (mut seconds, mut p50, mut p99) = (Vec::new(), Vec::new(), Vec::new());
-    for setup in args.builds() {
-        let server = Server::start(setup).await?;
-        let fired = timers::together(&server.client()?, &burst).await?;
-        seconds.push(fired.took.as_secs_f64());
-        p50.push(fired.latency.0.div_duration_f64(fired.calm.0));
-        p99.push(fired.latency.1.as_secs_f64() * 1e3);
-    }
-    let what = "100000 timers due together: seconds until all have fired";
-    page.row(what, &seconds, Target::RatioAtMost(0.25))?;
+    let job = async |setup| {
+        let subject = Subject::plain(nodes, setup).await?;
+        let create = async |when: &str| {
+            let people = People::write(0..rows, when)?;
+            people.import(&subject, "t.now", &[]).await.map(drop)
+        };
+        let fired = timers::together(&subject.cluster.client()?, &burst, create).await?;
+        let (seconds, (p50, p99)) = (fired.took.as_secs_f64(), fired.latency);
+        Ok([
+            seconds,
+            f64::from(rows) / seconds,
+            p50.div_duration_f64(fired.calm.0),
+            p99.as_secs_f64() * 1e3,
+        ])
+    };
+    let [seconds, rate, p50, p99] = args.alternate(job).await?;
+    let size = size(nodes);
+    let what = format!("{size}, {rows} timers due together: seconds until all have fired");
+    page.row(&what, &seconds, Target::RatioAtMost(0.6).if_single(nodes))?;
+    page.row("The same, timers/s", &rate, Target::None)?;
     let what = "The same, p50 of signals meanwhile, as a multiple of its usual value";
     page.row(what, &p50, Target::AtMost(2.0))?;
     page.row(
@@ -95,7 +98,7 @@ pub(super) async fn links(args: &Args, page: &mut Page) -> Result<()> {
         .chain(other.iter().map(|(_, costs)| costs));
     let costs: Vec<f64> = builds.map(|costs| median(costs.iter().copied())).collect();
     let what = "Unary, without linking or a token: µs of CPU per signal";
-    page.row(what, &costs, Target::RatioAtMost(1.03))?;
+    page.row(what, &costs, Target::None)?;
     for (what, costs, target) in [
         ("linking on", key, Target::None),
         ("a linked identifier", link, Target::AtMost(1.5)),

@@ -1,0 +1,80 @@
+//! A mailing, from the start of the import that triggers it until a relay on this machine has the last email.
+
+use super::bench::Subject;
+use super::imports::{People, ROWS};
+use super::{Args, Page, Target, size};
+use anyhow::{Context, Result};
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use std::time::{Duration, Instant};
+
+const WITHIN: Duration = Duration::from_secs(900);
+
+const JOURNEY: &str = r#"
+journey: mailing
+variables: { product: { type: text, from: signal.data.product } }
+entry: [{ on: mailing.started }]
+stages:
+  - stage: sent
+    enter: [{ email: { to: "{{ customer.email }}", template: offer } }]
+    transitions: [{ to: done, after: 30d }]
+  - { stage: done, end: done }
+"#;
+
+const LAYOUT: &str = "Colour: #1d4ed8
+
+{{ content }}
+
+Example Shop, 12 Market Street. [Unsubscribe](unsubscribe:)
+";
+
+/// Four paragraphs with variables and links.
+fn letter() -> String {
+    let paragraph = |number| {
+        format!(
+            "**{{{{ vars.product }}}}** is back in stock, and we have reserved one for you until the end of the week. \
+             Orders placed before noon are shipped on the same day, and returns are free. \
+             [See the offer](https://shop.example.org/offers/{number})\n\n"
+        )
+    };
+    let head =
+        "Layout: shop\nSubject: An offer for {{ customer.name }}\n\nHello {{ customer.name }},\n\n";
+    head.to_owned() + &(1..=4).map(paragraph).collect::<String>()
+}
+
+pub(super) async fn run(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let rows = args.rows.unwrap_or(ROWS);
+    let job = async |setup| mailing(setup, nodes, rows).await;
+    let [rate, cpu] = args.alternate(job).await?;
+    let size = size(nodes);
+    let what = format!("{size}, importing and emailing {rows} customers: emails/s");
+    page.row(&what, &rate, Target::None)?;
+    page.row("The same, ms of CPU per email", &cpu, Target::None)
+}
+
+async fn mailing(setup: Setup, nodes: usize, rows: u32) -> Result<[f64; 2]> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = setup
+        .env("SOJOURN_EMAIL__RELAY", &relay.url())
+        .env("SOJOURN_EMAIL__FROM", "shop@example.org")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "https://links.example.org");
+    let subject = Subject::plain(nodes, setup).await?;
+    for (name, text) in [("shop", LAYOUT), ("offer", &letter())] {
+        let file = subject.cluster.node(0).scratch().join(format!("{name}.md"));
+        std::fs::write(&file, text)?;
+        let file = file.to_str().context("the path is not UTF-8")?;
+        let put = ["template", "put", name, file];
+        subject.cli.ends(0, &put).await?;
+    }
+    subject.publish(JOURNEY).await?;
+    let people = People::write(0..rows, "today")?;
+    let (cpu, begun) = (subject.cpu()?, Instant::now());
+    people.import(&subject, "mailing.started", &[]).await?;
+    until("the relay has every email", WITHIN, async || {
+        Ok((relay.count() >= rows as usize).then_some(()))
+    })
+    .await?;
+    let rate = f64::from(rows) / begun.elapsed().as_secs_f64();
+    Ok([rate, (subject.cpu()? - cpu) * 1e3 / f64::from(rows)])
+}

@@ -1,0 +1,152 @@
+//! Imports of new customers: plain, with two identifiers, and into a journey with `at_most`.
+
+use super::bench::Subject;
+use super::resources::peak;
+use super::{Args, Page, Target, size};
+use anyhow::{Context, Result, ensure};
+use std::io::{BufWriter, Write};
+use std::ops::Range;
+use std::time::Instant;
+use tempfile::NamedTempFile;
+
+/// The rows of the smaller imports, unless `--rows` is given.
+pub(super) const ROWS: u32 = 20_000;
+
+/// A journey with a variable and a timer. `entry` is added to its entry.
+fn journey(name: &str, entry: &str) -> String {
+    format!(
+        "
+journey: {name}
+variables: {{ product: {{ type: text, from: signal.data.product }} }}
+entry: [{{ on: {name}.opened{entry} }}]
+stages:
+  - stage: open
+    transitions: [{{ to: bought, on: order.placed }}, {{ to: abandoned, after: 14d }}]
+  - {{ stage: bought, end: converted }}
+  - {{ stage: abandoned, end: lost }}
+"
+    )
+}
+
+/// A CSV file with one row for each customer.
+pub(super) struct People {
+    file: NamedTempFile,
+    rows: f64,
+}
+
+/// The result of an import.
+pub(super) struct Imported {
+    /// Rows per second.
+    rate: f64,
+    /// Microseconds of all nodes' CPU per row.
+    cpu: f64,
+}
+
+impl People {
+    /// Each row has two identifiers, four attributes and two data fields, of which `when` is one.
+    pub fn write(numbers: Range<u32>, when: &str) -> Result<People> {
+        let file = NamedTempFile::with_suffix(".csv")?;
+        let rows = numbers.len() as f64;
+        let mut out = BufWriter::new(file.as_file());
+        writeln!(out, "email,user_id,name,city,plan,country,product,when")?;
+        for n in numbers {
+            let plan = ["free", "basic", "plus"][n as usize % 3];
+            let country = ["DE", "FR", "GB", "SE", "US"][n as usize % 5];
+            let (name, city, product) = (n % 7_919, n % 307, n % 1_009);
+            writeln!(
+                out,
+                "customer{n}@example.org,u{n},Customer {name},City {city},{plan},{country},Product {product},{when}"
+            )?;
+        }
+        out.flush()?;
+        drop(out);
+        Ok(People { file, rows })
+    }
+
+    /// Sends each row as a signal of this type, with further flags of `signal import`.
+    pub async fn import(&self, subject: &Subject, kind: &str, flags: &[&str]) -> Result<Imported> {
+        let path = self.file.path().to_str().context("the path is not UTF-8")?;
+        let mut words = vec!["signal", "import", path, "--type-const", kind];
+        words.extend(["--source", "trial", "--customer", "email=email"]);
+        words.extend(["--attributes", "name,city,plan,country"]);
+        words.extend(["--data", "product,when", "--no-resume", "--yes"]);
+        words.extend(flags);
+        let (cpu, begun) = (subject.cpu()?, Instant::now());
+        subject.cli.ends(0, &words).await?;
+        Ok(Imported {
+            rate: self.rows / begun.elapsed().as_secs_f64(),
+            cpu: (subject.cpu()? - cpu) * 1e6 / self.rows,
+        })
+    }
+}
+
+/// Publishes a journey, and imports these customers into it.
+async fn enter(
+    subject: &Subject,
+    (name, entry): (&str, &str),
+    numbers: Range<u32>,
+    flags: &[&str],
+) -> Result<Imported> {
+    subject.publish(&journey(name, entry)).await?;
+    let rows = numbers.len() as u64;
+    let (people, kind) = (People::write(numbers, "today")?, format!("{name}.opened"));
+    let imported = people.import(subject, &kind, flags).await?;
+    let active = subject.cluster.client()?.report(name, None).await?.active;
+    ensure!(active == rows, "{active} of {rows} rows entered {name}");
+    Ok(imported)
+}
+
+pub(super) async fn plain(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let rows = args.rows.unwrap_or(200_000);
+    let job = async |setup| {
+        let subject = Subject::plain(nodes, setup).await?;
+        let imported = enter(&subject, ("cart", ""), 0..rows, &[]).await?;
+        let mib = subject.mean(peak)? / f64::from(1 << 20);
+        Ok([imported.rate, imported.cpu, mib])
+    };
+    let [rate, cpu, mib] = args.alternate(job).await?;
+    let what = format!("{}, importing {rows} new customers: rows/s", size(nodes));
+    page.row(&what, &rate, Target::None)?;
+    page.row("The same, µs of CPU per row", &cpu, Target::None)?;
+    let target = Target::RatioAtMost(0.6).if_single(nodes);
+    page.row("The same, a node's peak memory in MiB", &mib, target)
+}
+
+pub(super) async fn identifiers(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let rows = args.rows.unwrap_or(ROWS);
+    let job = async |setup| {
+        let subject = Subject::plain(nodes, setup).await?;
+        let linking = ["identity", "put", "email", "user_id"];
+        subject.cli.ends(0, &linking).await?;
+        let one = enter(&subject, ("one", ""), 0..rows, &[]).await?;
+        let second = ["--customer", "user_id=user_id"];
+        let two = enter(&subject, ("two", ""), rows..2 * rows, &second).await?;
+        Ok([two.cpu, two.cpu / one.cpu, two.rate])
+    };
+    let [cpu, times, rate] = args.alternate(job).await?;
+    let size = size(nodes);
+    let what = format!("{size}, importing {rows} new customers with two identifiers: rows/s");
+    page.row(&what, &rate, Target::None)?;
+    let target = Target::RatioAtMost(0.5).if_single(nodes);
+    page.row("The same, µs of CPU per row", &cpu, target)?;
+    let what = "The same, as a multiple of the CPU with one identifier";
+    page.row(what, &times, Target::None)
+}
+
+pub(super) async fn capped(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
+    let rows = args.rows.unwrap_or(ROWS);
+    // There is room for every row.
+    let cap = format!(", at_most: {}", 5 * rows);
+    let job = async |setup| {
+        let subject = Subject::plain(nodes, setup).await?;
+        let free = enter(&subject, ("free", ""), 0..rows, &[]).await?;
+        let capped = enter(&subject, ("capped", &cap), rows..2 * rows, &[]).await?;
+        Ok([capped.rate, capped.rate / free.rate])
+    };
+    let [rate, share] = args.alternate(job).await?;
+    let size = size(nodes);
+    let what = format!("{size}, importing {rows} rows into a journey with `at_most`: rows/s");
+    page.row(&what, &rate, Target::None)?;
+    let what = "The same, as a share of the rate without it";
+    page.row(what, &share, Target::AtLeast(0.6).if_single(nodes))
+}
