@@ -123,6 +123,7 @@ async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Resul
     let mut roots = RootCertStore::empty();
     let root = CertificateDer::from_pem_slice(authority.0.pem().as_bytes()).expect("a certificate");
     roots.add(root).expect("trusted");
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
     let client = ClientConfig::builder_with_provider(crypto)
         .with_protocol_versions(&[&rustls::version::TLS13])

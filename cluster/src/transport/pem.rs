@@ -118,6 +118,7 @@ pub fn roots(
 /// Returns when a certificate expires. A verifier checks dates first, and reports this one if asked about a later time.
 fn expiry(cert: &CertificateDer<'static>) -> Option<u64> {
     let roots = roots(vec![cert.clone()], Path::new("")).ok()?;
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = WebPkiClientVerifier::builder_with_provider(roots, crypto);
     let never = UnixTime::since_unix_epoch(Duration::from_secs(u64::MAX));

@@ -152,6 +152,7 @@ fn load(reader: &mut Reader, files: &PeerTls) -> Result<Loaded, String> {
             files.key.display()
         )
     };
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
     // Both sides are Sojourn, so nothing older is needed.
     let versions = &[&rustls::version::TLS13];

@@ -68,6 +68,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     let ports = ports();
     let mut owner = Owner::start(&data, ports);
     // a client of reqwest's needs it, and a node has installed it by then in every other test
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     ready(ports[1]).await;
     let member = Member::start(Some(ports[2]), false).await;

@@ -40,6 +40,7 @@ impl TlsFiles {
     }
 
     pub fn config(&self) -> Result<ClientConfig, String> {
+        #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
         let crypto = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ClientConfig::builder_with_provider(crypto)
             .with_safe_default_protocol_versions()

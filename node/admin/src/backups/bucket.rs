@@ -66,6 +66,7 @@ fn missing(builder: &AmazonS3Builder, source: Source) -> Option<&'static str> {
 /// Opens a bucket. Temporary credentials are fetched with the first request, and renewed before they expire.
 pub(super) fn open(name: &str, source: Source) -> Result<AmazonS3, BackupError> {
     // reqwest's TLS needs a provider, which a node has installed already.
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = from_environment(source).with_bucket_name(name);
     if let Some(needs) = missing(&builder, source) {

@@ -60,6 +60,7 @@ fn names(chain: &[CertificateDer<'_>]) -> Vec<String> {
 
 fn load(reader: &mut Reader, files: &ClientTls, peer_ca: Option<&Path>) -> Result<Loaded, String> {
     let (chain, key) = reader.identity(&files.cert, &files.key)?;
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let crypto = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = match &files.client_ca {
         None => WebPkiClientVerifier::no_client_auth(),

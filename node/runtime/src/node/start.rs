@@ -109,6 +109,7 @@ async fn run_phases(
     jobs: Jobs,
 ) -> Result<Node, NodeError> {
     // reqwest's TLS needs a provider. A second start in the same process finds it installed.
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     if rules::is_known_guarded(config) {
         rules::check(config, true).map_err(NodeError::Usage)?;

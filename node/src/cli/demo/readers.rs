@@ -21,6 +21,7 @@ const INBOX_LIMIT: u32 = 1_000;
 /// Reads new mail forever. `http` is the address of the demo's own HTTP port, and the only one that is contacted.
 pub(super) async fn run(client: &Client, http: &str) {
     // reqwest needs a provider even for plain HTTP. With `--nodes`, no node in this process has installed one.
+    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let browser = reqwest::Client::builder()
         .redirect(reqwest::redirect::Policy::none())

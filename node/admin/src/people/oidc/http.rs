@@ -88,6 +88,7 @@ impl Http {
         if let Some(client) = cell.get() {
             return Ok(client);
         }
+        #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .redirect(reqwest::redirect::Policy::none())
