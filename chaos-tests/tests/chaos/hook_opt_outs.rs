@@ -388,9 +388,10 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     let join = async |email: String, id: String| {
         let joined = Signal::new("crm.joined").source("test");
         let joined = joined.customer("email", email).customer("crm_id", id);
-        send(client, joined).await
+        send(client, joined.attributes(&json!({ "plan": "free" }))?).await
     };
     join("zoe@example.org".into(), "7".into()).await?;
+    ensure!(!is_unsubscribed(client, "email", "zoe@example.org").await?);
     until("the eviction", Duration::from_secs(90), async || {
         let found = client.find_customers("zoe@", 1).await?;
         Ok(found.customers.is_empty().then_some(()))
@@ -403,7 +404,7 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     std::fs::write(&file, document)?;
     let flags = format!("crm --file {}", file.display());
     let url = put_hook(&server.commands(), &flags).await?;
-    let opt_out = json!({ "type": "crm.left", "id": "7", "why": "unsubscribed" });
+    let opt_out = json!({ "type": "crm.left", "id": "7 ", "why": "unsubscribed" });
     post(&url, &[], &opt_out).await?.with_status(200)?;
     let listed = until("the opt-out", Duration::from_secs(30), async || {
         let list = client.suppressions(Default::default()).await?.suppressions;

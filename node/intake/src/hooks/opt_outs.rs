@@ -26,6 +26,8 @@ use tonic::Status;
 const EMAIL: &str = "email";
 /// Customers that one request reads at the same time.
 const LOOKUPS: usize = 32;
+/// The time for one request's searches for addresses. Some senders give up after five seconds.
+const SEARCH_TIME: Duration = Duration::from_secs(3);
 
 /// An opt-out with the position of its event in the request.
 pub(super) type Numbered = (usize, OptOut);
@@ -98,6 +100,7 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
 pub(super) struct Recorder<'a> {
     api: &'a Arc<ApiContext>,
     hook: &'a CatalogHook,
+    search_until: Instant,
     /// Warnings, with the position of their event.
     pub notes: Vec<(usize, String)>,
     /// The error of a step that must be repeated.
@@ -109,6 +112,7 @@ impl<'a> Recorder<'a> {
         Recorder {
             api,
             hook,
+            search_until: Instant::now() + SEARCH_TIME,
             notes: Vec::new(),
             failure: None,
         }
@@ -118,9 +122,8 @@ impl<'a> Recorder<'a> {
         result.map_err(|status| self.failure = Some(status)).ok()
     }
 
-    /// Lists the addresses, and unsubscribes the customers. The searches for addresses share `time`, and the opt-outs
-    /// whose search did not finish are returned.
-    async fn record(&mut self, opt_outs: &[Numbered], time: Option<Duration>) -> Vec<Numbered> {
+    /// Lists the addresses, and unsubscribes the customers. Returns the opt-outs that need another attempt.
+    async fn record(&mut self, opt_outs: &[Numbered], sender_waits: bool) -> Vec<Numbered> {
         if opt_outs.is_empty() || require_open(self.api, &self.hook.workspace).is_err() {
             return Vec::new();
         }
@@ -142,25 +145,42 @@ impl<'a> Recorder<'a> {
             }
         }
         self.list(&found).await;
-        let until = time.map(|time| Instant::now() + time);
-        let mut unfinished = Vec::new();
-        for one in unknown {
-            let searched = self.search(until, &one.1).await;
-            let Some(searched) = self.check(searched) else {
-                continue;
-            };
-            let Some(addresses) = searched else {
-                let note = format!("still searching for the address of {}", one.1);
-                self.notes.push((one.0, note));
-                unfinished.push(one.clone());
-                continue;
-            };
-            if addresses.is_empty() {
-                let why = "no address was suppressed, because none was found for";
-                self.notes.push((one.0, format!("{why} {}", one.1)));
-            }
-            self.list(&at_addresses(one, addresses)).await;
+        let has_failed = self.failure.is_some();
+        let unfinished = self.search_all(&unknown, sender_waits).await;
+        match has_failed {
+            true => opt_outs.to_vec(),
+            false => unfinished,
         }
+    }
+
+    /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran out of time.
+    async fn search_all(&mut self, opt_outs: &[&Numbered], sender_waits: bool) -> Vec<Numbered> {
+        let (mut unfinished, mut failed) = (Vec::new(), Vec::new());
+        for (position, &one) in opt_outs.iter().enumerate() {
+            // Each attempt from the backlog completes one search, however long that takes.
+            let until = (sender_waits || position > 0).then_some(self.search_until);
+            let earlier = self.failure.take();
+            let searched = self.search(until, &one.1).await;
+            match self.check(searched) {
+                Some(Some(addresses)) if addresses.is_empty() => {
+                    let why = "no address was suppressed, because none was found for";
+                    self.notes.push((one.0, format!("{why} {}", one.1)));
+                }
+                Some(Some(addresses)) => self.list(&at_addresses(one, addresses)).await,
+                Some(None) => {
+                    let note = format!("still searching for the address of {}", one.1);
+                    self.notes.push((one.0, note));
+                    unfinished.push(one.clone());
+                }
+                None => {}
+            }
+            match self.failure {
+                Some(_) => failed.push(one.clone()),
+                None => self.failure = earlier,
+            }
+        }
+        // One that keeps failing must not take the others' turn.
+        unfinished.extend(failed);
         unfinished
     }
 

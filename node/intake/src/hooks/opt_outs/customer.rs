@@ -3,6 +3,7 @@
 use super::{Arrival, EMAIL, Numbered, Recorder, identifies_person};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
+use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::request::{Input, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::contact::consent::{RESUBSCRIBED_AT, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
@@ -191,10 +192,13 @@ impl Recorder<'_> {
         let identity = self.api.catalog.newest().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
         let mut keys = Vec::new();
-        for wanted in &opt_out.identifiers {
+        for given in &opt_out.identifiers {
+            let Ok(stored) = Identifier::new(&given.name, &given.value) else {
+                continue;
+            };
+            let wanted = &identifier_to(&stored);
             let is_linked = (identity.as_ref()).is_some_and(|i| i.rank(&wanted.name).is_some());
-            let is_valid = Identifier::new(&wanted.name, &wanted.value).is_ok();
-            if is_linked || !is_valid || !identifies_person(wanted) {
+            if is_linked || !identifies_person(wanted) {
                 continue;
             }
             let start: String = wanted.value.chars().take(SEARCHED_CHARACTERS).collect();

@@ -10,8 +10,6 @@ use std::time::Duration;
 
 /// Bytes of the opt-outs that wait on one node.
 const BACKLOG_BYTES: usize = 64 << 20;
-/// How long a sender waits for the searches for addresses. Some senders give up after five seconds.
-const SEARCH_TIME: Duration = Duration::from_secs(3);
 /// The delay between attempts.
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -34,15 +32,12 @@ pub struct Unrecorded<'a> {
 
 impl Unrecorded<'_> {
     /// Makes one attempt while the sender waits. Searches that take too long continue in the backlog.
-    pub(in crate::hooks) async fn record(self, recorder: &mut Recorder<'_>) {
-        self.attempt(recorder, Some(SEARCH_TIME)).await;
+    pub(in crate::hooks) async fn record(mut self, recorder: &mut Recorder<'_>) {
+        self.opt_outs = recorder.record(&self.opt_outs, true).await;
     }
 
-    async fn attempt(mut self, recorder: &mut Recorder<'_>, search_time: Option<Duration>) {
-        let unfinished = recorder.record(&self.opt_outs, search_time).await;
-        if recorder.failure.is_none() {
-            self.opt_outs = unfinished;
-        }
+    async fn retry(mut self, recorder: &mut Recorder<'_>) {
+        self.opt_outs = recorder.record(&self.opt_outs, false).await;
     }
 }
 
@@ -92,7 +87,7 @@ pub async fn retry_backlog(service: HooksService) {
                 hook,
                 opt_outs,
             };
-            unrecorded.attempt(&mut recorder, None).await;
+            unrecorded.retry(&mut recorder).await;
             if let Some(status) = recorder.failure {
                 tracing::warn!(
                     workspace = hook.workspace,
