@@ -11,6 +11,7 @@ use sojourn_client::Client;
 use sojourn_client::wire::{
     ExecutionFilter, ExecutionOrder, ListCustomersRequest, ListExecutionsRequest, Status,
 };
+use std::cmp::Reverse;
 
 const SALE: &str = "
 journey: sale
@@ -40,8 +41,18 @@ async fn view(client: &Client, filter: ExecutionFilter) -> Result<(Vec<String>, 
         page_size: 15,
         ..Default::default()
     };
-    let ids = client.list_by(request).take(30).map_ok(|found| found.id);
-    Ok((stages.collect(), ids.try_collect().await?))
+    let unsorted = ListExecutionsRequest {
+        filter: request.filter.clone(),
+        page_size: 1_000,
+        ..Default::default()
+    };
+    let mut all: Vec<_> = client.list_by(unsorted).try_collect().await?;
+    all.sort_by_key(|found| Reverse(found.entered_occurred));
+    let first: Vec<_> = client.list_by(request).take(30).try_collect().await?;
+    let mut pairs = first.iter().zip(&all);
+    ensure!(first.len() == 30 && pairs.all(|(a, b)| a.entered_occurred == b.entered_occurred));
+    let ids = first.into_iter().map(|found| found.id);
+    Ok((stages.collect(), ids.collect()))
 }
 
 /// Compares both indexes of executions with a scan, and returns the counts of all executions by stage.
@@ -79,11 +90,32 @@ async fn count_customers(client: &Client, search: &str) -> Result<u64> {
     }
 }
 
-/// The number of all customers, and of those who match each of three searches.
+/// The number of all customers, and of those who match each of four searches.
 async fn searches(client: &Client) -> Result<Vec<u64>> {
-    let searches = stream::iter(["", "MALMO", "city=lund", "name=lund"]);
+    let searches = stream::iter(["", "MALMO", "city=lund", "name=lund", "c55 lund"]);
     let counts = searches.then(|search| count_customers(client, search));
     counts.try_collect().await
+}
+
+/// The keys of the customers that a search lists, three to a page, sorted.
+async fn listed(client: &Client, search: &str) -> Result<String> {
+    let (mut keys, mut page_token) = (Vec::new(), String::new());
+    loop {
+        let request = ListCustomersRequest {
+            search: search.to_owned(),
+            page_size: 3,
+            page_token,
+            ..Default::default()
+        };
+        let page = client.customer_page(request).await?;
+        let customers = page.customers.iter();
+        keys.extend(customers.map(|customer| customer.identifiers[0].value.clone()));
+        page_token = page.next_page_token;
+        if page_token.is_empty() {
+            keys.sort();
+            return Ok(keys.join(" "));
+        }
+    }
 }
 
 async fn keys(client: &Client, prefix: &str) -> Result<String> {
@@ -111,7 +143,10 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     });
     let _: Vec<_> = opened.buffer_unordered(32).try_collect().await?;
     ensure!(stages(client).await? == "open 560 0");
-    ensure!(searches(client).await? == [560, 10, 550, 0]);
+    ensure!(searches(client).await? == [560, 10, 550, 0, 11]);
+    ensure!(listed(client, "malmo").await? == "c0 c1 c2 c3 c4 c5 c6 c7 c8 c9");
+    ensure!(listed(client, "xx").await? == "c1");
+    ensure!(keys(client, "c").await? == "c0 c1 c10 …");
     ensure!(keys(client, "C55").await? == "c55 c550 c551 …");
     ensure!(keys(client, "id=c559").await? == "c559" && keys(client, "id").await?.is_empty());
 
@@ -121,7 +156,9 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     let hold = "execution hold --journey sale --customer id=c3 --reason test";
     cli.ends(0, &Vec::from_iter(hold.split(' '))).await?;
     ensure!(stages(client).await? == "open 558 1, quoted 1 0, won 1 0");
-    ensure!(searches(client).await? == [560, 11, 549, 0]);
+    ensure!(searches(client).await? == [560, 11, 549, 0, 10]);
+    ensure!(listed(client, "malmo c5").await? == "c5 c559");
+    ensure!(listed(client, "xx").await? == "c1");
 
     // A visitor's execution is adopted by a customer who has none, and keeps its ID.
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
@@ -146,6 +183,21 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     })
     .await?;
     ensure!(stages(client).await? == "open 558 1, quoted 1 0, won 1 0");
-    ensure!(searches(client).await? == [560, 10, 549, 0]);
+    ensure!(searches(client).await? == [560, 10, 549, 0, 10]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = &server.client()?;
+    publish(client, SALE).await?;
+    // Each shard has more than a page, so the shards that are read last can skip some.
+    let opened = stream::iter(0..120).map(|number| {
+        let opened = signal("sale.opened", &customer(&format!("c{number}")), "1");
+        send(client, opened)
+    });
+    let _: Vec<_> = opened.buffer_unordered(8).try_collect().await?;
+    ensure!(stages(client).await? == "open 120 0");
     Ok(())
 }

@@ -42,8 +42,9 @@ impl Indexes {
         self.0.remove(key).map(|(index, _)| index)
     }
 
-    /// Drops the indexes that may hold an erased customer's data.
-    pub(super) fn drop_personal(&mut self) {
-        self.0.retain(|key, _| !key.is_personal);
+    /// Removes the indexes that may hold an erased customer's data. Drop the result after releasing the shard's lock.
+    pub(super) fn take_personal(&mut self) -> Vec<Arc<dyn Any + Send + Sync>> {
+        let personal = self.0.extract_if(.., |key, _| key.is_personal);
+        personal.map(|(_, (index, _))| index).collect()
     }
 }

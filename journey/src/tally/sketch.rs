@@ -53,6 +53,11 @@ impl Distribution for Sketch {
 }
 
 impl Sketch {
+    /// The bucket that a duration is counted in. Durations of zero or less have bucket 0, which no other duration has.
+    pub fn bucket(micros: i64) -> i32 {
+        bucket(micros.max(0).unsigned_abs())
+    }
+
     /// How many durations.
     pub fn count(&self) -> u64 {
         self.zero + self.buckets.values().sum::<u64>()

@@ -9,16 +9,17 @@ import { Failed, fieldErrors } from "../../words/api-error";
 import {
   call,
   change,
+  collect,
   ExecutionOrder,
   Executions,
   getCustomer,
   identifierOf,
+  keyOf,
   matching,
   refreshAll,
   toApiError,
   useAnswer,
   useFound,
-  useRead,
   useSettled,
 } from "../../api";
 import { type PreviewTemplateRequestSchema, type SendTestEmailResponse, Templates } from "../../api/templates";
@@ -90,7 +91,14 @@ function useRecent(workspace: string, template: string) {
   const journeys = useJourneys(workspace).filter(({ templates }) => templates.includes(template));
   const filter = { journeys: journeys.map(({ name }) => name) };
   const request = { workspace, filter, order: ExecutionOrder.STARTED, descending: true, partial: true, pageSize: 1 };
-  return useRead(Executions.method.list, request, { when: journeys.length > 0, every: false }).data?.executions[0];
+  // Pages are empty until the server has indexed the executions.
+  const read = (signal?: AbortSignal) =>
+    collect(1, async (pageToken) => {
+      const page = await call(Executions.method.list, { ...request, pageToken }, signal);
+      return { items: page.executions, next: page.nextPageToken };
+    });
+  const options = { when: journeys.length > 0, every: false } as const;
+  return useAnswer(keyOf(Executions.method.list, request), read, options).data?.items[0];
 }
 
 function CustomerField({

@@ -1,8 +1,9 @@
 //! Finds the customers in memory by the start of an identifier, for the search box.
 
-use super::texts::{self, TextRow, Texts};
+use super::texts::{self, TextBlock, Texts};
 use crate::executions::{reading, unreadable};
-use crate::index::Table;
+use crate::index::{Block, Table};
+use memchr::memmem::Finder;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::read::ReadError;
@@ -13,6 +14,7 @@ use sojourn_node_runtime::every_shard::every_shard;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{rpc, v1};
+use std::collections::BinaryHeap;
 use std::sync::Arc;
 use std::time::Instant;
 use tonic::Status;
@@ -79,6 +81,31 @@ impl Wanted {
         })
     }
 
+    /// The hashes of the first matching customers by key, and whether there may be more.
+    fn first(&self, table: &Table<TextBlock>) -> (Vec<u64>, bool) {
+        let needle = Finder::new(&self.prefix);
+        // One more than the limit shows that there are more.
+        let mut first = BinaryHeap::<(&str, u64)>::new();
+        for block in &table.blocks {
+            block.search(&needle, |row, text| {
+                let is_full = first.len() > self.limit;
+                let is_late = is_full && first.peek().is_some_and(|last| text > last.0);
+                if !is_late && self.matches(text) {
+                    first.push((text, block.hashes()[row]));
+                    if is_full {
+                        first.pop();
+                    }
+                }
+            });
+        }
+        let has_more = first.len() > self.limit;
+        if has_more {
+            first.pop();
+        }
+        let hashes = first.into_iter().map(|(_, hash)| hash).collect();
+        (hashes, has_more || table.unread.is_some())
+    }
+
     /// Tests a text from [`identifiers`].
     fn matches(&self, text: &str) -> bool {
         let prefix = self.prefix.as_str();
@@ -87,7 +114,7 @@ impl Wanted {
                 value.starts_with(prefix) || prefix.len() > name.len() && line.starts_with(prefix)
             })
         };
-        text.contains(prefix) && text.split('\n').skip(1).any(starts)
+        text.split('\n').skip(1).any(starts)
     }
 }
 
@@ -111,18 +138,7 @@ fn of_shard(
     wanted: &Wanted,
     until: Instant,
 ) -> Result<v1::FindCustomersResponse, ReadError> {
-    let first = |table: &Table<TextRow>| {
-        let rows = table.rows.iter();
-        let rows = rows.filter_map(|row| Some((row.text.as_deref()?, row.hash)));
-        let mut found: Vec<(&str, u64)> = rows.filter(|(text, _)| wanted.matches(text)).collect();
-        let has_more = found.len() > wanted.limit;
-        if has_more {
-            found.select_nth_unstable(wanted.limit);
-            found.truncate(wanted.limit);
-        }
-        let hashes: Vec<u64> = found.into_iter().map(|(_, hash)| hash).collect();
-        (hashes, has_more || table.unread.is_some())
-    };
+    let first = |table: &Table<TextBlock>| wanted.first(table);
     let (mut hashes, more) = texts::query(shard, &wanted.workspace, IDENTIFIERS, until, first)?;
     hashes.sort_unstable();
     hashes.dedup();

@@ -1,10 +1,11 @@
 //! Lists and searches customers in the order of their hashes. A page ends when it is full or its time is up, and its
 //! token holds the next hash.
 
-use super::texts::{self, TextRow, Texts};
+use super::texts::{self, TextBlock, Texts};
 use crate::executions::list::page_of;
 use crate::executions::{reading, unreadable};
-use crate::index::{Table, hashes_from};
+use crate::index::{Block, Table, hashes_from};
+use memchr::memmem::Finder;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::convert::value::identifier_to;
@@ -234,34 +235,37 @@ impl Search {
             (true, true) => EVERYONE,
             (false, _) => SEARCHABLE,
         };
+        let candidates = |table: &Table<TextBlock>| self.candidates_in(table, from);
+        texts::query(shard, &self.workspace, indexed, until, candidates)
+    }
+
+    fn candidates_in(&self, table: &Table<TextBlock>, from: u64) -> Candidates {
         // The index has no names, so it can check only the text of `name=text`.
         let words = self.words.iter();
         let parts = words.map(|word| word.split_once('=').map_or(&**word, |(_, text)| text));
-        let parts: Vec<&str> = parts.collect();
+        let mut others: Vec<Finder<'_>> = parts.map(Finder::new).collect();
+        // The longest word is probably the rarest.
+        others.sort_by_key(|part| part.needle().len());
+        let longest = others.pop().unwrap_or_else(|| Finder::new(""));
         let is_exact = !self.words.iter().any(|word| word.contains('='));
-        let may_match = |row: &TextRow| {
-            let text = row.text.as_deref();
-            text.is_none_or(|text| parts.iter().all(|part| text.contains(part)))
-        };
-        texts::query(
-            shard,
-            &self.workspace,
-            indexed,
-            until,
-            |table: &Table<TextRow>| {
-                let rows = &table.rows[table.rows.partition_point(|row| row.hash < from)..];
-                let read =
-                    rows.partition_point(|row| table.unread.is_none_or(|end| row.hash < end));
-                let buckets = rows[..read].chunk_by(|a, b| a.hash == b.hash);
-                let found = buckets
-                    .filter(|rows| rows.iter().any(may_match))
-                    .map(|rows| {
-                        let is_certain = is_exact && rows.len() == 1 && rows[0].text.is_some();
-                        (rows[0].hash, is_certain)
-                    });
-                (found.collect(), table.unread.map(|end| end.max(from)))
-            },
-        )
+        let blocks = table.blocks.iter();
+        let mut found = Vec::new();
+        for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
+            let start = found.len();
+            block.search(&longest, |row, text| {
+                let occurs = |part: &Finder<'_>| part.find(text.as_bytes()).is_some();
+                if others.iter().all(occurs) {
+                    found.push((block.hashes()[row], is_exact && block.is_alone(row)));
+                }
+            });
+            if !block.omitted.is_empty() {
+                found.extend(block.omitted.iter().map(|hash| (*hash, false)));
+                found[start..].sort_unstable();
+            }
+        }
+        found.dedup_by_key(|(hash, _)| *hash);
+        found.retain(|(hash, _)| *hash >= from && table.unread.is_none_or(|end| *hash < end));
+        (found, table.unread.map(|end| end.max(from)))
     }
 
     /// If every word occurs in the customer's record, the attributes that contain one.

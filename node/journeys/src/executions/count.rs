@@ -6,7 +6,7 @@ use super::rows::{Selection, select};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::Standing;
 use sojourn_journey::execution::Status as Stands;
-use sojourn_journey::tally::{Distribution, Sketch};
+use sojourn_journey::tally::Sketch;
 use sojourn_journey::time::Time;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -86,20 +86,20 @@ fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsRespons
         ..Default::default()
     };
     if !by_stage {
-        response.count = found.rows().count() as u64;
+        found.each(|_| response.count += 1);
         return response;
     }
     let now = sojourn_engine::clock::wall();
     let mut groups = vec![Group::default(); found.standings().len()];
-    for row in found.rows() {
-        let group = &mut groups[row.standing as usize];
+    found.each(|row| {
+        let group = &mut groups[row.standing];
         group.count += 1;
         if row.times.ended().is_none() {
             let here = now.since(Time(row.times.entered)).0.max(0);
             group.longest = group.longest.max(here);
             group.times.add(here);
         }
-    }
+    });
     response.count = groups.iter().map(|group| group.count).sum();
     let groups = groups.into_iter().zip(found.standings());
     let used = groups.filter(|(group, _)| group.count > 0);
@@ -112,16 +112,40 @@ fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsRespons
 struct Group {
     count: u64,
     longest: i64,
-    times: Sketch,
+    times: Histogram,
+}
+
+/// Counts durations in the buckets of a [`Sketch`], without searching its map for each one.
+#[derive(Clone, Default)]
+struct Histogram {
+    /// Consecutive runs of buckets. A run is allocated when it is first used.
+    runs: Vec<Option<Box<[u32; RUN]>>>,
+}
+
+/// The buckets that cover a doubling of the duration.
+const RUN: usize = 256;
+
+impl Histogram {
+    fn add(&mut self, micros: i64) {
+        let bucket = Sketch::bucket(micros) as usize;
+        if self.runs.len() <= bucket / RUN {
+            self.runs.resize(bucket / RUN + 1, None);
+        }
+        let run = self.runs[bucket / RUN].get_or_insert_with(|| Box::new([0; RUN]));
+        run[bucket % RUN] += 1;
+    }
+
+    fn buckets(&self) -> BTreeMap<i32, u64> {
+        let runs = self.runs.iter().enumerate();
+        let runs = runs.filter_map(|(number, run)| Some((number * RUN, run.as_deref()?)));
+        let counts = runs.flat_map(|(first, run)| (first as i32..).zip(run));
+        let used = counts.filter(|(_, count)| **count > 0);
+        used.map(|(bucket, n)| (bucket, u64::from(*n))).collect()
+    }
 }
 
 impl Group {
     fn into_proto(self, standing: &Standing<String>) -> v1::StageCount {
-        let mut times = self.times.buckets;
-        if self.times.zero > 0 {
-            // No other duration has this bucket.
-            times.insert(0, self.times.zero);
-        }
         let all_if = |is: bool| if is { self.count } else { 0 };
         v1::StageCount {
             journey: standing.journey.clone(),
@@ -132,7 +156,25 @@ impl Group {
             stalled: all_if(standing.stalled),
             incidents: all_if(standing.incident),
             longest: self.longest,
-            times,
+            times: self.times.buckets(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_journey::tally::Distribution;
+
+    #[test]
+    fn a_histogram_has_the_buckets_of_a_sketch() {
+        let (mut histogram, mut sketch) = (Histogram::default(), Sketch::default());
+        let doublings = (0..63).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);
+        for micros in doublings.chain([i64::MAX, 0, 86_400_000_000, 86_400_000_001]) {
+            histogram.add(micros);
+            sketch.add(micros);
+        }
+        sketch.buckets.insert(0, sketch.zero);
+        assert_eq!(histogram.buckets(), sketch.buckets);
     }
 }

@@ -5,6 +5,7 @@ use super::list::{ListPosition, walk_between};
 use super::rows::{Selection, id_of, select};
 use super::{reading, unreadable};
 use crate::limits;
+use parking_lot::Mutex;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
@@ -24,6 +25,10 @@ use tonic::{Code, Status};
 
 /// Extra executions to rank, which replace those that change before they are read.
 const SPARE: usize = 8;
+/// Ends a shard's error message while its index is incomplete. Earlier releases have no index, so waiting doesn't help them.
+const INDEXING: &str = "is still indexing its executions; try again, or allow more time";
+/// The most consecutive empty pages. With the default deadline, they give the shards about five minutes.
+const EMPTY_PAGES: u32 = 100;
 
 /// Where an execution is in an ordered list. Those without the time come last, in both directions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,7 +79,7 @@ sojourn_node_runtime::page_token! {
     } packed after 2
 }
 
-/// Returns one page.
+/// Returns one page. Until every shard's index is complete, the page is empty and its token asks for the same page again.
 ///
 /// # Errors
 /// The token is of another request; there are too many; a shard has no owner, unless the request allows that.
@@ -86,24 +91,48 @@ pub(crate) async fn ordered(
     order: Order,
     (page, filter_hash): (usize, u64),
 ) -> Result<v1::ListExecutionsResponse, Status> {
+    let (empty_pages, token) = split_token(&request.page_token);
+    let request = &v1::ListExecutionsRequest {
+        page_token: token.to_owned(),
+        ..request.clone()
+    };
     let token = page_token::read_if(&request.page_token, |t: &Token| t.filter == filter_hash)?;
     let after = token.map(|token| Rank {
         without: token.without,
         time: token.time,
         place: token.place,
     });
+    // Once this node's shards have a page between them, the rest need to read only executions that can displace those.
+    let best = Arc::new(Mutex::new(Vec::<Rank>::new()));
     let here = |shard: Arc<Shard>, until| {
-        let filter = filter.clone();
+        let (filter, best) = (filter.clone(), best.clone());
         reading(move || {
-            let first = first(&shard, &filter, order, after, page, until)?;
+            let cutoff = best.lock().get(page - 1).copied();
+            let first = first(&shard, &filter, order, (after, cutoff), page, until)?;
+            let mut best = best.lock();
+            best.extend(first.keys());
+            best.sort();
+            best.truncate(page);
             Ok(v1::ListExecutionsResponse {
                 executions: first.into_values().collect(),
                 ..Default::default()
             })
         })
     };
-    let (parts, missing_shards) =
-        every_shard(api, call, request, here, rpc::executions::List).await?;
+    let parts = every_shard(api, call, request, here, rpc::executions::List).await;
+    let (parts, missing_shards) = match parts {
+        Err(status)
+            if !call.forwarded
+                && status.message().ends_with(INDEXING)
+                && empty_pages < EMPTY_PAGES =>
+        {
+            return Ok(v1::ListExecutionsResponse {
+                next_page_token: format!("{}.{}", empty_pages + 1, request.page_token),
+                ..Default::default()
+            });
+        }
+        parts => parts?,
+    };
     if let Some(missing) = missing_shards.first().filter(|_| !request.partial) {
         let shard = u16::try_from(*missing).unwrap_or(u16::MAX);
         return Err(api.owners.not_owner(shard));
@@ -135,6 +164,13 @@ pub(crate) async fn ordered(
     })
 }
 
+/// An empty page's token is the number of empty pages so far, a dot, and the token of the page that is awaited.
+fn split_token(text: &str) -> (u32, &str) {
+    let parts = text.split_once('.');
+    let parts = parts.and_then(|(count, token)| Some((count.parse().ok()?, token)));
+    parts.unwrap_or((0, text))
+}
+
 /// The rank of an execution that another node may have sent: as [`Order::of`].
 fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
     use v1::ExecutionOrder as By;
@@ -156,12 +192,12 @@ fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
     Ok(order.rank(time, (id.customer, id.slot, id.run)))
 }
 
-/// A shard's first executions after a rank, up to a limit.
+/// A shard's first executions after a rank, up to a limit. It may omit those that rank after the cutoff.
 fn first(
     shard: &Arc<Shard>,
     filter: &Filter,
     order: Order,
-    after: Option<Rank>,
+    (after, cutoff): (Option<Rank>, Option<Rank>),
     room: usize,
     until: Instant,
 ) -> Result<BTreeMap<Rank, v1::Execution>, Status> {
@@ -171,9 +207,9 @@ fn first(
     while first.len() < room {
         let wanted = room - first.len() + SPARE;
         let ranked = select(shard, filter, until, |found| {
-            lowest(found, order, after, wanted)
+            lowest(found, order, (after, cutoff), wanted)
         });
-        let mut ranked = ranked?.ok_or_else(|| too_many(shard, filter))?;
+        let mut ranked = ranked?.ok_or_else(|| unfinished(shard, filter))?;
         after = ranked.iter().map(|(rank, _)| *rank).max();
         ranked.sort_unstable_by_key(|(rank, hash)| (*hash, *rank));
         for same in ranked.chunk_by(|a, b| a.1 == b.1) {
@@ -198,30 +234,43 @@ fn first(
 fn lowest(
     found: &Selection<'_>,
     order: Order,
-    after: Option<Rank>,
+    (after, cutoff): (Option<Rank>, Option<Rank>),
     count: usize,
 ) -> Option<Vec<(Rank, u64)>> {
+    if found.is_partial() {
+        return None;
+    }
     let mut lowest = BinaryHeap::with_capacity(count);
-    for row in found.rows() {
-        let one = (order.of(row.id(), &row.times), row.hash);
+    let mut bar = cutoff.map_or((true, i64::MAX), |rank| (rank.without, rank.time));
+    found.each(|row| {
+        // Most rows are ruled out by their time alone.
+        let timed = order.of(ListPosition::default(), row.times);
+        if (timed.without, timed.time) > bar {
+            return;
+        }
+        let place = row.id();
+        let one = (Rank { place, ..timed }, row.hash());
         if after.is_some_and(|after| one.0 <= after) {
-            continue;
+            return;
         }
         if lowest.len() < count {
             lowest.push(one);
-        } else if let Some(mut highest) = lowest.peek_mut().filter(|highest| one < **highest) {
+            return;
+        }
+        if let Some(mut highest) = lowest.peek_mut().filter(|highest| one < **highest) {
             *highest = one;
         }
-    }
-    (!found.is_partial()).then(|| lowest.into_vec())
+        if let Some((highest, _)) = lowest.peek() {
+            bar = (highest.without, highest.time);
+        }
+    });
+    Some(lowest.into_vec())
 }
 
-fn too_many(shard: &Shard, filter: &Filter) -> Status {
+fn unfinished(shard: &Shard, filter: &Filter) -> Status {
     let number = shard.number;
     let text = match filter.fits_rows() {
-        true => format!(
-            "shard {number} is still indexing its executions; try again, or allow more time"
-        ),
+        true => format!("shard {number} {INDEXING}"),
         false => format!(
             "shard {number} has too many executions to check and sort in time; simplify the filter, allow more time, or list them unsorted"
         ),
@@ -232,6 +281,19 @@ fn too_many(shard: &Shard, filter: &Filter) -> Status {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_empty_pages_token_holds_the_count_and_the_awaited_token() {
+        for (text, expected) in [
+            ("", (0, "")),
+            ("AgD_", (0, "AgD_")),
+            ("1.", (1, "")),
+            ("12.AgD_", (12, "AgD_")),
+            ("x.AgD_", (0, "x.AgD_")),
+        ] {
+            assert_eq!(split_token(text), expected);
+        }
+    }
 
     #[test]
     fn page_tokens_keep_their_released_text() {

@@ -3,48 +3,79 @@
 use super::filter::Filter;
 use super::list::{ListPosition, walk, walk_between};
 use super::unreadable;
-use crate::index::{self, Row, Table};
+use crate::index::{self, Block, Table};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::{Standing, Times};
 use sojourn_engine::shard::indexes::IndexKey;
 use sojourn_journey::execution::Execution;
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 use tonic::Status;
 
-/// One execution.
-#[derive(Clone, Copy)]
-pub(super) struct ExecutionRow {
-    /// Where it is now. An adopted execution keeps the ID that it had before the merge.
-    pub hash: u64,
-    customer: u64,
-    slot: u64,
-    run: u32,
-    /// An index into [`Selection::standings`].
-    pub standing: u32,
-    pub times: Times,
+/// The rows of consecutive executions.
+#[derive(Default)]
+struct Executions {
+    hashes: Vec<u64>,
+    ids: Vec<ListPosition>,
+    standings: Vec<u32>,
+    times: Vec<Times>,
 }
 
-const _: () = assert!(size_of::<ExecutionRow>() == 64);
-
-impl ExecutionRow {
-    pub fn id(&self) -> ListPosition {
-        (self.customer, self.slot, self.run)
+impl Executions {
+    fn push(&mut self, known: &mut Standings, workspace: &str, place: ListPosition, e: &Execution) {
+        let Standings { all, numbers } = known;
+        let standing = numbers.entry(Standing::of(e)).or_insert_with_key(|new| {
+            all.push(new.clone());
+            all.len() as u32 - 1
+        });
+        self.hashes.push(place.0);
+        self.ids.push(id_of(workspace, place, e));
+        self.standings.push(*standing);
+        self.times.push(Times::of(e));
     }
 }
 
-impl Row for ExecutionRow {
+impl Block for Executions {
     type Shared = Standings;
 
-    fn hash(&self) -> u64 {
-        self.hash
+    fn hashes(&self) -> &[u64] {
+        &self.hashes
+    }
+
+    fn copy_rows(&mut self, from: &Executions, rows: Range<usize>) {
+        self.hashes.extend_from_slice(&from.hashes[rows.clone()]);
+        self.ids.extend_from_slice(&from.ids[rows.clone()]);
+        self.times.extend_from_slice(&from.times[rows.clone()]);
+        self.standings.extend_from_slice(&from.standings[rows]);
+    }
+}
+
+/// One execution.
+#[derive(Clone, Copy)]
+pub(super) struct Row<'a> {
+    block: &'a Executions,
+    number: usize,
+    /// An index into [`Selection::standings`].
+    pub standing: usize,
+    pub times: &'a Times,
+}
+
+impl Row<'_> {
+    /// Where it is now. An adopted execution keeps the ID that it had before the merge.
+    pub fn hash(self) -> u64 {
+        self.block.hashes[self.number]
+    }
+
+    pub fn id(self) -> ListPosition {
+        self.block.ids[self.number]
     }
 }
 
 /// The distinct standings in a table. There are few, however many executions there are.
 #[derive(Default)]
-pub(super) struct Standings {
+struct Standings {
     all: Vec<Standing<String>>,
     numbers: HashMap<Standing<String>, u32>,
 }
@@ -55,26 +86,9 @@ pub(super) fn id_of(workspace: &str, place: ListPosition, execution: &Execution)
     id.map_or(place, |id| (id.customer, id.slot, id.run))
 }
 
-fn add(table: &mut Table<ExecutionRow>, workspace: &str, place: ListPosition, e: &Execution) {
-    let Standings { all, numbers } = &mut table.shared;
-    let standing = numbers.entry(Standing::of(e)).or_insert_with_key(|new| {
-        all.push(new.clone());
-        all.len() as u32 - 1
-    });
-    let (customer, slot, run) = id_of(workspace, place, e);
-    table.rows.push(ExecutionRow {
-        hash: place.0,
-        customer,
-        slot,
-        run,
-        standing: *standing,
-        times: Times::of(e),
-    });
-}
-
 /// The executions of one shard that match a filter.
 pub(super) struct Selection<'a> {
-    table: &'a Table<ExecutionRow>,
+    table: &'a Table<Executions>,
     filter: &'a Filter,
 }
 
@@ -88,13 +102,27 @@ impl Selection<'_> {
         &self.table.shared.all
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = &ExecutionRow> {
+    /// Visits the matching executions.
+    pub fn each(&self, mut visit: impl FnMut(Row<'_>)) {
         let standings = self.standings().iter();
         let is_wanted: Vec<bool> = standings.map(|one| self.filter.standing(one)).collect();
+        if !is_wanted.contains(&true) {
+            return;
+        }
         let has_times = self.filter.has_times();
-        self.table.rows.iter().filter(move |row| {
-            is_wanted[row.standing as usize] && (!has_times || self.filter.times(&row.times))
-        })
+        for block in &self.table.blocks {
+            for (number, standing) in block.standings.iter().enumerate() {
+                let (standing, times) = (*standing as usize, &block.times[number]);
+                if is_wanted[standing] && (!has_times || self.filter.times(times)) {
+                    visit(Row {
+                        block,
+                        number,
+                        standing,
+                        times,
+                    });
+                }
+            }
+        }
     }
 }
 
@@ -110,11 +138,12 @@ pub(super) fn select<T>(
 ) -> Result<T, Status> {
     let workspace = &filter.workspace;
     if !filter.fits_rows() {
-        let mut table = Table::default();
+        let (mut table, mut rows) = (Table::<Executions>::default(), Executions::default());
         let stopped = walk(shard, filter, None, until, |place, execution| {
-            add(&mut table, workspace, place, execution);
+            rows.push(&mut table.shared, workspace, place, execution);
             true
         });
+        table.push(&rows);
         table.unread = stopped.map_err(|e| unreadable(&e))?.map(|place| place.0);
         let table = &table;
         return Ok(query(&Selection { table, filter }));
@@ -129,11 +158,11 @@ pub(super) fn select<T>(
         name,
         is_personal: false,
     };
-    let read = |hashes, table: &mut Table<ExecutionRow>| {
+    let read = |hashes, rows: &mut Executions, standings: &mut Standings| {
         walk_between(shard, &indexed, hashes, |place, execution| {
-            add(table, workspace, place, execution);
+            rows.push(standings, workspace, place, execution);
         })
     };
-    let query = |table: &Table<ExecutionRow>| query(&Selection { table, filter });
+    let query = |table: &Table<Executions>| query(&Selection { table, filter });
     index::query(shard, key, until, &read, query).map_err(|e| unreadable(&e))
 }

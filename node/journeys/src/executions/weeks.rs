@@ -71,6 +71,7 @@ fn count(mut all: CountByWeekResponse, found: &Selection<'_>) -> CountByWeekResp
     // The periods overlap, so count in the slices between their boundaries.
     let mut bounds: Vec<i64> = periods(&mut all).flat_map(|p| [p.from, p.to]).collect();
     bounds.sort_unstable();
+    bounds.dedup();
     let slice = |at: i64| bounds.partition_point(|bound| *bound <= at);
     let mut journeys = BTreeMap::new();
     let standings = found.standings().iter().map(|standing| {
@@ -80,8 +81,8 @@ fn count(mut all: CountByWeekResponse, found: &Selection<'_>) -> CountByWeekResp
     });
     let standings: Vec<(usize, bool)> = standings.collect();
     let mut counts = vec![vec![ActivityCounts::default(); bounds.len() + 1]; journeys.len()];
-    for row in found.rows() {
-        let (journey, is_converted) = standings[row.standing as usize];
+    found.each(|row| {
+        let (journey, is_converted) = standings[row.standing];
         let counts = &mut counts[journey];
         counts[slice(row.times.started)].entered += 1;
         if let Some(ended) = row.times.ended() {
@@ -92,7 +93,7 @@ fn count(mut all: CountByWeekResponse, found: &Selection<'_>) -> CountByWeekResp
         if let Some(due) = row.times.due() {
             counts[slice(due)].due += 1;
         }
-    }
+    });
     for period in periods(&mut all) {
         let within = slice(period.from)..slice(period.to);
         for (journey, number) in &journeys {
