@@ -45,7 +45,7 @@ const guidePictures: Record<string, Picture> = {
   "cart-journey.png": {
     address: "journeys/cart",
     prepare: (user) => user.sees("skipped"),
-    parts: (page) => [page.locator("[data-stage]")],
+    parts: (page) => [page.locator("[data-stage], .react-flow__viewport path")],
   },
   "win-back-audience.png": {
     address: "audiences/inactive#customer=cleo@example.com",

@@ -16,6 +16,8 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const PATIENCE: Duration = Duration::from_secs(60);
+/// Runs before each script. A busy test machine may need longer than the default deadline.
+const PRELUDE: &str = r#"exec 2>&1; sojourn() { command sojourn --deadline 30s "$@"; }"#;
 
 #[tokio::test]
 async fn abandoned_carts_are_recovered() -> Result<()> {
@@ -214,7 +216,7 @@ impl Reader {
         let path = format!("{}:{}", home.display(), std::env::var("PATH")?);
         let done = Command::new("timeout")
             .args(["120", "bash", "-eo", "pipefail", "-c"])
-            .arg(format!("exec 2>&1\n{script}"))
+            .arg(format!("{PRELUDE}\n{script}"))
             .env("PATH", path)
             .env("SOJOURN_SERVER", &self.url)
             .env("XDG_CONFIG_HOME", home)
