@@ -3,8 +3,10 @@
 //! The queues behind a request are unbounded, so callers take a [`Permit`] first.
 
 mod permit;
+mod share;
 
 pub use permit::{InFlight, Permit};
+pub(crate) use share::Share;
 
 use crate::convert::signal::{Checked, Violation, signal_from};
 use crate::linking::{Answer, Routing, Step};
@@ -299,7 +301,7 @@ pub struct Responder {
     /// The audited operation that waits for the answer.
     pub(crate) operation: Option<Arc<crate::audit::Operation>>,
     /// Keeps the scheduler's turn open until the request has been decided.
-    pub(crate) share: Option<Arc<crate::actions::scheduler::turns::Share>>,
+    pub(crate) share: Option<Arc<Share>>,
 }
 
 enum Recipient {

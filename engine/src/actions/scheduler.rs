@@ -21,7 +21,7 @@ use super::work_board::WorkBoard;
 use crate::actors::active_customers::ActiveCustomers;
 use crate::bugs;
 use crate::hashing::{HashMap, HashSet};
-use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Responder, Undelivered};
+use crate::request::{CustomerKey, ExecutionKey, Input, Reply, Responder, Share, Undelivered};
 use crate::shard::context::ShardContext;
 use crate::shard::customer::customer_of;
 use crate::shard::outlet::ActionId;
@@ -38,7 +38,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use turns::{Share, Turns};
+use turns::Turns;
 
 /// The most inputs that the scheduler has in flight, from sending them until they are applied.
 const PACE: usize = 256;

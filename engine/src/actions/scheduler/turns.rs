@@ -3,7 +3,7 @@
 //! shard has its turn while that entry is committed and applied. Audiences that change for many customers use the same turns.
 
 use super::Scheduler;
-use parking_lot::Mutex;
+use crate::request::Share;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -34,19 +34,6 @@ pub(crate) async fn take<T>(all: Option<Arc<Semaphore>>, work: impl Future<Outpu
     }
 }
 
-/// Each input of a turn holds this until it has been decided. The turn ends when the last one lets go.
-pub(crate) struct Share {
-    permit: Mutex<Option<OwnedSemaphorePermit>>,
-    ended: Arc<Notify>,
-}
-
-impl Drop for Share {
-    fn drop(&mut self) {
-        *self.permit.get_mut() = None;
-        self.ended.notify_one();
-    }
-}
-
 /// A shard's turn. Dropping it ends the turn, even if some inputs are undecided.
 struct Turn {
     share: Weak<Share>,
@@ -57,7 +44,7 @@ struct Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         if let Some(share) = self.share.upgrade() {
-            *share.permit.lock() = None;
+            share.release();
         }
     }
 }
@@ -90,10 +77,7 @@ impl Turns {
 
     /// Begins a turn. It lasts at least until [`Self::rest`].
     pub fn begin(&mut self, permit: OwnedSemaphorePermit) {
-        let share = Arc::new(Share {
-            permit: Mutex::new(Some(permit)),
-            ended: self.ended(),
-        });
+        let share = Share::new(permit, self.ended());
         self.wanted = false;
         self.current = Some(Turn {
             share: Arc::downgrade(&share),
