@@ -7,6 +7,7 @@
 
 pub mod apply;
 pub mod audiences;
+pub mod awake;
 pub mod buckets;
 pub mod census;
 pub mod checkpoint;
@@ -31,6 +32,7 @@ mod read_marked;
 pub(crate) mod read_pages;
 pub mod read_stages;
 pub mod read_traces;
+pub mod read_visits;
 pub mod receipt;
 pub(crate) mod remembered;
 pub mod retention;

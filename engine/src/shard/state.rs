@@ -2,6 +2,7 @@
 //! microseconds.
 
 use super::audiences::{AudienceState, DueRecords};
+use super::awake::AwakeBuckets;
 use super::buckets::Buckets;
 use super::census::Census;
 use super::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
@@ -18,12 +19,9 @@ use sojourn_journey::signal::Identifier;
 use sojourn_journey::tally::Tally;
 use sojourn_journey::tally::hourly::{Hourly, Occurrence};
 use sojourn_journey::time::Time;
-use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// How many buckets of one shard stay awake at most.
-pub const AWAKE_MAX: usize = 2_048;
 /// How many buckets may be kept unpacked for decisions that have not been applied.
 const OPENED_MAX: usize = 2_048;
 
@@ -85,8 +83,8 @@ pub struct ShardState {
     pub stale_base: u64,
     /// History that is not in the store yet.
     pub waiting: Waiting,
-    /// Buckets awake, in the order they were woken; some may be gone or packed.
-    pub awake: VecDeque<(u64, Instant)>,
+    /// The buckets that are unpacked.
+    pub awake: AwakeBuckets,
     /// Buckets that the owner has unpacked to decide on. Their slots stay packed, because packing them again could change
     /// the bytes of an earlier release, and so this replica's hash.
     pub opened: HashMap<u64, Opened>,
@@ -214,7 +212,7 @@ impl ShardState {
         };
         if let Some(bucket) = bucket {
             self.buckets.insert(hash, Slot::Awake(bucket));
-            self.awake.push_back((hash, Instant::now()));
+            self.awake.push(hash);
         }
         self.dirty.insert(hash);
         match self.buckets.get_mut(&hash) {
@@ -246,7 +244,7 @@ impl ShardState {
             self.waiting.evicted(hash, None);
         }
         self.put(hash, Slot::Awake(Arc::new(bucket)));
-        self.awake.push_back((hash, Instant::now()));
+        self.awake.push(hash);
         true
     }
 
@@ -261,14 +259,9 @@ impl ShardState {
     /// Returns how many it packed.
     pub fn pack_idle(&mut self, idle: Instant, at_most: usize) -> usize {
         let mut packed = 0;
-        while packed < at_most {
-            let Some((hash, since)) = self.awake.front().copied() else {
-                break;
-            };
-            if self.awake.len() <= AWAKE_MAX && since > idle {
-                break;
-            }
-            self.awake.pop_front();
+        while packed < at_most
+            && let Some(hash) = self.awake.pop(idle)
+        {
             if let Some(slot @ Slot::Awake(_)) = self.buckets.get_mut(&hash) {
                 *slot = Slot::Packed(slot.bytes());
                 packed += 1;
@@ -280,7 +273,7 @@ impl ShardState {
     /// Gives back what a load has left behind.
     pub fn rest(&mut self) {
         self.pack_idle(Instant::now(), usize::MAX);
-        self.awake.shrink_to_fit();
+        self.awake.shrink();
         self.opened = HashMap::default();
         self.buckets.compact();
         self.journals.expire(Instant::now());
@@ -342,4 +335,6 @@ pub struct AppliedDecision {
     pub hash: u64,
     /// When something of the customer is due after the decision.
     pub due: Option<Time>,
+    /// Whether it was a claim, whose merge its router is about to complete.
+    pub is_claim: bool,
 }
