@@ -19,21 +19,34 @@ pub use scrape::Scrape;
 
 use crate::context::ApiContext;
 use parking_lot::Mutex;
-use prometheus::{IntCounterVec, Opts, Registry, TextEncoder};
+use prometheus::{IntCounter, IntCounterVec, Opts, Registry, TextEncoder};
 use sojourn_engine::request::Reply;
 use sojourn_engine::shard::lag::Lateness;
 use sojourn_proto::v1;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// Adds a feature's metrics to a scrape.
 pub(crate) type Collector = Arc<dyn Fn(&mut Scrape) + Send + Sync>;
 
+/// A series of `sojourn_receipts_total`, which is looked up once. It appears in scrapes with its first count.
+type Series = OnceLock<IntCounter>;
+
+/// The series of the results that most signals have.
+#[derive(Default)]
+struct CommonResults {
+    moved: Series,
+    recorded: Series,
+    started: Series,
+    no_match: Series,
+}
+
 /// The metrics of a node.
 pub struct Metrics {
     registry: Registry,
     receipts: IntCounterVec,
+    common: CommonResults,
     refused: IntCounterVec,
     requests: requests::Requests,
     timers: Mutex<Lateness>,
@@ -66,6 +79,7 @@ impl Metrics {
             started: Instant::now(),
             registry,
             receipts,
+            common: CommonResults::default(),
             refused,
         })
     }
@@ -98,7 +112,17 @@ impl Metrics {
 
     fn receipt(&self, receipt: &v1::Receipt) {
         use v1::fate::Fate;
-        let count = |fate: &str| self.receipts.with_label_values(&[fate]).inc();
+        let count = |fate: &str| {
+            let look_up = || self.receipts.with_label_values(&[fate]);
+            let series = match fate {
+                "moved" => &self.common.moved,
+                "recorded" => &self.common.recorded,
+                "started" => &self.common.started,
+                "no_match" => &self.common.no_match,
+                _ => return look_up().inc(),
+            };
+            series.get_or_init(look_up).inc();
+        };
         if receipt.duplicate {
             return count("duplicate");
         }

@@ -124,9 +124,16 @@ impl SignalsService {
                 place.forget();
                 // one that is larger than the window waits until it is alone
                 let room = request.signal.len().min(most_bytes) as u32;
-                let room = bytes.clone().acquire_many_owned(room);
-                let Some(Ok(room)) = closing.run_until_cancelled(room).await else {
-                    return;
+                // There is nearly always room, and preparing to wait costs more than taking it.
+                let room = match bytes.clone().try_acquire_many_owned(room) {
+                    Ok(room) => room,
+                    Err(_) => {
+                        let room = bytes.clone().acquire_many_owned(room);
+                        let Some(Ok(room)) = closing.run_until_cancelled(room).await else {
+                            return;
+                        };
+                        room
+                    }
                 };
                 let number = request.number;
                 let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
