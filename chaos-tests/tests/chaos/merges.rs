@@ -1,5 +1,7 @@
 //! What a merge carries over: executions with their IDs, timers and tasks, receipts, messages in flight and caps.
 
+mod visits;
+
 use crate::mailing::{Shop, eventually};
 use crate::support::{execution, publish, says, send, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -135,7 +137,7 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
         ensure!(ended.id == id && ended.run == 1, "{ended:?}");
     }
     ensure!(by_id(&client, &id).await?.stage == "over");
-    Ok(())
+    visits::filters_follow_merges(&server).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

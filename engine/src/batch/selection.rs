@@ -9,7 +9,7 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::Slot;
 use crate::shard::filter::Criteria;
 use crate::shard::read::ReadError;
-use crate::shard::read_stages::stages_of;
+use crate::shard::read_visits::went;
 use crate::shard::state::ShardState;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::ByHand;
@@ -213,7 +213,7 @@ impl Selection {
         if !self.criteria.needs_stages() {
             return Ok(true);
         }
-        let stages = stages_of(context, &context.stage_paths, record, e)?;
-        Ok(self.criteria.went(&stages))
+        let test = |stages: &[String]| self.criteria.went(stages);
+        went(context, (&self.workspace, record), e, test)
     }
 }

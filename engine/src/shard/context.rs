@@ -7,6 +7,7 @@ use super::outlet::Outlet;
 use super::pending::Pending;
 use super::read::Replica;
 use super::read_stages::StagePaths;
+use super::read_visits::EarlierStages;
 use super::state::Shared;
 use crate::batch::listings::Listings;
 use crate::catalog::View;
@@ -89,6 +90,7 @@ pub struct ShardContext {
     pub env: ShardEnv,
     /// What was read of the stages that executions went through.
     pub stage_paths: StagePaths,
+    pub(super) earlier_stages: EarlierStages,
     /// The catalog that decisions are made with.
     view: RwLock<Arc<View>>,
     pub(super) level: ClusterLevel,
@@ -140,6 +142,7 @@ impl ShardContext {
             level,
             decides_with: watch::channel(0).0,
             stage_paths: StagePaths::default(),
+            earlier_stages: EarlierStages::default(),
             traces: AtomicBool::new(false),
             no_match: AtomicU64::new(0),
             sample: Mutex::default(),
@@ -209,9 +212,10 @@ impl ShardContext {
         });
     }
 
-    /// Drops a workspace's sampled signals, after an erasure.
+    /// Drops a workspace's sampled signals, and the stages read from other shards, after an erasure.
     pub fn forget_sample(&self, workspace: &str) {
         self.sample.lock().retain(|one| one.workspace != workspace);
+        self.earlier_stages.forget(workspace);
     }
 
     /// The newest signals that concerned no execution, oldest first.

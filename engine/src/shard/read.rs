@@ -54,6 +54,11 @@ pub enum ReadError {
         /// The hash.
         hash: u64,
     },
+    /// The part of an execution's history from before a merge is on a shard that did not answer.
+    #[error(
+        "an execution's history from before a merge is on a shard that is unavailable; try again"
+    )]
+    Elsewhere,
     /// This replica's history and its state are not of the same moment: it is being given one of them by another node,
     /// or has not applied as much as it was given. Nothing is lost.
     #[error(

@@ -42,6 +42,8 @@ struct StagePath {
     /// What happened in the stages.
     details: Trace,
     ended_at: Option<i64>,
+    /// See [`StagesHere::adopted_in`].
+    adopted_in: Option<(u32, String)>,
 }
 
 impl StagePath {
@@ -107,22 +109,30 @@ impl StagePaths {
     }
 }
 
-/// The stages that one execution went through, in order, and how it ended unless in an end stage.
-///
-/// # Errors
-/// They cannot be read.
-pub fn stages_of(
+/// The part of an execution's path that its current record has.
+#[derive(Default)]
+pub(super) struct StagesHere {
+    /// The stages that it entered, in order. If it ended outside an end stage, the last item says how.
+    pub stages: Vec<String>,
+    /// The number and stage of the visit in which it was adopted, once it has moved on from there.
+    pub adopted_in: Option<(u32, String)>,
+    /// Whether it ended at this record.
+    pub has_ended: bool,
+}
+
+/// Reads what an execution did at its current record.
+pub(super) fn stages_here(
     replica: &impl Replica,
     paths: &StagePaths,
     hash: u64,
     execution: &Execution,
-) -> Result<Vec<String>, ReadError> {
+) -> Result<StagesHere, ReadError> {
     let (applied, slot) = {
         let state = replica.state().lock();
         (state.applied, state.buckets.get(&hash).cloned())
     };
     let Some(slot) = slot else {
-        return Ok(Vec::new());
+        return Ok(StagesHere::default());
     };
     let known = known(replica, paths, hash, &slot, applied)?;
     let is_it = |path: &&StagePath| {
@@ -132,13 +142,17 @@ pub fn stages_of(
             && path.customer == execution.customer
     };
     let Some(path) = known.iter().find(is_it) else {
-        return Ok(Vec::new());
+        return Ok(StagesHere::default());
     };
     let remembered = paths.0.lock();
     let names = &remembered.names.names;
     let name = |number: u32| names.get(number as usize - 1).cloned();
     let steps = steps(path.trace.bytes());
-    Ok(steps.filter_map(|step| name(step.activity)).collect())
+    Ok(StagesHere {
+        stages: steps.filter_map(|step| name(step.activity)).collect(),
+        adopted_in: path.adopted_in.clone(),
+        has_ended: path.ended_at.is_some(),
+    })
 }
 
 /// What is remembered of the customers of a hash, or else is read.
@@ -154,7 +168,7 @@ fn known(
         return Ok(known);
     }
     let found = read(replica, paths, hash, applied)?;
-    let size = |path: &StagePath| 200 + path.trace.bytes().len() + path.details.bytes().len();
+    let size = |path: &StagePath| 240 + path.trace.bytes().len() + path.details.bytes().len();
     let bytes = found.iter().map(size).sum::<usize>() + 64;
     let mut paths = paths.0.lock();
     paths.executions.put(hash, chain, bytes, found.clone());
@@ -227,6 +241,7 @@ fn take(
         trace: Trace::default(),
         details: Trace::default(),
         ended_at: None,
+        adopted_in: None,
     };
     if place.is_none() && origin.is_some() {
         place = Some(found.len());
@@ -242,6 +257,10 @@ fn take(
         }
         if let (What::Ended(_), Some(at)) = (&what, place) {
             found[at].ended_at = Some(occurred);
+        }
+        if let (What::Moved(moved), Some(at), Some(_)) = (&what, place, &origin) {
+            let left = || (moved.visit.saturating_sub(1), moved.from.clone());
+            found[at].adopted_in.get_or_insert_with(left);
         }
         let (name, version) = match what {
             What::Started(started) => (started.stage, Some(started.version)),

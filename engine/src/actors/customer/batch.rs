@@ -149,7 +149,11 @@ impl AwakeCustomer {
                         Answer::Refused("it is already held".to_owned())
                     }
                     None => {
-                        let targets = self.targets(selection, record, execution).await?;
+                        let Some(targets) = self.targets(selection, record, execution).await?
+                        else {
+                            request.reply(Reply::Link(Answer::Busy));
+                            return Ok(());
+                        };
                         match self.draft_item(&input, execution, &targets).await? {
                             Ok(mut draft) => {
                                 let mut marks = vec![
@@ -189,16 +193,16 @@ impl AwakeCustomer {
     }
 
     /// The executions that an item changes, starting with the listed one. A customer gets a signal only once, so it also goes
-    /// to their other selected executions.
+    /// to their other selected executions. `None` if that depends on a shard that is unavailable.
     async fn targets(
         &self,
         selection: &Arc<Selection>,
         record: &CustomerState,
         listed: &Arc<Execution>,
-    ) -> Result<Vec<Arc<Execution>>, Fault> {
+    ) -> Result<Option<Vec<Arc<Execution>>>, Fault> {
         let mut targets = vec![listed.clone()];
         if !matches!(selection.operation, Operation::Signal(_)) {
-            return Ok(targets);
+            return Ok(Some(targets));
         }
         let now = self.now();
         let mut others = record.executions.to_vec();
@@ -210,7 +214,7 @@ impl AwakeCustomer {
         });
         if others.is_empty() || !selection.asks_about_past() {
             targets.extend(others);
-            return Ok(targets);
+            return Ok(Some(targets));
         }
         let (context, selection) = (self.context.clone(), selection.clone());
         let (hash, customer) = (self.me.hash, record.customer.clone());
@@ -222,7 +226,10 @@ impl AwakeCustomer {
             }
             Ok::<_, ReadError>(targets)
         });
-        Ok(read.await??)
+        match read.await? {
+            Err(ReadError::Elsewhere) => Ok(None),
+            targets => Ok(Some(targets?)),
+        }
     }
 
     /// The ordinary signal or command that carries out a batch's operation.

@@ -8,7 +8,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{Bucket, customer_of};
 use sojourn_engine::shard::filter::{Criteria, Standing, Times};
 use sojourn_engine::shard::read::{self, ReadError};
-use sojourn_engine::shard::read_stages::stages_of;
+use sojourn_engine::shard::read_visits::went;
 use sojourn_journey::execution::{Execution, Status as Stands};
 use sojourn_journey::expr::Expression;
 use sojourn_journey::feature::Feature;
@@ -127,6 +127,11 @@ impl Filter {
         self.parts.iter().all(|part| part.standing(standing))
     }
 
+    /// Whether it asks about earlier stages, which an adopted execution has on other shards.
+    pub fn needs_stages(&self) -> bool {
+        self.parts.iter().any(Criteria::needs_stages)
+    }
+
     pub fn has_times(&self) -> bool {
         self.parts.iter().any(Criteria::has_times)
     }
@@ -152,11 +157,9 @@ impl Filter {
         e: &Execution,
         known: &mut Option<(u64, Arc<Bucket>)>,
     ) -> Result<bool, ReadError> {
-        if self.parts.iter().any(Criteria::needs_stages) {
-            let stages = stages_of(shard, &shard.context.stage_paths, hash, e)?;
-            if !self.parts.iter().all(|part| part.went(&stages)) {
-                return Ok(false);
-            }
+        let test = |stages: &[String]| self.parts.iter().all(|part| part.went(stages));
+        if self.needs_stages() && !went(&shard.context, (&self.workspace, hash), e, test)? {
+            return Ok(false);
         }
         if !self.parts.iter().any(|part| part.needs_customer(e)) {
             return Ok(true);

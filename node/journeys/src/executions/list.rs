@@ -284,6 +284,11 @@ fn walk_to(
             if filter.customer(shard, place.0, &e, &mut known)? && !each(place, &e) {
                 return Ok(Some(place));
             }
+            // Waiting for other shards can use up the time long before these customers are done.
+            let may_have_waited = e.origin.is_some() && filter.needs_stages();
+            if may_have_waited && until.is_some_and(|until| Instant::now() >= until) {
+                return Ok(Some(place));
+            }
         }
         if all && end == (last, u64::MAX, u32::MAX) {
             return Ok(None);

@@ -93,6 +93,9 @@ pub fn unreadable(error: &ReadError) -> Status {
     if let ReadError::Behind { .. } = error {
         return with_reason(Code::Unavailable, "behind", error.to_string());
     }
+    if let ReadError::Elsewhere = error {
+        return with_reason(Code::Unavailable, "busy", error.to_string());
+    }
     tracing::error!(%error, "a read failed");
     with_reason(Code::DataLoss, "unreadable", error.to_string())
 }

@@ -1,0 +1,266 @@
+//! Tests the stages that an execution has visited, including those from before a merge.
+//!
+//! History stays where it was written, so an adopted execution's earlier moves are at other records, usually on other
+//! shards. Visits are numbered, which shows how many moves are missing here, and puts the others in order.
+
+use super::context::ShardContext;
+use super::customer::customer_of;
+use super::read::{self, ReadError};
+use super::read_stages::{end, stages_here};
+use crate::convert::event::status_to;
+use crate::convert::value::identifier_to;
+use crate::linking::Records;
+use crate::linking::route::Router;
+use parking_lot::Mutex;
+use sojourn_cluster::Executor;
+use sojourn_journey::execution::Execution;
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::v1;
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::runtime::Handle;
+use tokio::time::{Instant, timeout};
+
+/// Stands for visits whose history was erased or has expired. The parentheses keep it apart from stage names.
+const GAP: &str = "(unknown)";
+/// The timeline entries that are requested at a time.
+const PAGE: u32 = 500;
+/// How long another record gets to answer. The caller's own deadline, or a customer's next signal, is waiting meanwhile.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// The size at which a shard's cache starts afresh, which is about half a million executions.
+const CACHE_BYTES: usize = 16 << 20;
+
+/// Moves, by the number of the visit that each began.
+type Moves = BTreeMap<u32, v1::event::Moved>;
+
+/// Caches the stages that adopted executions visited at other records, so that a scan that timed out gets further the
+/// next time. They change only when history is erased or expires.
+#[derive(Default)]
+pub(super) struct EarlierStages(Mutex<Cache>);
+
+#[derive(Default)]
+struct Cache {
+    /// Each workspace's paths, by a hash of the execution and its adoption.
+    workspaces: HashMap<String, HashMap<u64, Arc<[String]>>>,
+    /// Most executions share a few paths.
+    distinct: HashSet<Arc<[String]>>,
+    bytes: usize,
+    erasures: u64,
+}
+
+impl EarlierStages {
+    /// Drops a workspace's entries after an erasure.
+    pub(super) fn forget(&self, workspace: &str) {
+        let mut cache = self.0.lock();
+        cache.workspaces.remove(workspace);
+        cache.erasures += 1;
+    }
+}
+
+impl Cache {
+    fn get(&self, workspace: &str, key: u64) -> Option<Arc<[String]>> {
+        self.workspaces.get(workspace)?.get(&key).cloned()
+    }
+
+    fn put(&mut self, workspace: &str, key: u64, stages: &Arc<[String]>) {
+        if self.bytes > CACHE_BYTES {
+            (self.workspaces, self.distinct, self.bytes) = Default::default();
+        }
+        let shared = self.distinct.get(stages).unwrap_or(stages).clone();
+        if self.distinct.insert(shared.clone()) {
+            self.bytes += 64 + stages.iter().map(|stage| 32 + stage.len()).sum::<usize>();
+        }
+        self.bytes += 32;
+        let paths = self.workspaces.entry(workspace.to_owned()).or_default();
+        paths.insert(key, shared);
+    }
+}
+
+/// Whether `test` accepts the stages that an execution went through, in order. If it ended outside an end stage, the last
+/// item says how. If `test` accepts the end of a path, it must accept the whole path. `hash` is that of the execution's record.
+///
+/// This blocks, and may wait for other shards, so call it on one of the runtime's blocking threads.
+///
+/// # Errors
+/// The history cannot be read, here or at an earlier record.
+pub fn went(
+    context: &ShardContext,
+    (workspace, hash): (&str, u64),
+    execution: &Execution,
+    test: impl Fn(&[String]) -> bool,
+) -> Result<bool, ReadError> {
+    let here = stages_here(context, &context.stage_paths, hash, execution)?;
+    let mut stages = here.stages;
+    if execution.origin.is_none() {
+        return Ok(test(&stages));
+    }
+    let current = || (execution.visit.number, execution.visit.stage.clone());
+    let (adopted_in, stage) = here.adopted_in.unwrap_or_else(current);
+    stages.insert(0, stage);
+    // An ended execution is adopted if it still has pending or failed actions.
+    if execution.is_ended() && !here.has_ended {
+        stages.extend(end(&v1::event::Ended {
+            status: status_to(execution.status).into(),
+            outcome: execution.outcome.clone(),
+            ..Default::default()
+        }));
+    }
+    if test(&stages) {
+        return Ok(true);
+    }
+    if adopted_in <= 1 {
+        return Ok(false);
+    }
+    let mut all = earlier(context, (workspace, hash), execution, adopted_in)?.to_vec();
+    all.extend(stages);
+    Ok(test(&all))
+}
+
+/// The stages of the visits before the one in which this record adopted the execution.
+fn earlier(
+    context: &ShardContext,
+    (workspace, hash): (&str, u64),
+    execution: &Execution,
+    adopted_in: u32,
+) -> Result<Arc<[String]>, ReadError> {
+    let id = execution.id(workspace).to_string();
+    let key = xxhash_rust::xxh3::xxh3_64(format!("{id}/{adopted_in}").as_bytes());
+    let erasures = {
+        let cache = context.earlier_stages.0.lock();
+        if let Some(known) = cache.get(workspace, key) {
+            return Ok(known);
+        }
+        cache.erasures
+    };
+    let (bucket, _) = read::bucket(context, hash)?;
+    let record = customer_of(&bucket, workspace, &execution.customer);
+    let (Some(record), Some(origin)) = (record, &execution.origin) else {
+        // The customer has just been erased.
+        return Ok(Arc::default());
+    };
+    // A simulation runs blocking work on the runtime's own thread, which cannot wait.
+    let (Some(records), Executor::Threads) = (context.remote.records(), &context.env.executor)
+    else {
+        return Err(ReadError::Elsewhere);
+    };
+    let moves = Handle::current().block_on(async {
+        let mut search = Search {
+            records: &*records,
+            workspace,
+            id: &id,
+            last: adopted_in,
+            moves: Moves::new(),
+        };
+        search.read(&origin.key).await?;
+        if search.is_complete() {
+            return Some(search.moves);
+        }
+        // An ended execution stays behind when its customer is merged again, but their links move on.
+        let customer = match record.pointer() {
+            None => record.customer.clone(),
+            Some(_) => {
+                let mut router = Router::new(&*records, workspace, Instant::now() + PATIENCE);
+                router.resolve(&execution.customer).await.ok()?.customer
+            }
+        };
+        let adopted = record.linking.adopted.iter().map(|(key, _)| key);
+        let linked = customer.owned().chain(&customer.links.separated);
+        let mut seen = vec![&origin.key];
+        for key in adopted.chain(linked) {
+            if !search.is_complete() && !seen.contains(&key) {
+                seen.push(key);
+                search.read(key).await?;
+            }
+        }
+        Some(search.moves)
+    });
+    let moves = moves.ok_or(ReadError::Elsewhere)?;
+    let stages: Arc<[String]> = stages_before(&moves, adopted_in).into();
+    let mut cache = context.earlier_stages.0.lock();
+    if cache.erasures == erasures {
+        cache.put(workspace, key, &stages);
+    }
+    Ok(stages)
+}
+
+/// Collects an execution's moves from the records that it may have passed through.
+struct Search<'a> {
+    records: &'a dyn Records,
+    workspace: &'a str,
+    id: &'a str,
+    /// The last visit whose move is wanted.
+    last: u32,
+    moves: Moves,
+}
+
+impl Search<'_> {
+    /// The first visit begins without a move.
+    fn is_complete(&self) -> bool {
+        self.moves.len() + 1 >= self.last as usize
+    }
+
+    /// Adds the moves at one record; `None` if it cannot be read now.
+    async fn read(&mut self, record: &Identifier) -> Option<()> {
+        let mut request = v1::TimelineRequest {
+            execution: Some(v1::ExecutionRef {
+                workspace: self.workspace.to_owned(),
+                id: self.id.to_owned(),
+                ..Default::default()
+            }),
+            record: Some(identifier_to(record)),
+            kinds: vec![v1::TimelineKind::Moves.into()],
+            page_size: PAGE,
+            ..Default::default()
+        };
+        loop {
+            let page = self.records.timeline(request.clone());
+            let page = timeout(PATIENCE, page).await.ok()??;
+            let parts = page.entries.into_iter().flat_map(|entry| entry.parts);
+            for event in parts.flat_map(|part| part.events) {
+                if let Some(v1::event::What::Moved(moved)) = event.what
+                    && moved.visit <= self.last
+                {
+                    self.moves.insert(moved.visit, moved);
+                }
+            }
+            if page.next_page_token.is_empty() || self.is_complete() {
+                return Some(());
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+}
+
+/// The stages of the visits before `last`. Each has the name under which it was left, since a migration may have renamed it.
+fn stages_before(moves: &Moves, last: u32) -> Vec<String> {
+    let mut stages = Vec::new();
+    for (&visit, moved) in moves {
+        stages.push(moved.from.clone());
+        if visit < last && !moves.contains_key(&(visit + 1)) {
+            stages.extend([moved.to.clone(), GAP.to_owned()]);
+        }
+    }
+    stages
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_history_does_not_invent_a_move() {
+        let moved = |(visit, from, to): (u32, &str, &str)| {
+            let moved = v1::event::Moved {
+                from: from.to_owned(),
+                to: to.to_owned(),
+                visit,
+                cause: None,
+            };
+            (visit, moved)
+        };
+        let moves = Moves::from([(2, "a", "b"), (4, "c", "d")].map(moved));
+        assert_eq!(stages_before(&moves, 4), ["a", "b", GAP, "c"]);
+        assert_eq!(stages_before(&moves, 5), ["a", "b", GAP, "c", "d", GAP]);
+    }
+}
