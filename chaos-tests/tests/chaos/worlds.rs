@@ -106,12 +106,12 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
     let ended = world::run(&Plan {
         merges: 30,
         batches: 400,
-        ..Plan::of_shards(3)
+        ..Plan::of_shards(5)
     })?;
     let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
     ensure!(
         ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
-        "{ended:?}; again: cargo run --bin worlds -- --seed 3 --of shards --set merges=30 --set batches=400 --verbose"
+        "{ended:?}; again: cargo run --bin worlds -- --seed 5 --of shards --set merges=30 --set batches=400 --verbose"
     );
     Ok(())
 }
