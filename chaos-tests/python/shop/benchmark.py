@@ -2,7 +2,6 @@
 
 import argparse
 import json
-import os
 import re
 import shutil
 import sys
@@ -77,8 +76,8 @@ class Meter:
         self.figures: dict[str, list[float]] = {"Idle: memory in MiB": [self.idle_memory]}
 
     def cpu(self) -> float:
-        user, system = (self.process / "stat").read_text().rsplit(")", 1)[1].split()[11:13]
-        return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+        # This is the ID that clock_getcpuclockid(3) returns. The times in /proc are only precise to 10 ms.
+        return time.clock_gettime(~int(self.process.name) << 3 | 2)
 
     def memory(self, name: str) -> float:
         return int(re.findall(rf"{name}:\s*(\d+)", (self.process / "status").read_text())[0]) / 1024

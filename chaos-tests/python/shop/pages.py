@@ -36,6 +36,8 @@ PAGES: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "The search box, matching everyone": [("customers/find", {"prefix": "u"})],
     "A customer search without a match": [("customers/list", {"search": "nobody@nowhere"})],
 }
+# These use an index that an earlier page has built, so their first load is not reported.
+WARM = {"Records", "The search box, matching everyone"}
 # The customers who are added before each page is loaded.
 CHANGES = 100
 
@@ -103,7 +105,9 @@ def main() -> None:
     print("| Measurement |", " | ".join(binary.name for binary in args.binaries), "| Last to first |")
     print("| --- " * (len(results) + 2) + "|")
     for name, first in results[0].items():
-        digits = 2 if name.endswith("in s") else 0
+        if name.partition(", first time")[0] in WARM:
+            continue
+        digits = 3 if name.endswith("in s") else 0
         ratio = f"{results[-1][name] / first:.3f}" if len(results) > 1 and first > 0 else ""
         print(f"| {name} |", " | ".join(f"{result[name]:.{digits}f}" for result in results), f"| {ratio} |")
 

@@ -41,7 +41,7 @@ pub struct Args {
         value_delimiter = ','
     )]
     rates: Vec<u32>,
-    /// How long to measure latency at each rate, in seconds
+    /// How long to measure latency at each rate, in seconds; each build has a single round
     #[arg(long, default_value_t = 60, value_name = "N")]
     sustain: u64,
     /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for the other parts

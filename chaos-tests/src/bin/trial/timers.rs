@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::faults::{Library, micros};
 use sojourn_chaos_tests::load::Load;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
 use std::time::{Duration, Instant};
 
@@ -142,11 +141,10 @@ async fn fired(
     from: Instant,
     calm: (Duration, Duration),
 ) -> Result<Burst> {
-    until("all timers fire", WITHIN, async || {
-        tokio::time::sleep(Duration::from_millis(50)).await;
-        Ok((waiting(client).await? == 0).then_some(()))
-    })
-    .await?;
+    while waiting(client).await? > 0 {
+        ensure!(from.elapsed() < WITHIN, "some timers have not fired");
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
     Ok(Burst {
         took: from.elapsed(),
         latency: times(ticks, from, Instant::now()),

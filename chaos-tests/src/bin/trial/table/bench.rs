@@ -7,6 +7,7 @@ use serde_json::Value;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
+use std::time::Duration;
 
 /// The nodes of one build.
 pub(super) struct Subject {
@@ -63,6 +64,19 @@ impl Subject {
     pub fn cpu(&self) -> Result<f64> {
         let nodes = self.cluster.running().into_iter();
         nodes.map(|n| cpu(self.cluster.node(n).process())).sum()
+    }
+
+    /// Waits until each node uses less than a tenth of a core, for at most ten seconds.
+    pub async fn settle(&self) -> Result<()> {
+        let quiet = 0.05 * self.cluster.running().len() as f64;
+        for _ in 0..20 {
+            let before = self.cpu()?;
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            if self.cpu()? - before < quiet {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// The mean of a figure over its nodes.

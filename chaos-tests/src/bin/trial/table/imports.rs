@@ -31,14 +31,13 @@ stages:
 /// A CSV file with one row for each customer.
 pub(super) struct People {
     file: NamedTempFile,
-    rows: f64,
 }
 
 /// The result of an import.
-pub(super) struct Imported {
+struct Imported {
     /// Rows per second.
     rate: f64,
-    /// Microseconds of all nodes' CPU per row.
+    /// Microseconds of all nodes' CPU per row, including the work that immediately follows the import.
     cpu: f64,
 }
 
@@ -46,7 +45,6 @@ impl People {
     /// Each row has two identifiers, four attributes and two data fields, of which `when` is one.
     pub fn write(numbers: Range<u32>, when: &str) -> Result<People> {
         let file = NamedTempFile::with_suffix(".csv")?;
-        let rows = numbers.len() as f64;
         let mut out = BufWriter::new(file.as_file());
         writeln!(out, "email,user_id,name,city,plan,country,product,when")?;
         for n in numbers {
@@ -60,23 +58,18 @@ impl People {
         }
         out.flush()?;
         drop(out);
-        Ok(People { file, rows })
+        Ok(People { file })
     }
 
     /// Sends each row as a signal of this type, with further flags of `signal import`.
-    pub async fn import(&self, subject: &Subject, kind: &str, flags: &[&str]) -> Result<Imported> {
+    pub async fn import(&self, subject: &Subject, kind: &str, flags: &[&str]) -> Result<()> {
         let path = self.file.path().to_str().context("the path is not UTF-8")?;
         let mut words = vec!["signal", "import", path, "--type-const", kind];
         words.extend(["--source", "trial", "--customer", "email=email"]);
         words.extend(["--attributes", "name,city,plan,country"]);
         words.extend(["--data", "product,when", "--no-resume", "--yes"]);
         words.extend(flags);
-        let (cpu, begun) = (subject.cpu()?, Instant::now());
-        subject.cli.ends(0, &words).await?;
-        Ok(Imported {
-            rate: self.rows / begun.elapsed().as_secs_f64(),
-            cpu: (subject.cpu()? - cpu) * 1e6 / self.rows,
-        })
+        subject.cli.ends(0, &words).await.map(drop)
     }
 }
 
@@ -90,10 +83,14 @@ async fn enter(
     subject.publish(&journey(name, entry)).await?;
     let rows = numbers.len() as u64;
     let (people, kind) = (People::write(numbers, "today")?, format!("{name}.opened"));
-    let imported = people.import(subject, &kind, flags).await?;
+    let (before, begun) = (subject.cpu()?, Instant::now());
+    people.import(subject, &kind, flags).await?;
+    let rate = rows as f64 / begun.elapsed().as_secs_f64();
+    subject.settle().await?;
+    let cpu = (subject.cpu()? - before) * 1e6 / rows as f64;
     let active = subject.cluster.client()?.report(name, None).await?.active;
     ensure!(active == rows, "{active} of {rows} rows entered {name}");
-    Ok(imported)
+    Ok(Imported { rate, cpu })
 }
 
 pub(super) async fn plain(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
@@ -121,6 +118,11 @@ pub(super) async fn identifiers(args: &Args, nodes: usize, page: &mut Page) -> R
         let one = enter(&subject, ("one", ""), 0..rows, &[]).await?;
         let second = ["--customer", "user_id=user_id"];
         let two = enter(&subject, ("two", ""), rows..2 * rows, &second).await?;
+        let last = 2 * rows - 1;
+        let show = ["customer", "show", &format!("user_id=u{last}")];
+        let shown = subject.cli.ends(0, &show).await?;
+        let is_linked = shown.contains(&format!("customer{last}@example.org"));
+        ensure!(is_linked, "the last row was not linked: {shown}");
         Ok([two.cpu, two.cpu / one.cpu, two.rate])
     };
     let [cpu, times, rate] = args.alternate(job).await?;

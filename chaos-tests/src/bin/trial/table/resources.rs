@@ -4,8 +4,10 @@ use super::bench::Subject;
 use super::{Args, Page, Target, medians, size};
 use crate::gaps;
 use anyhow::{Context, Result, ensure};
+use futures::future::try_join_all;
 use sojourn_chaos_tests::process::Server;
 use std::time::{Duration, Instant};
+use tokio::sync::Mutex;
 
 /// How long to watch idle nodes.
 const WATCHED: Duration = Duration::from_secs(20);
@@ -31,19 +33,21 @@ fn bytes(server: &Server, field: &str) -> Result<f64> {
 
 pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let count = args.executions.to_string();
-    let mut subjects = Vec::new();
-    for setup in args.builds() {
+    // The builds are filled in turn, and each is then idle for the same time.
+    let turns = Mutex::new(());
+    let fill = async |setup| -> Result<(Subject, f64)> {
+        let turn = turns.lock().await;
         let subject = Subject::plain(nodes, setup).await?;
         let empty = subject.mean(resident)?;
         let create = ["bench", "executions", "--count", &count];
         subject.cli.ends(0, &create).await?;
-        subjects.push((subject, empty));
-    }
-    tokio::time::sleep(Duration::from_secs(args.idle)).await;
-    let mut bytes = Vec::new();
-    for (subject, empty) in &subjects {
-        bytes.push((subject.mean(resident)? - empty) / args.executions as f64);
-    }
+        drop(turn);
+        tokio::time::sleep(Duration::from_secs(args.idle)).await;
+        let bytes = (subject.mean(resident)? - empty) / args.executions as f64;
+        Ok((subject, bytes))
+    };
+    let mut subjects = try_join_all(args.builds().into_iter().map(&fill)).await?;
+    let bytes: Vec<f64> = subjects.iter().map(|(_, bytes)| *bytes).collect();
     // The restarted nodes run one at a time, so that neither competes with the other's background work.
     let last = nodes - 1;
     for (subject, _) in &mut subjects {

@@ -57,7 +57,7 @@ pub(super) async fn timers(args: &Args, nodes: usize, page: &mut Page) -> Result
         let subject = Subject::plain(nodes, setup).await?;
         let create = async |when: &str| {
             let people = People::write(0..rows, when)?;
-            people.import(&subject, "t.now", &[]).await.map(drop)
+            people.import(&subject, "t.now", &[]).await
         };
         let fired = timers::together(&subject.cluster.client()?, &burst, create).await?;
         let (seconds, (p50, p99)) = (fired.took.as_secs_f64(), fired.latency);
