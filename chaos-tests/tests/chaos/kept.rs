@@ -1,7 +1,8 @@
-//! What earlier versions wrote is read: data folders are kept as they were when their node was killed, with a checkpoint
-//! and a log behind it, and a backup of the same. Added to, never edited; [`what_this_version_writes_is_read`] makes another one.
+//! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node was killed, with a
+//! checkpoint and a later log, and a backup of it. They are never edited; [`what_this_version_writes_is_read`] adds one.
 
-mod level_8;
+mod scenarios;
+mod steps;
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};

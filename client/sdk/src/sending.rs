@@ -6,6 +6,7 @@ use sojourn_proto::{rpc, v1};
 
 /// Whose outgoing messages a request concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum SendingScope {
     /// The client's workspace.
     Workspace,

@@ -9,9 +9,15 @@ use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorSet};
 use sojourn_node::cli::CommandLine;
 use std::collections::BTreeSet;
+use std::path::Path;
 
-/// The commit of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 3] = [("b8c0607", 35), ("57cc7a0", 83), ("586e3ea5", 198)];
+/// The commit or version of each release, and the number of RPCs that it serves.
+const RELEASES: [(&str, usize); 4] = [
+    ("b8c0607", 35),
+    ("57cc7a0", 83),
+    ("586e3ea5", 198),
+    ("0.3.0", 279),
+];
 
 #[path = "released/586e3ea5/node.rs"]
 mod node_modules;
@@ -131,6 +137,44 @@ fn the_released_commands_and_flags_are_still_there() {
     }
     assert!(gone.is_empty(), "gone: {gone:#?}");
     assert!(then.lines().count() > 180);
+}
+
+/// Adds a line with the flags of a command and of each of its subcommands.
+fn commands(lines: &mut BTreeSet<String>, within: &str, command: &clap::Command) {
+    let name = format!("{within}{} ", command.get_name());
+    let flags = command.get_arguments().filter(|a| !a.is_hide_set());
+    let flags = flags.filter_map(|a| a.get_long());
+    let flags = flags.filter(|flag| !matches!(*flag, "help" | "version"));
+    let flags = BTreeSet::from_iter(flags.map(|flag| format!("--{flag}")));
+    lines.insert(format!("{name}{}", Vec::from_iter(flags).join(" ")));
+    for inner in command.get_subcommands() {
+        if !inner.is_hide_set() && inner.get_name() != "help" {
+            commands(lines, &name, inner);
+        }
+    }
+}
+
+/// With `SOJOURN_KEEP=NAME`, this version's API and commands are saved for later releases.
+#[test]
+fn this_version_can_be_recorded() {
+    let mut root = CommandLine::command();
+    root.build();
+    let mut lines = BTreeSet::new();
+    commands(&mut lines, "", &root);
+    let erase = "sojourn customer erase --";
+    assert!(
+        lines
+            .iter()
+            .any(|l| l.starts_with(erase) && l.contains(" --yes"))
+    );
+    if let Ok(name) = std::env::var("SOJOURN_KEEP") {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/architecture/released");
+        std::fs::create_dir_all(folder.join(&name)).expect("a folder");
+        for (file, lines) in [("api.txt", api()), ("commands.txt", lines)] {
+            let text = Vec::from_iter(lines).join("\n") + "\n";
+            std::fs::write(folder.join(&name).join(file), text).expect("it can be written");
+        }
+    }
 }
 
 #[test]

@@ -54,3 +54,6 @@ mod level_7;
 
 #[path = "released/586e3ea5/sdk.rs"]
 mod level_8;
+
+#[path = "released/0.3.0/sdk.rs"]
+mod level_9;

@@ -1,33 +1,31 @@
-//! Everything that feature level 8 added to the stored formats opens in later releases. A release keeps its data
-//! directory, backup, `--json` output and metric names in `kept/RELEASE/level-8`.
-//!
-//! The `.steps` files in `level_8/` list CLI commands, one per line, with arguments separated by spaces. The output of
-//! `COMMAND => TEXT` must contain the text, and `until COMMAND => TEXT` repeats the command until it does.
+//! Everything that a feature level added to the stored formats opens in later releases. `level_N/` has a scenario that
+//! stores it, and a release keeps the data directory, backup, `--json` output and metric names in `kept/RELEASE/level-N`.
 
+use super::steps::{Runner, TIMEOUT};
 use super::{folder, pack};
 use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
-use sojourn_chaos_tests::cli::{self, Cli};
+use sojourn_chaos_tests::cli;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
-use sojourn_chaos_tests::wait::until;
 use sojourn_engine::backup::{hash_text, import};
 use sojourn_engine::catalog::CatalogDecoder;
+use sojourn_journey::feature::NEWEST_LEVEL;
 use std::fs::{self, File};
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// The subfolder of a release's record.
-const RECORD: &str = "level-8";
 const PASSWORD: &str = "violet-harbour-lantern-42";
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Fields that must remain, but whose values change over time or after a restore.
-const VOLATILE: [&str; 8] = [
+const VOLATILE: [&str; 12] = [
+    "broadcast list/note",
+    "broadcast list/state",
+    "stream list/lag_ms",
+    "stream list/last_gap",
     "workspace show acme/resets_at",
     "dashboard list/schedule/deliveries",
     "dashboard list/schedule/last_at",
@@ -38,99 +36,16 @@ const VOLATILE: [&str; 8] = [
     "customer erasures/todo",
 ];
 
-fn scenario() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/chaos/kept/level_8")
-}
-
-fn setup() -> Setup {
-    Setup::default()
+/// The settings of a scenario's servers, whose key for stored secrets is written to `scratch`.
+fn setup(scratch: &Path) -> Result<Setup> {
+    let key = scratch.join("secrets.key");
+    fs::write(&key, "A".repeat(43) + "=")?;
+    fs::set_permissions(&key, fs::Permissions::from_mode(0o600))?;
+    Ok(Setup::default()
+        .env("SOJOURN_SECRETS__KEY_FILE", &key.display().to_string())
         .env("SOJOURN_CLUSTER__NAME", "kept")
         // Audit rows must outlive the record.
-        .env("SOJOURN_AUDIT__KEEP_DAYS", "36500")
-}
-
-fn steps(name: &str) -> Result<Vec<String>> {
-    let text = fs::read_to_string(scenario().join(name))?;
-    let lines = text
-        .lines()
-        .filter(|l| !l.is_empty() && !l.starts_with('#'));
-    Ok(lines.map(str::to_owned).collect())
-}
-
-/// Builds a command that prints JSON and saves any credentials in the server's scratch folder.
-fn command(server: &Server, cli: &Cli, line: &str) -> Result<Command> {
-    let mut command = cli.command(["--json"].into_iter().chain(line.split(' ')))?;
-    command
-        .current_dir(scenario())
-        .env("XDG_CONFIG_HOME", server.scratch());
-    Ok(command)
-}
-
-/// Builds a command for the admin socket, which works whether or not access control is enabled.
-fn admin_command(server: &Server, line: &str) -> Result<Command> {
-    let socket = server.data().join("admin.sock");
-    command(server, &Cli::of(format!("unix:{}", socket.display())), line)
-}
-
-/// Runs a command that must succeed, and returns the JSON values that it prints as an array.
-async fn run(command: Command) -> Result<Value> {
-    let description = format!("{command:?}");
-    let output = cli::output(command).await?;
-    ensure!(output.status.success(), "{description}: {output:?}");
-    let values = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
-    Ok(values.collect::<Result<Vec<Value>, _>>()?.into())
-}
-
-async fn admin(server: &Server, line: &str) -> Result<Value> {
-    run(admin_command(server, line)?).await
-}
-
-/// Runs a command whose last argument is a path.
-async fn admin_with_path(server: &Server, line: &str, path: &Path) -> Result<Value> {
-    let mut command = admin_command(server, line)?;
-    command.arg(path);
-    run(command).await
-}
-
-/// Runs a command and returns one string from its output.
-async fn admin_text(server: &Server, line: &str, pointer: &str) -> Result<String> {
-    let output = admin(server, line).await?;
-    let text = output.pointer(pointer).and_then(Value::as_str);
-    let text = text.with_context(|| format!("`{line}` printed no {pointer}: {output}"))?;
-    Ok(text.to_owned())
-}
-
-/// Runs a command that reads the password from stdin.
-async fn run_with_password(server: &Server, mut command: Command) -> Result<Value> {
-    let file = server.scratch().join("password");
-    fs::write(&file, format!("{PASSWORD}\n"))?;
-    command.stdin(File::open(file)?);
-    run(command).await
-}
-
-async fn run_step(server: &Server, step: &str) -> Result<()> {
-    let (line, expected) = step.split_once(" => ").unwrap_or((step, ""));
-    let attempt = async |line: &str| {
-        let output = admin(server, line).await?.to_string();
-        ensure!(output.contains(expected), "`{step}` printed {output}");
-        Ok(())
-    };
-    let Some(line) = line.strip_prefix("until ") else {
-        return attempt(line).await;
-    };
-    let mut last = String::new();
-    let waited = until(step, TIMEOUT, async || {
-        Ok(attempt(line).await.map_err(|e| last = e.to_string()).ok())
-    })
-    .await;
-    waited.context(last)
-}
-
-async fn run_steps(server: &Server, name: &str) -> Result<()> {
-    for step in steps(name)? {
-        run_step(server, &step).await?;
-    }
-    Ok(())
+        .env("SOJOURN_AUDIT__KEEP_DAYS", "36500"))
 }
 
 /// Appends the items that lists have gained since level 8 to a query's recorded answer.
@@ -184,46 +99,52 @@ async fn metric_names(server: &Server, token: &str) -> Result<Vec<String>> {
 }
 
 /// Creates a person with a password, enables access control and returns a token that can read metrics.
-async fn secure(server: &Server) -> Result<String> {
+async fn secure(on: Runner<'_>) -> Result<String> {
+    let server = on.server;
     let invite = "user invite kim@example.org --cluster --profile super_admin --link";
     let code = server.scratch().join("invitation");
-    fs::write(&code, admin_text(server, invite, "/0/link").await?)?;
+    fs::write(&code, on.admin_text(invite, "/0/link").await?)?;
     let accept = "user accept --name Kim --code-file";
-    let mut accept = command(server, &server.commands(), accept)?;
+    let mut accept = on.command(&server.commands(), accept)?;
     accept.arg(code);
-    run_with_password(server, accept).await?;
+    on.with_input(accept, PASSWORD).await?;
     let token = "token new monitoring --cluster --expires never";
-    let token = admin_text(server, token, "/0/token").await?;
-    admin(server, "access enable --yes").await?;
+    let token = on.admin_text(token, "/0/token").await?;
+    on.admin("access enable --yes").await?;
     Ok(token)
 }
 
-async fn write_record(record: &Path) -> Result<()> {
+async fn write_record(record: &Path, level: u32) -> Result<()> {
     fs::create_dir_all(record)?;
-    let mut server = Server::start(setup()).await?;
-    run_steps(&server, "checkpoint.steps").await?;
-    let task = admin_text(&server, "task list", "/0/0/id").await?;
-    admin(&server, &format!("task claim {task} --to kim")).await?;
-    let token = secure(&server).await?;
+    let scratch = tempfile::tempdir()?;
+    let mut server = Server::start(setup(scratch.path())?).await?;
+    let on = Runner {
+        server: &server,
+        level,
+    };
+    on.steps("checkpoint.steps").await?;
+    let task = on.admin_text("task list", "/0/0/id").await?;
+    on.admin(&format!("task claim {task} --to kim")).await?;
+    let token = secure(on).await?;
     fs::write(record.join("token.txt"), &token)?;
 
     // A clean stop writes a checkpoint.
     server.stop().await?;
     server.again().await?;
-    run_steps(&server, "log.steps").await?;
+    let on = Runner {
+        server: &server,
+        level,
+    };
+    on.steps("log.steps").await?;
     let mut answers = String::new();
-    for query in steps("queries.steps")? {
-        let answer = admin(&server, &query).await?;
+    for query in on.lines("queries.steps")? {
+        let answer = on.admin(&query).await?;
         answers += &serde_json::to_string(&(query, answer))?;
         answers.push('\n');
     }
     fs::write(record.join("answers.jsonl"), answers)?;
-    admin_with_path(
-        &server,
-        "audit export --output",
-        &record.join("audit.jsonl"),
-    )
-    .await?;
+    on.admin_with_path("audit export --output", &record.join("audit.jsonl"))
+        .await?;
     server.kill()?;
     // A killed node leaves its socket behind, which an archive cannot hold.
     fs::remove_file(server.data().join("admin.sock"))?;
@@ -233,33 +154,40 @@ async fn write_record(record: &Path) -> Result<()> {
     let metrics = metric_names(&server, &token).await?;
     fs::write(record.join("metrics.txt"), metrics.join("\n") + "\n")?;
     let backups = server.scratch().join("backups");
-    admin_with_path(&server, "backup now --to", &backups).await?;
+    let on = Runner {
+        server: &server,
+        level,
+    };
+    on.admin_with_path("backup now --to", &backups).await?;
     // A running node keeps replacing the files of its consent log.
     server.stop().await?;
     pack(&backups, &record.join("backup.tar.gz"))
 }
 
 /// Checks that a server has everything in the record, and that its journeys continue.
-async fn check_server(server: &Server, record: &Path) -> Result<()> {
+async fn check_server(server: &Server, record: &Path, level: u32) -> Result<()> {
+    let on = Runner { server, level };
     let mut changed = Vec::new();
     for line in fs::read_to_string(record.join("answers.jsonl"))?.lines() {
         let (query, mut then): (String, Value) = serde_json::from_str(line)?;
         add_later_items(&query, &mut then);
-        changed.extend(differences(&query, &then, &admin(server, &query).await?));
+        changed.extend(differences(&query, &then, &on.admin(&query).await?));
     }
     ensure!(changed.is_empty(), "{changed:#?}");
-    admin_with_path(server, "audit verify --online", &record.join("audit.jsonl")).await?;
+    on.admin_with_path("audit verify --online", &record.join("audit.jsonl"))
+        .await?;
 
-    let anonymous = cli::output(command(server, &server.commands(), "journey list")?).await?;
+    let anonymous = cli::output(on.command(&server.commands(), "journey list")?).await?;
     ensure!(anonymous.status.code() == Some(1), "{anonymous:?}");
-    let login = command(server, &server.commands(), "login kim@example.org")?;
-    run_with_password(server, login).await?;
+    let login = on.command(&server.commands(), "login kim@example.org")?;
+    on.with_input(login, PASSWORD).await?;
 
-    run_steps(server, "continue.steps").await?;
-    let task = admin_text(server, "task list", "/0/0/id").await?;
-    admin(server, &format!("task complete {task} --result won")).await?;
+    on.steps("continue.steps").await?;
+    let task = on.admin_text("task list", "/0/0/id").await?;
+    on.admin(&format!("task complete {task} --result won"))
+        .await?;
     let won = r#"execution show --customer id=ada --journey lead => "stage":"won""#;
-    run_step(server, won).await?;
+    on.step(won).await?;
 
     let token = fs::read_to_string(record.join("token.txt"))?;
     let now = metric_names(server, &token).await?;
@@ -291,11 +219,12 @@ fn check_catalog_encoding(backups: &Path) -> Result<()> {
     Ok(())
 }
 
-async fn check_record(record: &Path) -> Result<()> {
-    let mut server = Server::new(setup())?;
+async fn check_record(record: &Path, level: u32) -> Result<()> {
+    let scratch = tempfile::tempdir()?;
+    let mut server = Server::new(setup(scratch.path())?)?;
     unpack(&record.join("data.tar.gz"), &server.data())?;
     server.again().await?;
-    let opened = check_server(&server, record).await;
+    let opened = check_server(&server, record, level).await;
     opened.context("the data directory")?;
     server.crash().await?;
     server.kill()?;
@@ -303,36 +232,59 @@ async fn check_record(record: &Path) -> Result<()> {
     let backups = server.scratch().join("backups");
     unpack(&record.join("backup.tar.gz"), &backups)?;
     check_catalog_encoding(&backups)?;
-    let (copy, _) = restored(&backups.display().to_string(), setup()).await?;
-    run_step(&copy, "until cluster begin-restored").await?;
+    let (copy, _) = restored(&backups.display().to_string(), setup(scratch.path())?).await?;
+    let on = Runner {
+        server: &copy,
+        level,
+    };
+    on.step("until cluster begin-restored").await?;
     copy.ready().await?;
-    let opened = check_server(&copy, record).await;
+    let opened = check_server(&copy, record, level).await;
     opened.context("the restored backup")
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_earlier_versions_wrote_is_read() -> Result<()> {
+/// Checks every release's record of a level.
+async fn check_releases(level: u32) -> Result<()> {
     let mut records = 0;
     for release in fs::read_dir(folder())? {
-        let record = release?.path().join(RECORD);
+        let record = release?.path().join(format!("level-{level}"));
         if record.exists() {
             records += 1;
-            let checked = check_record(&record).await;
+            let checked = check_record(&record, level).await;
             checked.with_context(|| record.display().to_string())?;
         }
     }
-    ensure!(records > 0, "no level 8 record in {}", folder().display());
+    ensure!(records > 0, "no release has a record of level {level}");
     Ok(())
 }
 
-/// With `SOJOURN_KEEP=NAME`, the record is saved for later releases.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_this_version_writes_is_read() -> Result<()> {
+async fn what_level_8_wrote_is_read() -> Result<()> {
+    check_releases(8).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_level_9_wrote_is_read() -> Result<()> {
+    check_releases(9).await
+}
+
+/// Writes a record and checks it. With `SOJOURN_KEEP=NAME`, that of the newest level is saved for later releases.
+async fn write_and_check(level: u32) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let record = match std::env::var("SOJOURN_KEEP") {
-        Ok(name) => folder().join(name).join(RECORD),
-        Err(_) => scratch.path().to_owned(),
+        Ok(name) if level == NEWEST_LEVEL => folder().join(name).join(format!("level-{level}")),
+        _ => scratch.path().to_owned(),
     };
-    write_record(&record).await?;
-    check_record(&record).await
+    write_record(&record, level).await?;
+    check_record(&record, level).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_this_version_writes_for_level_8_is_read() -> Result<()> {
+    write_and_check(8).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_this_version_writes_for_level_9_is_read() -> Result<()> {
+    write_and_check(9).await
 }
