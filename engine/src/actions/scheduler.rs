@@ -205,7 +205,7 @@ pub async fn run(
         if turn.is_terminated()
             && let Some(all) = scheduler.wanted_turn()
         {
-            turn.set(all.acquire_owned().fuse());
+            turn.set(all.acquire_many_owned(turns::PERMITS).fuse());
         }
         tokio::select! {
             Ok(permit) = &mut turn => scheduler.turns.begin(permit),
@@ -385,6 +385,9 @@ impl Scheduler {
         let customer = sent.customer.clone();
         self.sent.insert(token, sent);
         let mut responder = Responder::stream(token, self.replies.clone(), None);
+        if share.is_some() {
+            self.turns.sent(token);
+        }
         responder.share = share;
         if let Err(Undelivered {
             responder, reply, ..
@@ -397,6 +400,7 @@ impl Scheduler {
     }
 
     fn answered(&mut self, token: u64, reply: &Reply) {
+        self.turns.answered(token);
         let Some(sent) = self.sent.remove(&token) else {
             return;
         };

@@ -124,7 +124,7 @@ impl NodeShards {
             store: Arc::new(store),
             root: root.get_cell(),
             in_flight: Arc::default(),
-            turns: Arc::new(Semaphore::new(1)),
+            turns: sojourn_engine::actions::scheduler::turns::at_once(1),
             executor,
             clock,
             now,

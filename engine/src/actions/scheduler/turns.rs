@@ -1,9 +1,11 @@
 //! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
 //! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry. The next
-//! shard has its turn while that entry is committed and applied. Audiences that change for many customers use the same turns.
+//! shard has its turn while that entry is committed and applied, but only a few turns can be in flight, so that signals do not
+//! queue behind them in the log. Audiences that change for many customers use the same turns.
 
 use super::Scheduler;
 use crate::request::Share;
+use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -13,11 +15,18 @@ use tokio::time::Instant;
 pub(crate) const DECISIONS: usize = 80;
 /// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
+/// The permits that a turn takes. It keeps one until its inputs are answered, and returns the others once they are decided.
+pub(super) const PERMITS: u32 = 3;
+
+/// Lets `count` turns decide at once, and three times as many be in flight.
+pub fn at_once(count: usize) -> Arc<Semaphore> {
+    Arc::new(Semaphore::new((count + 1) * PERMITS as usize - 1))
+}
 
 /// The turns of one node: half as many at once as it has processors.
 pub fn of_machine() -> Arc<Semaphore> {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    Arc::new(Semaphore::new((processors / 2).max(1)))
+    at_once((processors / 2).max(1))
 }
 
 /// Waits for a turn, and runs `work` in it. Work that outlasts the turn continues without one.
@@ -25,7 +34,7 @@ pub(crate) async fn take<T>(all: Option<Arc<Semaphore>>, work: impl Future<Outpu
     let Some(all) = all else {
         return work.await;
     };
-    let (permit, mut work) = (all.acquire().await, std::pin::pin!(work));
+    let (permit, mut work) = (all.acquire_many(PERMITS).await, std::pin::pin!(work));
     let in_time = tokio::time::timeout(LONGEST, &mut work).await;
     drop(permit);
     match in_time {
@@ -49,11 +58,20 @@ impl Drop for Turn {
     }
 }
 
+/// A turn whose inputs have not all been answered.
+struct InFlight {
+    _permit: Option<OwnedSemaphorePermit>,
+    begun: Instant,
+    tokens: Vec<u64>,
+}
+
 /// One scheduler's turns. Without the node's semaphore, it fires whatever is due.
 #[derive(Default)]
 pub(super) struct Turns {
     all: Option<Arc<Semaphore>>,
     current: Option<Turn>,
+    /// Oldest first, including the current turn.
+    in_flight: VecDeque<InFlight>,
     /// Keeps the turn open while the scheduler is firing.
     held: Option<Arc<Share>>,
     ended: Arc<Notify>,
@@ -76,12 +94,18 @@ impl Turns {
     }
 
     /// Begins a turn. It lasts at least until [`Self::rest`].
-    pub fn begin(&mut self, permit: OwnedSemaphorePermit) {
+    pub fn begin(&mut self, mut permit: OwnedSemaphorePermit) {
+        let begun = Instant::now();
+        self.in_flight.push_back(InFlight {
+            _permit: permit.split(1),
+            begun,
+            tokens: Vec::new(),
+        });
         let share = Share::new(permit, self.ended());
         self.wanted = false;
         self.current = Some(Turn {
             share: Arc::downgrade(&share),
-            begun: Instant::now(),
+            begun,
             started: 0,
         });
         self.held = Some(share);
@@ -96,7 +120,7 @@ impl Turns {
         self.held = self.current.as_ref().and_then(|turn| turn.share.upgrade());
         if let (None, Some(all)) = (&self.held, &self.all) {
             self.current = None;
-            match all.clone().try_acquire_owned() {
+            match all.clone().try_acquire_many_owned(PERMITS) {
                 Ok(permit) => self.begin(permit),
                 Err(_) => self.wanted = true,
             }
@@ -112,6 +136,20 @@ impl Turns {
         turn.share.upgrade()
     }
 
+    /// Notes that the input with this token belongs to the current turn.
+    pub fn sent(&mut self, token: u64) {
+        if let Some(turn) = self.in_flight.back_mut() {
+            turn.tokens.push(token);
+        }
+    }
+
+    /// Notes an input's answer.
+    pub fn answered(&mut self, token: u64) {
+        for turn in &mut self.in_flight {
+            turn.tokens.retain(|sent| *sent != token);
+        }
+    }
+
     /// Lets the turn end once the inputs that were fired have been decided.
     pub fn rest(&mut self) {
         self.held = None;
@@ -121,6 +159,14 @@ impl Turns {
     fn forget_ended(&mut self) {
         self.current
             .take_if(|turn| turn.share.strong_count() == 0 || turn.begun.elapsed() >= LONGEST);
+        // The current turn may still fire.
+        let current = self
+            .current
+            .as_ref()
+            .and_then(|_| self.in_flight.pop_back());
+        self.in_flight
+            .retain(|turn| !turn.tokens.is_empty() && turn.begun.elapsed() < LONGEST);
+        self.in_flight.extend(current);
     }
 
     /// Whether nothing can be fired until this shard's turn ends or its next one begins.
@@ -129,9 +175,9 @@ impl Turns {
         turn.map_or(self.wanted, |turn| turn.started >= DECISIONS)
     }
 
-    /// How much longer the current turn may last.
+    /// How much longer the oldest turn may hold its permits.
     pub fn left(&self) -> Option<Duration> {
-        let turn = self.current.as_ref()?;
+        let turn = self.in_flight.front()?;
         Some(LONGEST.saturating_sub(turn.begun.elapsed()))
     }
 }
@@ -149,13 +195,15 @@ mod tests {
     use futures::FutureExt;
 
     fn two_shards(turns: usize) -> [Turns; 2] {
-        let all = Arc::new(Semaphore::new(turns));
+        let all = at_once(turns);
         [(); 2].map(|()| Turns::new(Some(all.clone())))
     }
 
     /// Fires as many timers as there is room for, and returns their shares.
     fn fire(turns: &mut Turns) -> Vec<Arc<Share>> {
-        let fired = std::iter::from_fn(|| turns.has_room().then(|| turns.fired())?).collect();
+        let fired: Vec<_> =
+            std::iter::from_fn(|| turns.has_room().then(|| turns.fired())?).collect();
+        (0..fired.len() as u64).for_each(|token| turns.sent(token));
         turns.rest();
         fired
     }
@@ -171,6 +219,24 @@ mod tests {
         undecided.clear();
         assert!(first.ended().notified().now_or_never().is_some());
         assert_eq!(fire(&mut second).len(), DECISIONS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_fourth_turn_waits_until_an_earlier_one_is_answered_or_stalls() {
+        let all = at_once(1);
+        let mut shards = [(); 5].map(|()| Turns::new(Some(all.clone())));
+        let fired = shards.each_mut().map(|shard| fire(shard).len());
+        assert_eq!(fired, [DECISIONS, DECISIONS, DECISIONS, 0, 0]);
+        (1..DECISIONS as u64).for_each(|token| shards[0].answered(token));
+        shards[0].rest();
+        assert!(fire(&mut shards[3]).is_empty());
+        shards[0].answered(0);
+        shards[0].rest();
+        assert_eq!(fire(&mut shards[3]).len(), DECISIONS);
+        assert!(fire(&mut shards[4]).is_empty());
+        tokio::time::advance(shards[1].left().expect("a turn in flight")).await;
+        shards[1].rest();
+        assert_eq!(fire(&mut shards[4]).len(), DECISIONS);
     }
 
     #[tokio::test(start_paused = true)]
