@@ -18,6 +18,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::workspaces::require_open;
 use sojourn_proto::stored::CatalogHook;
 use sojourn_proto::v1::{self, SuppressionReason};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -146,11 +147,18 @@ impl<'a> Recorder<'a> {
         }
         self.list(&found).await;
         let has_failed = self.failure.is_some();
-        let unfinished = self.search_all(&unknown, sender_waits).await;
-        match has_failed {
-            true => opt_outs.to_vec(),
-            false => unfinished,
+        if !sender_waits {
+            self.search_until = Instant::now() + SEARCH_TIME;
         }
+        let unfinished = self.search_all(&unknown, sender_waits).await;
+        if !has_failed {
+            return unfinished;
+        }
+        // Everything is repeated, starting with the searches that have not had their turn.
+        let waiting = BTreeSet::from_iter(unfinished.iter().map(|one| one.0));
+        let mut all = opt_outs.to_vec();
+        all.sort_by_key(|one| !waiting.contains(&one.0));
+        all
     }
 
     /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran out of time.

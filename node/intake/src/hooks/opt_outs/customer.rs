@@ -191,7 +191,7 @@ impl Recorder<'_> {
         let space = &self.hook.workspace;
         let identity = self.api.catalog.newest().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
-        let mut keys = Vec::new();
+        let mut addresses = Vec::new();
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {
                 continue;
@@ -217,15 +217,16 @@ impl Recorder<'_> {
                 // The search also finds longer values that contain this one.
                 let carriers = page.customers.into_iter().map(|found| found.identifiers);
                 let carriers = carriers.filter(|identifiers| identifiers.contains(wanted));
-                keys.extend(carriers.filter_map(|identifiers| identifiers.into_iter().next()));
+                let keys = Vec::from_iter(carriers.filter_map(|all| all.into_iter().next()));
+                // These customers are unsubscribed even if a later page fails.
+                addresses.extend(self.apply_to(&keys, opt_out).await?.unwrap_or_default());
                 if page.next_page_token.is_empty() {
                     break;
                 }
                 request.page_token = page.next_page_token;
             }
         }
-        let addresses = self.apply_to(&keys, opt_out).await?;
-        Ok(Some(addresses.unwrap_or_default()))
+        Ok(Some(addresses))
     }
 
     /// The opt-out and bounce that an address inherits from its owner's record.
