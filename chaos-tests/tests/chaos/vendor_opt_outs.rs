@@ -86,7 +86,8 @@ pub struct Vendors {
 impl Vendors {
     /// Adds the incoming half of each preset that has opt-outs, under the name `PRESET_events`.
     pub async fn connect(server: &Server, workspace: &str) -> Result<Vendors> {
-        let (mut urls, sendgrid_key) = (BTreeMap::new(), KeyPair::generate()?);
+        let sendgrid_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+        let mut urls = BTreeMap::new();
         for preset in [
             "hubspot", "sendgrid", "shopify", "stripe", "twilio", "zoho_crm",
         ] {
