@@ -56,7 +56,10 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let load = Load::start(client.clone(), plan);
 
     for place in 0..cluster.places() {
-        finish_is_refused(&cluster.node(0).commands()).await?;
+        // Until a node is upgraded, the cluster is at the newest level that it knows.
+        if place > 0 {
+            finish_is_refused(&cluster.node(0).commands()).await?;
+        }
         restart(cluster, place, None).await?;
         use_released_features(&cli, &format!("upgraded_{place}")).await?;
     }
@@ -79,7 +82,7 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
         cluster.set_binary(place, Some(&old));
         let stderr = cluster.comes_back_not(place).await?;
         ensure!(
-            stderr.contains(&format!("level {NEWEST_LEVEL}\"")),
+            stderr.contains(&format!("it is at feature level {NEWEST_LEVEL},")),
             "the old binary did not refuse the folder:\n{stderr}"
         );
         cluster.set_binary(place, None);
