@@ -57,6 +57,7 @@ impl Execution {
             stalled: false,
             incident: None,
             goal: None,
+            goal_in_time: None,
             experiments: Vec::new(),
             hold: None,
             waiting: Vec::new(),
@@ -228,7 +229,11 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 state.experiments.push(assigned.clone());
             }
         }
-        EventKind::GoalReached { .. } => state.goal = Some(event.occurred),
+        EventKind::GoalReached { within, stage } => {
+            state.goal = Some(event.occurred);
+            // Only level 9 names the stage, so earlier events still produce the state that they always did.
+            state.goal_in_time = stage.is_some().then_some(*within);
+        }
         EventKind::Credited {
             split,
             group,

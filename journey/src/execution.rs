@@ -90,8 +90,10 @@ pub struct Execution {
     /// The latest unresolved incident. One of a failed action is resolved when every failed action is settled: done after
     /// a retry, or skipped. Any is resolved by an override, by hand, and when its cause is gone.
     pub incident: Option<Incident>,
-    /// When the goal was reached.
+    /// When the goal was reached, whether in time or late.
     pub goal: Option<Time>,
+    /// Whether the goal was reached within its window. `None` until it is reached, and if that was below feature level 9.
+    pub goal_in_time: Option<bool>,
     /// The experiments that this run counts in.
     pub experiments: Vec<Assigned>,
     /// Who holds it and why, while held.

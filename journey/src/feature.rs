@@ -125,6 +125,8 @@ pub enum Feature {
     MergeInheritance,
     /// Assignments that carry their own goal, and the event that credits it.
     ExperimentGoals,
+    /// Whether an execution reached its goal in time, in its state and in exports.
+    GoalTiming,
     /// The times of customers' addresses, with or without linking.
     CurrentAddress,
     /// The note that imported history leaves on a live run, and waking that run.
@@ -290,6 +292,7 @@ impl Feature {
             Feature::BatchSelection => (9, "a filter by batch"),
             Feature::MergeInheritance => (9, "inheriting progress in a merge"),
             Feature::ExperimentGoals => (9, "goals of assignments"),
+            Feature::GoalTiming => (9, "the timing of goals"),
             Feature::CurrentAddress => (9, "the times of addresses"),
             Feature::HistoryWake => (9, "waking executions after an import"),
             Feature::MigratedActions => (9, "updating actions in a migration"),

@@ -60,6 +60,7 @@ mod exports_under_load;
 mod exposure;
 mod failed;
 mod file_consent;
+mod goals;
 mod guarded;
 mod handovers;
 mod health;

@@ -132,7 +132,11 @@ pub(super) fn flags(execution: &v1::Execution) -> String {
         flags.push("incident");
     }
     if execution.goal_at.is_some() {
-        flags.push("goal");
+        flags.push(match execution.goal_in_time {
+            Some(true) => "goal",
+            Some(false) => "goal-late",
+            None => "goal-timing-unknown",
+        });
     }
     flags.join(" ")
 }

@@ -51,6 +51,7 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
             action: i.action,
         }),
         goal_at: e.goal.map(|t| t.0),
+        goal_in_time: e.goal_in_time,
         hold: e.hold.as_ref().map(by_to),
         waiting: u32::try_from(e.waiting.len()).unwrap_or(u32::MAX),
         events: e.next,

@@ -111,6 +111,7 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
             action: i.action,
         }),
         goal: e.goal.map(|t| t.0),
+        goal_in_time: e.goal_in_time,
         experiments: e.experiments.iter().map(assigned_to).collect(),
         hold: e.hold.as_ref().map(by_to),
         waiting: e.waiting.iter().map(signal_to).collect(),
@@ -188,6 +189,7 @@ pub fn execution_from(
             action: i.action,
         }),
         goal: e.goal.map(Time),
+        goal_in_time: e.goal_in_time,
         experiments: e.experiments.into_iter().map(assigned_from).collect(),
         hold: e.hold.map(by_from),
         waiting: e

@@ -161,7 +161,7 @@ pub(super) fn add_rows(
     let is_visits = selection.table() == ExportTable::Visits;
     let live_row = |e: &Execution| match is_visits {
         true => rows::visit(selection, workspace, e, VisitEnd::Open),
-        false => rows::execution(selection, workspace, e),
+        false => rows::execution(selection, workspace, e, request.level),
     };
     // Notes the rows at the end of the window, and returns how many there are.
     let close = |replay: &mut Replay| {
@@ -200,7 +200,7 @@ pub(super) fn add_rows(
                     rows::visit(selection, workspace, e, end)
                 }
                 Ending::Execution(e) if is_within && !is_visits => {
-                    rows::execution(selection, workspace, e)
+                    rows::execution(selection, workspace, e, request.level)
                 }
                 Ending::Visit(..) | Ending::Execution(_) => None,
             };

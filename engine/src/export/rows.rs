@@ -5,6 +5,7 @@ use crate::convert::{Unreadable, need};
 use crate::shard::decision::Decision;
 use sojourn_journey::event::{Cause, Event, EventKind};
 use sojourn_journey::execution::{Execution, Status};
+use sojourn_journey::feature::Feature;
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use sojourn_proto::stored::{self, link_step::Step};
@@ -68,6 +69,8 @@ const EXECUTIONS: &[(&str, Type)] = &[
     ("experiments", Type::Json),
 ];
 
+const GOAL_TIMING: &[(&str, Type)] = &[("goal_in_time", Type::Bool)];
+
 const MERGES: &[(&str, Type)] = &[
     ("row_id", Type::Text),
     ("change", Type::Text),
@@ -78,12 +81,16 @@ const MERGES: &[(&str, Type)] = &[
     ("into_customer", Type::Text),
 ];
 
-/// The columns of a table. The node that serves an export adds the value of the last one, `exported_at`.
-pub fn columns(table: ExportTable) -> Vec<v1::ExportColumn> {
+/// The columns of a table in an export that started at this feature level. The node that serves an export adds the
+/// value of the last one, `exported_at`.
+pub fn columns(table: ExportTable, level: u32) -> Vec<v1::ExportColumn> {
     let own = match table {
         ExportTable::Unspecified => Vec::new(),
         ExportTable::Signals => SIGNALS.to_vec(),
         ExportTable::Visits => [EXECUTION_KEY, VISITS].concat(),
+        ExportTable::Executions if Feature::GoalTiming.is_available_at(level) => {
+            [EXECUTION_KEY, EXECUTIONS, GOAL_TIMING].concat()
+        }
         ExportTable::Executions => [EXECUTION_KEY, EXECUTIONS].concat(),
         ExportTable::Merges => MERGES.to_vec(),
     };
@@ -285,6 +292,7 @@ pub(super) fn execution(
     selection: &ExportSelection,
     workspace: &str,
     e: &Execution,
+    level: u32,
 ) -> Option<ExportRow> {
     let started = e.started.occurred;
     if !has_journey(selection, &e.journey) || !is_in_period(selection, started) {
@@ -294,7 +302,10 @@ pub(super) fn execution(
     // A run's own group comes first, and must not be replaced by one that it inherited in a merge.
     let groups = e.experiments.iter().rev();
     let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
-    Some(row(execution_key(workspace, e).into_iter().chain([
+    let timing = Feature::GoalTiming
+        .is_available_at(level)
+        .then(|| e.goal_in_time.map_or(NULL, Kind::Bool));
+    let cells = execution_key(workspace, e).into_iter().chain([
         Kind::Int64(e.public_run().into()),
         text(e.status.word()),
         text(&e.visit.stage),
@@ -310,5 +321,6 @@ pub(super) fn execution(
         Kind::Bool(e.incident.is_some()),
         Kind::String(Value::Map(e.vars.clone()).to_json()),
         Kind::String(Value::Map(groups.collect()).to_json()),
-    ])))
+    ]);
+    Some(row(cells.chain(timing)))
 }

@@ -21,7 +21,8 @@ impl Deciding<'_> {
             let within = goal.within.as_ref().is_none_or(|wait| {
                 let from = self.state.started.occurred;
                 let due = wait.due(from, &compiled.base, &self.scope(signal));
-                due.is_ok_and(|due| self.occurred <= due)
+                // As in an experiment, a window whose end is unknown has not closed.
+                due.map_or(self.has(Feature::GoalTiming), |due| self.occurred <= due)
             });
             let stage = (self.has(Feature::ExperimentGoals)).then(|| here.name.clone());
             self.emit(EventKind::GoalReached { within, stage });

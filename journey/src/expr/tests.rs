@@ -118,6 +118,7 @@ fn execution() -> Execution {
         stalled: false,
         incident: None,
         goal: None,
+        goal_in_time: None,
         hold: None,
         waiting: vec![],
     }

@@ -17,6 +17,7 @@ mod entry_options;
 mod experiments;
 mod expressions;
 mod failed;
+mod goals;
 mod happened;
 mod helper;
 mod history;

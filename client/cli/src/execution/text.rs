@@ -78,7 +78,12 @@ pub(super) fn one(e: &v1::Execution) -> String {
         lines.push(format!("ended      {}", show::time(e.ended_at)));
     }
     if let Some(goal) = e.goal_at {
-        lines.push(format!("goal       {}", show::time(Some(goal))));
+        let timing = match e.goal_in_time {
+            Some(true) => "in time",
+            Some(false) => "late",
+            None => "the timeline shows whether it was late",
+        };
+        lines.push(format!("goal       {} ({timing})", show::time(Some(goal))));
     }
     if let Some(hold) = &e.hold {
         lines.push(

@@ -85,7 +85,8 @@ impl Download {
     fn write_file(&self, cursor: Cursor, format: TableFormat) -> Result<Vec<String>, Status> {
         let failed = |error: io::Error| Status::aborted(format!("the download failed: {error}"));
         let table = cursor.end.selection.clone().unwrap_or_default().table();
-        let columns = columns(table).iter().map(Column::from).collect();
+        let columns = columns(table, cursor.level);
+        let columns = columns.iter().map(Column::from).collect();
         let out = BufWriter::with_capacity(CHUNK_BYTES, self);
         let mut writer = TableWriter::new(format, columns, out).map_err(failed)?;
         let mut next = Some(cursor);

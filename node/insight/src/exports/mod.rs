@@ -51,11 +51,12 @@ impl ExportsService {
             exported_at: clock::wall().0.max(previous.exported_at.saturating_add(1)),
             indexes,
         };
+        let level = api.catalog.level().get();
         Ok(v1::StartExportResponse {
-            columns: export::columns(selection.table()),
+            columns: export::columns(selection.table(), level),
             exported_at: position.exported_at,
             position: position.encode(),
-            cursor: Cursor::first(previous.indexes, settled, position).encode(),
+            cursor: Cursor::first(previous.indexes, settled, position, level).encode(),
         })
     }
 

@@ -50,6 +50,7 @@ pub(super) async fn read(
             from: Some(cursor.place),
             max_rows,
             max_bytes,
+            level: cursor.level,
         };
         let part = shard::rows(api, call.of_shard(number), request).await?;
         max_rows = max_rows.saturating_sub(part.rows.len() as u32);

@@ -38,6 +38,9 @@ pub(super) struct Cursor {
     settled: Vec<u64>,
     #[prost(message, required, tag = "4")]
     pub place: v1::ExportPlace,
+    /// The feature level at the start, which fixes the columns even if an upgrade finishes before the export does.
+    #[prost(uint32, tag = "5")]
+    pub level: u32,
 }
 
 /// The checksum detects a token that was cut short or mistyped.
@@ -103,13 +106,14 @@ impl Position {
 }
 
 impl Cursor {
-    pub fn first(after: Vec<u64>, settled: Vec<u64>, end: Position) -> Cursor {
+    pub fn first(after: Vec<u64>, settled: Vec<u64>, end: Position, level: u32) -> Cursor {
         let place = v1::ExportPlace::default();
         Cursor {
             end,
             after,
             settled,
             place,
+            level,
         }
     }
 

@@ -1,0 +1,141 @@
+//! What an execution remembers about the timing of its goal.
+
+use crate::helper::{World, at, compile, key, signal};
+use sojourn_journey::execution::{Execution, Status};
+use sojourn_journey::linking::Settings;
+use sojourn_journey::migration::Migration;
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::simulate::Key;
+
+/// A journey that continues after its goal. `window` is added to the goal's keys.
+fn journey(window: &str) -> String {
+    format!(
+        "journey: j
+goal: {{ stage: paid{window} }}
+variables:
+  due: {{ type: time, from: signal.data.due }}
+entry: [{{ on: a.start }}]
+stages:
+  - {{ stage: open, transitions: [{{ to: paid, on: a.paid }}] }}
+  - {{ stage: paid, transitions: [{{ to: open, on: a.back }}, {{ to: over, on: a.end }}] }}
+  - {{ stage: over, end: converted }}
+"
+    )
+}
+
+const DAY: &str = ", within: 1d";
+const UNTIL_DUE: &str = ", within: { field: vars.due }";
+
+fn started(window: &str, level: u32, start: &str) -> World {
+    let mut world = World::new(&[&journey(window)]);
+    world.simulation.set_level(level);
+    world.simulation.keep_timelines();
+    world.step("0s", start);
+    assert_eq!(world.execution().goal_in_time, None);
+    world
+}
+
+#[test]
+fn the_first_arrival_decides_whether_the_goal_was_in_time() {
+    let due = r#"a.start {"due": "2026-01-06T08:00:00Z"}"#;
+    for (window, start, paid, in_time) in [
+        (DAY, "a.start", "1d", true),
+        (DAY, "a.start", "25h", false),
+        ("", "a.start", "25h", true),
+        (UNTIL_DUE, due, "1h", true),
+        (UNTIL_DUE, due, "25h", false),
+        (UNTIL_DUE, "a.start", "25h", true),
+    ] {
+        let mut world = started(window, 9, start);
+        world.step(paid, "a.paid");
+        for what in ["a.back", "a.paid", "a.end"] {
+            world.step("9d", what);
+        }
+        let state = world.execution();
+        assert_eq!(
+            (state.status, state.goal, state.goal_in_time),
+            (Status::Completed, Some(at(paid)), Some(in_time)),
+            "{window}, {start}, {paid}"
+        );
+    }
+}
+
+#[test]
+fn a_goal_from_below_level_9_has_no_timing_even_after_the_upgrade() {
+    for (window, paid, event) in [
+        (DAY, "1h", "goal in time"),
+        (DAY, "2d", "goal late"),
+        (UNTIL_DUE, "1h", "goal late"),
+    ] {
+        let mut world = started(window, 8, "a.start");
+        let (_, events) = world.step(paid, "a.paid");
+        assert!(events.contains(event), "{events}");
+        world.simulation.set_level(9);
+        world.step("3d", "a.back");
+        world.step("3d", "a.paid");
+        let events = world.events();
+        let replayed = Execution::replay(events.iter().map(|(_, event)| event)).expect("a start");
+        for state in [world.execution(), &replayed] {
+            assert_eq!((state.goal, state.goal_in_time), (Some(at(paid)), None));
+        }
+    }
+}
+
+#[test]
+fn a_migration_changes_the_window_only_of_a_goal_that_is_still_ahead() {
+    for is_reached in [true, false] {
+        let mut world = started(DAY, 9, "a.start");
+        world.step("2d", if is_reached { "a.paid" } else { "wait" });
+        let longer = compile(&journey(", within: 7d"));
+        let migration = Migration {
+            from: 1,
+            to: world.simulation.publish(longer),
+            ..Migration::default()
+        };
+        let execution = Key::of(world.execution());
+        let migrated = world.simulation.migrate(&execution, &migration);
+        assert!(migrated.is_ok());
+        world.step("3d", "a.back");
+        world.step("3d", "a.paid");
+        let state = world.execution();
+        assert_eq!((state.version, state.goal_in_time), (2, Some(!is_reached)));
+    }
+}
+
+#[test]
+fn each_execution_keeps_its_own_timing_in_a_merge() {
+    let mut world = started(DAY, 9, "a.start");
+    let settings = Settings::new(vec!["id".into()], vec![], vec![]).expect("settings");
+    world.simulation.link_identifiers(settings);
+    world.step("2d", "a.paid");
+    world.step("3d", "a.start of=other");
+    world.step("73h", "a.paid of=other");
+    let other = Identifier::new("id", "other").expect("an identifier");
+    world.simulation.merge(&other, &key()).expect("a merge");
+    let all = world.simulation.executions();
+    let mut found: Vec<_> = all
+        .map(|e| (e.goal, e.goal_in_time, e.is_ended()))
+        .collect();
+    found.sort();
+    assert_eq!(
+        found,
+        [
+            (Some(at("2d")), Some(false), false),
+            (Some(at("73h")), Some(true), true)
+        ]
+    );
+}
+
+#[test]
+fn imported_history_is_timed_by_its_own_dates() {
+    for (paid, in_time) in [("a.paid at=-29d", true), ("a.paid at=-28d", false)] {
+        let mut world = World::new(&[&journey(DAY)]);
+        for (id, text) in [("1", "a.start at=-30d"), ("2", paid)] {
+            let mut row = signal(text, id, at("0s"));
+            row.history = true;
+            world.simulation.signal(&row);
+        }
+        world.simulation.end_history(false);
+        assert_eq!(world.execution().goal_in_time, Some(in_time), "{paid}");
+    }
+}
