@@ -6,15 +6,13 @@
 
 use super::route::Resolved;
 use super::{Answer, Records, Step, ask, input, owed};
-use crate::convert::linking::{cause_to, merge_to, packed_to};
+use crate::convert::linking::{cause_to, merge_to};
 use crate::request::{CustomerKey, Reply};
 use crate::shard::decision::Decision;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::{LinkCause, Route, Settings};
 use sojourn_journey::signal::{Identifier, Signal};
-use sojourn_journey::time::Time;
 use sojourn_proto::stored::{self, cause::Cause, link_step};
-use std::sync::Arc;
 use tokio::time::Instant;
 
 /// The revision of a record whose first step was a freeze.
@@ -86,13 +84,11 @@ impl Claim {
         }
     }
 
-    /// The offer that the claimed record owes to `customer`.
+    /// The offer that the claimed record owes to `customer`. It omits the state, which is empty.
     pub(crate) fn offer(&self, customer: &Identifier, signal: &Signal) -> stored::Offer {
-        let empty = Arc::new(Customer::new(self.identifier.clone()));
         stored::Offer {
             merge: Some(merge_to(&self.identifier, CLAIMED)),
             freeze: Some(self.freeze(customer, signal)),
-            packed: packed_to(empty, Vec::new(), Time(0)),
             ..Default::default()
         }
     }

@@ -227,7 +227,10 @@ impl AwakeCustomer {
         if record.linking.revision < expected && record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
-        let theirs = packed_from(&offer.packed)?;
+        let theirs = match freeze.claim && offer.packed.is_empty() {
+            true => CustomerState::new(String::new(), Customer::new(merge.0.clone()), 0),
+            false => packed_from(&offer.packed)?,
+        };
         let view = self.context.view();
         let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);
         // The catalog of either shard may have changed since its record caught up.
