@@ -11,6 +11,7 @@ mod form;
 mod opt_out;
 mod pointers;
 pub mod preview;
+mod reader;
 mod records;
 mod request;
 pub mod segment;
@@ -95,6 +96,8 @@ pub struct Item {
     pub event: Result<Event, Skip>,
     /// Its opt-outs, complaints and bounces, even if it yields no signal.
     pub opt_outs: Vec<OptOut>,
+    /// The limit that was exceeded, if one kept its opt-outs or consent from being read. The request must then fail.
+    pub exceeded: Option<String>,
     /// The start of its JSON.
     pub excerpt: String,
 }
@@ -124,6 +127,7 @@ impl Items {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
             item.opt_outs = other.opt_outs;
+            item.exceeded = item.exceeded.take().or(other.exceeded);
         }
     }
 
@@ -157,8 +161,23 @@ impl Items {
         self.items.push(Item {
             event,
             opt_outs,
+            exceeded: None,
             excerpt,
         });
+        Ok(())
+    }
+
+    /// Adds an event that may have more opt-outs than could be read. It is invalid, so that it can be replayed.
+    fn push_exceeded(
+        &mut self,
+        why: String,
+        opt_outs: Vec<OptOut>,
+        json: &str,
+    ) -> Result<(), Unreadable> {
+        self.push(Err(Skip::Invalid(why.clone())), opt_outs, json)?;
+        if let Some(item) = self.items.last_mut() {
+            item.exceeded = Some(why);
+        }
         Ok(())
     }
 

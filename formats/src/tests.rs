@@ -3,6 +3,7 @@
 mod columnar;
 mod exports;
 mod hook_documents;
+mod hook_limits;
 mod logs;
 mod spellings;
 mod workbooks;

@@ -32,6 +32,7 @@ use std::collections::BTreeSet;
 use tree::Node;
 
 mod audience;
+mod batch;
 mod bindings;
 mod compared;
 mod division;
@@ -51,7 +52,8 @@ mod tree;
 mod walk;
 mod wanted;
 
-pub use bindings::{Bindings, Decoder};
+pub use batch::{Batch, Exceeded};
+pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::Observed;

@@ -1,5 +1,7 @@
 //! Opt-outs that arrive through presets, hooks and Segment's API take effect, whatever happens to their signals.
 
+mod unacknowledged;
+
 use crate::mock_api::{Bench, MockApi};
 use crate::senders::{post, put_hook};
 use crate::support::{says, send};
@@ -405,12 +407,11 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     let flags = format!("crm --file {}", file.display());
     let url = put_hook(&server.commands(), &flags).await?;
     let opt_out = json!({ "type": "crm.left", "id": "7 ", "why": "unsubscribed" });
-    post(&url, &[], &opt_out).await?.with_status(200)?;
-    let listed = until("the opt-out", Duration::from_secs(30), async || {
-        let list = client.suppressions(Default::default()).await?.suppressions;
-        Ok((!list.is_empty()).then_some(list))
+    until("the acknowledgement", Duration::from_secs(30), async || {
+        Ok((post(&url, &[], &opt_out).await?.status == 200).then_some(()))
     })
     .await?;
+    let listed = client.suppressions(Default::default()).await?.suppressions;
     let addresses = Vec::from_iter(listed.iter().map(|entry| entry.address.as_str()));
     ensure!(addresses == ["zoe@example.org"], "{addresses:?}");
     ensure!(is_unsubscribed(client, "email", "zoe@example.org").await?);

@@ -11,8 +11,7 @@ each: >-
   has(body.ids)
     ? body.ids.map(id, {"id": id, "module": body.module, "operation": body.operation, "server_time": body.server_time})
       + (body.module == "Deals" && has(body.affected_values) && body.affected_values != null ? body.affected_values : [])
-        .filter(v, has(v.values.Contact_Name))
-        .map(v, has(v.values.Contact_Name.id)
+        .map(v, has(v.values.Contact_Name), has(v.values.Contact_Name.id)
           ? {"id": v.record_id, "event": "deal.contact_changed", "contact_id": v.values.Contact_Name.id, "server_time": body.server_time}
           : {"id": v.record_id, "event": "deal.contact_removed", "module": "Deals", "server_time": body.server_time})
     : body

@@ -1,9 +1,10 @@
 //! The functions `json` and `base64` of hook documents.
 
+use super::Unreadable;
 use super::evaluate::parse;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
-use sojourn_journey::expr::Decoder;
+use sojourn_journey::expr::{DecodeError, Decoder};
 use sojourn_journey::value::Value;
 
 pub(super) static DECODERS: [Decoder; 2] = [
@@ -17,12 +18,18 @@ pub(super) static DECODERS: [Decoder; 2] = [
     },
 ];
 
-fn json(text: &[u8]) -> Result<Value, String> {
-    parse(text).map_err(|why| why.to_string().replacen("the body", "the text", 1))
+fn json(text: &[u8]) -> Result<Value, DecodeError> {
+    parse(text).map_err(|error| {
+        let why = error.to_string().replacen("the body", "the text", 1);
+        match error {
+            Unreadable::TooLarge(_) => DecodeError::TooLarge(why),
+            _ => DecodeError::Invalid(why),
+        }
+    })
 }
 
 /// Accepts both alphabets, with or without padding and line breaks.
-fn base64(text: &[u8]) -> Result<Value, String> {
+fn base64(text: &[u8]) -> Result<Value, DecodeError> {
     let mut letters: Vec<u8> = (text.iter().filter(|b| !b.is_ascii_whitespace()))
         .map(|letter| match letter {
             b'-' => b'+',
@@ -34,6 +41,7 @@ fn base64(text: &[u8]) -> Result<Value, String> {
         letters.pop();
     }
     let bytes = BASE64_STANDARD_NO_PAD.decode(letters);
-    let bytes = bytes.map_err(|_| "the text is not valid base64".to_owned())?;
+    let bytes =
+        bytes.map_err(|_| DecodeError::Invalid("the text is not valid base64".to_owned()))?;
     Ok(String::from_utf8(bytes).map_or_else(|e| Value::Bytes(e.into_bytes()), Value::String))
 }

@@ -1,7 +1,8 @@
 //! A hook document's `each`, which splits a request into events.
 
 use super::definition::{Choice, Entry, ITEM, REQUEST_NAMES};
-use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, Reader, into_list, sources};
+use super::evaluate::{EVENT_BUDGET, REQUEST_BUDGET, into_list, sources};
+use super::reader::Reader;
 use super::{EVENTS, Skip, Unreadable, too_many_events};
 use sojourn_journey::expr::Expression;
 use sojourn_journey::value::Value;

@@ -1,12 +1,14 @@
 //! Evaluates a hook document against a request.
 
-use super::definition::{Choice, Data, Definition, REQUEST_NAMES, Reply, Suppress};
+use super::definition::{Data, Definition, REQUEST_NAMES, Reply, Suppress};
 use super::opt_out::{Consent, OptOut, Reason, opts_out};
+use super::reader::{Budget, Reader};
 use super::request::Request;
 use super::{Event, Items, Skip, Unreadable, composite_id, each, form, not_json, read_time};
 use crate::names;
 use crate::{json, numbers};
-use sojourn_journey::expr::{Base, Expression, Miss};
+use sojourn_journey::contact::consent::UNSUBSCRIBED;
+use sojourn_journey::expr::{Base, Expression};
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -118,13 +120,12 @@ impl Scope {
         if let Some(extra) = extra {
             bindings.push(extra);
         }
-        Reader { base, bindings }
+        Reader {
+            base,
+            bindings,
+            budget: None,
+        }
     }
-}
-
-pub(super) struct Reader<'a> {
-    base: Base,
-    bindings: Vec<(&'a str, &'a Value)>,
 }
 
 pub(super) fn sources(choice: &[Expression]) -> String {
@@ -145,64 +146,6 @@ pub(super) fn scalar(key: &str, value: &Value) -> Result<String, String> {
 /// Checks a signal type, and replaces its spaces and punctuation.
 pub(super) fn signal_type(key: &str, text: String) -> Result<String, String> {
     names::live_type(key, text).map_err(|error| error.in_body().replace("--type-prefix ", ""))
-}
-
-impl Reader<'_> {
-    /// A reader that also knows this name.
-    pub(super) fn with<'b>(&'b self, base: Base, name: &'b str, value: &'b Value) -> Reader<'b> {
-        let mut bindings: Vec<(&'b str, &'b Value)> = self.bindings.clone();
-        bindings.push((name, value));
-        Reader { base, bindings }
-    }
-
-    /// The first value that is not missing, null or blank.
-    pub(super) fn first(&self, key: &str, choice: &[Expression]) -> Result<Option<Value>, String> {
-        for expression in choice {
-            match expression.eval_with(&self.base, &self.bindings) {
-                Ok(Value::Null) | Err(Miss::Unknown(_)) => {}
-                Ok(Value::String(text)) if text.trim().is_empty() => {}
-                Ok(value) => return Ok(Some(value)),
-                Err(Miss::Error(error)) => return Err(format!("{key}: {error}")),
-            }
-        }
-        Ok(None)
-    }
-
-    pub(super) fn required(&self, key: &str, choice: &[Expression]) -> Result<Value, String> {
-        let value = self.first(key, choice)?;
-        value.ok_or_else(|| format!("{key}: the request has no value for {}", sources(choice)))
-    }
-
-    pub(super) fn text(&self, key: &str, choice: &[Expression]) -> Result<Option<String>, String> {
-        let value = self.first(key, choice)?;
-        value.map(|value| scalar(key, &value)).transpose()
-    }
-
-    /// A condition on a missing value does not hold.
-    pub(super) fn holds(&self, key: &str, condition: &Expression) -> Result<bool, String> {
-        match self.first(key, std::slice::from_ref(condition))? {
-            Some(Value::Bool(holds)) => Ok(holds),
-            None => Ok(false),
-            Some(other) => Err(format!(
-                "{key}: expected true or false, found {}",
-                other.kind()
-            )),
-        }
-    }
-
-    fn map(
-        &self,
-        key: &str,
-        named: &[(String, Choice)],
-    ) -> Result<BTreeMap<String, Value>, String> {
-        let mut map = BTreeMap::new();
-        for (name, choice) in named {
-            if let Some(value) = self.first(&format!("{key}.{name}"), choice)? {
-                map.insert(name.clone(), value);
-            }
-        }
-        Ok(map)
-    }
 }
 
 pub(super) fn into_list(value: Value) -> Vec<Value> {
@@ -237,15 +180,25 @@ impl Definition {
         let body = &scope.0[0];
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
-        let request = scope.reader(REQUEST_BUDGET, None);
+        let budget = Budget::new();
+        let request = Reader {
+            budget: Some(&budget),
+            ..scope.reader(REQUEST_BUDGET, None)
+        };
         each::walk(&self.each, &request, body, &mut |reader, item| {
-            let reader = match reader {
-                Ok(reader) => reader,
-                Err(skip) => return items.push(Err(skip), Vec::new(), &item.to_json()),
+            let reader = match (reader, budget.take_exceeded()) {
+                (_, Some(why)) => return items.push_exceeded(why, Vec::new(), &item.to_json()),
+                (Err(skip), None) => return items.push(Err(skip), Vec::new(), &item.to_json()),
+                (Ok(reader), None) => reader,
             };
             let mut event = self.event(name, reader, item, items.fallback_id(request_id));
+            // A limit that only the signal exceeds loses no opt-out, because those are read separately.
+            budget.take_exceeded();
             let is_ignored = matches!(event, Err(Skip::Ignored(_)));
-            let mut opt_outs = Vec::from_iter(self.own_opt_out(reader).filter(|_| !is_ignored));
+            let mut opt_outs = match is_ignored {
+                true => Vec::new(),
+                false => Vec::from_iter(self.own_opt_out(reader)),
+            };
             // Existing documents rely on `where` to limit their single rule, for example to signed fields.
             for rule in self
                 .suppress
@@ -257,7 +210,10 @@ impl Definition {
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
                 }
             }
-            items.push(event, opt_outs, &item.to_json())
+            match budget.take_exceeded() {
+                Some(why) => items.push_exceeded(why, opt_outs, &item.to_json()),
+                None => items.push(event, opt_outs, &item.to_json()),
+            }
         })?;
         Ok(items)
     }
@@ -388,7 +344,9 @@ impl Definition {
     /// The opt-out in an event's type or attributes.
     fn own_opt_out(&self, reader: &Reader<'_>) -> Option<OptOut> {
         let kind = reader.text("type", &self.kind).ok().flatten();
-        let attributes = self.attributes.iter().filter_map(|(name, choice)| {
+        let flags = self.attributes.iter();
+        let flags = flags.filter(|(name, _)| name.eq_ignore_ascii_case(UNSUBSCRIBED));
+        let attributes = flags.filter_map(|(name, choice)| {
             Some((name.clone(), reader.first("attributes", choice).ok()??))
         });
         if !opts_out(&kind.unwrap_or_default(), attributes.collect()) {
@@ -447,7 +405,7 @@ impl Definition {
             identifiers,
             time: times.find_map(|choice| self.time(reader, choice).ok()?),
             note: note.unwrap_or_default(),
-            is_in_signal: false,
+            ..OptOut::default()
         }))
     }
 }

@@ -58,6 +58,8 @@ pub struct OptOut {
     pub note: String,
     /// Whether the event's own signal records it, provided that the signal is accepted.
     pub is_in_signal: bool,
+    /// The same for each delivery of its event. The server sets it.
+    pub fingerprint: u64,
 }
 
 impl OptOut {

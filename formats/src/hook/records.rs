@@ -1,7 +1,8 @@
 //! A hook document's `link` and `about`, which route an event to the customer of the record that it concerns.
 
 use super::definition::{Choice, Entry, ITEM};
-use super::evaluate::{Reader, signal_type};
+use super::evaluate::signal_type;
+use super::reader::Reader;
 use sojourn_journey::expr::Expression;
 use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;

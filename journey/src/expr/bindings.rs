@@ -18,7 +18,33 @@ pub struct Decoder {
     /// Its name in expressions.
     pub name: &'static str,
     /// Decodes text or bytes, or says what is wrong with them.
-    pub decode: fn(&[u8]) -> Result<Value, String>,
+    pub decode: fn(&[u8]) -> Result<Value, DecodeError>,
+}
+
+/// Why a [`Decoder`] has no result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DecodeError {
+    /// The input is not in the decoder's format.
+    Invalid(String),
+    /// The input exceeds a limit.
+    TooLarge(String),
+}
+
+/// Stands in for the customer where there is none.
+pub(super) fn nobody() -> Customer {
+    Customer::new(Identifier {
+        name: String::new(),
+        value: String::new(),
+    })
+}
+
+pub(super) fn scope_of(customer: &Customer) -> Scope<'_> {
+    Scope {
+        signal: None,
+        customer,
+        execution: None,
+        now: Time(0),
+    }
 }
 
 impl PartialEq for Decoder {
@@ -54,17 +80,8 @@ impl Expression {
     /// # Errors
     /// As [`Expression::eval`].
     pub fn eval_with(&self, base: &Base, bindings: &Bindings<'_>) -> Result<Value, Miss> {
-        let nobody = Customer::new(Identifier {
-            name: String::new(),
-            value: String::new(),
-        });
-        let scope = Scope {
-            signal: None,
-            customer: &nobody,
-            execution: None,
-            now: Time(0),
-        };
-        let mut eval = Eval::new(base, &scope).bound(bindings);
+        let nobody = nobody();
+        let mut eval = Eval::new(base, &scope_of(&nobody)).bound(bindings);
         eval.eval(&self.node).map(|value| value.into_owned())
     }
 

@@ -8,12 +8,15 @@ use super::functions;
 use super::lookup;
 use super::operators;
 use super::tree::{Node, Op, Path};
-use super::{Base, Bindings, Miss, Scope};
+use super::{Base, Batch, Bindings, Miss, Scope};
 use crate::audience::Reading;
 use crate::value::Value;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+
+const TOO_EXPENSIVE: &str =
+    "the expression is too expensive to evaluate on this data; use shorter lists or text";
 
 pub(super) type Out<'a> = Result<Cow<'a, Value>, Miss>;
 
@@ -24,7 +27,10 @@ pub(super) struct Eval<'a> {
     journey: lookup::Journey,
     /// Set inside a Liquid text.
     pub(super) embedded: Option<Embedded<'a>>,
+    pub(super) batch: Option<&'a Batch>,
     pub(super) left: u64,
+    /// The first limit that was exceeded, even if an operator has absorbed its error.
+    pub(super) exceeded: Option<String>,
     /// Where times without an offset are at home.
     pub(super) zone: TimeZone,
     /// In which zone a time has its year, its day, its hour.
@@ -40,7 +46,9 @@ impl<'a> Eval<'a> {
             bindings: None,
             embedded: None,
             journey: lookup::Journey::of(base),
+            batch: None,
             left: base.cost,
+            exceeded: None,
             zone: base.zone.clone(),
             home: base.zone.clone(),
             locals: Vec::new(),
@@ -58,7 +66,7 @@ impl<'a> Eval<'a> {
         self
     }
 
-    fn resolve(&self, path: &Path) -> Option<Cow<'a, Value>> {
+    pub(super) fn resolve(&self, path: &Path) -> Option<Cow<'a, Value>> {
         let Some(bindings) = self.bindings else {
             let global = |path: &Path| lookup::path(&self.scope, &self.journey, path);
             return match &self.embedded {
@@ -77,8 +85,15 @@ impl<'a> Eval<'a> {
                 self.left = left;
                 Ok(())
             }
-            None => Err(Miss::Error("the expression is too expensive to evaluate on this data; use shorter lists or text".to_owned())),
+            None => Err(self.exceed(TOO_EXPENSIVE)),
         }
+    }
+
+    /// Notes that a limit was exceeded, and returns its error.
+    #[cold]
+    pub(super) fn exceed(&mut self, why: &str) -> Miss {
+        self.exceeded.get_or_insert_with(|| why.to_owned());
+        Miss::Error(why.to_owned())
     }
 
     /// Takes from the budget for a text or bytes that were read or made.

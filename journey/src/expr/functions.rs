@@ -2,7 +2,7 @@
 
 use super::eval::Eval;
 use super::operators::kind;
-use super::{Decoder, Miss};
+use super::{DecodeError, Decoder, Miss};
 use crate::time::{Span, Time};
 use crate::value::Value;
 use crate::wait;
@@ -233,7 +233,10 @@ fn decode(eval: &mut Eval<'_>, decoder: &Decoder, value: &Value) -> Result<Value
         }
     };
     eval.charge(bytes.len() / 16)?;
-    (decoder.decode)(bytes).map_err(|why| Miss::Error(format!("`{name}` failed: {why}")))
+    (decoder.decode)(bytes).map_err(|error| match error {
+        DecodeError::Invalid(why) => Miss::Error(format!("`{name}` failed: {why}")),
+        DecodeError::TooLarge(why) => eval.exceed(&format!("`{name}` failed: {why}")),
+    })
 }
 
 fn whole(n: usize) -> Value {

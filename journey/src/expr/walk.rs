@@ -9,14 +9,22 @@ use crate::value::Value;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// The longest list that a macro may walk.
+/// The longest list that a macro may walk outside a [`Batch`](super::Batch).
 pub const MAX_LIST: usize = 1_000;
+/// In a batch, this many elements cost one step even if the macro stops before it reaches them.
+const ELEMENTS_PER_STEP: usize = 8;
 
 impl<'a> Eval<'a> {
     pub(super) fn walk(&mut self, call: &'a Macro) -> Out<'a> {
-        let range = self.eval(&call.range)?;
-        let elements = elements(range)?;
-        if elements.len() > MAX_LIST {
+        let elements = match self.candidates(call) {
+            Some(candidates) => candidates,
+            None => elements(self.eval(&call.range)?)?,
+        };
+        if self.batch.is_some() {
+            // An unaffordable list uses up the budget, so that listing it cannot be repeated for free.
+            let cost = elements.len() / ELEMENTS_PER_STEP;
+            self.charge(cost).inspect_err(|_| self.left = 0)?;
+        } else if elements.len() > MAX_LIST {
             return Err(Miss::Error(format!(
                 "cannot iterate over a list of {} elements; the limit is {MAX_LIST}",
                 elements.len()
@@ -27,7 +35,7 @@ impl<'a> Eval<'a> {
             self.locals.push(element);
             let stop = self.step(call, &mut result);
             self.locals.pop();
-            if stop? {
+            if stop? || (self.batch.is_some() && self.exceeded.is_some()) {
                 break;
             }
         }

@@ -170,6 +170,9 @@ pub struct Limits {
     /// Bytes on disk that the index of receipts may take; beyond, its oldest day is dropped, which is reported as an
     /// error. Default: 8 GiB. Since 0.1.
     pub dedup_bytes: u64,
+    /// Milliseconds for which a hook searches for the customers of opt-outs before it asks the sender to retry. Default:
+    /// 3,000, because some senders give up after five seconds.
+    pub hook_search_ms: u32,
 }
 
 /// Checkpoints.
@@ -275,6 +278,7 @@ impl Default for Config {
                 disk_stall_seconds: crate::limits::DISK_STALL_SECONDS,
                 dedup_seconds: (sojourn_journey::limits::DEDUP_WINDOW.0 / 1_000_000).unsigned_abs(),
                 dedup_bytes: crate::limits::DEDUP_BYTES,
+                hook_search_ms: 3_000,
             },
             checkpoint: Checkpoint {
                 every_seconds: 60,

@@ -3,7 +3,7 @@
 use super::HooksService;
 use super::opt_outs::{self, Arrival, Numbered, Recorder, Unrecorded};
 use super::records::RecordEvents;
-use super::results::{Delivered, EventResult, shorten};
+use super::results::{Delivered, EventResult, Incomplete, shorten};
 use crate::hooks::deliveries::{BODY_BYTES, Counts, Outcome};
 use crate::limits;
 use crate::signals::answer;
@@ -275,8 +275,11 @@ impl Intake {
         .partition(|(_, one)| one.is_in_signal && admitted.is_ok());
         let mut personal = separate.clone();
         personal.retain(|(_, one)| one.channel.is_some());
+        let mut unaddressed = personal.clone();
+        unaddressed.retain(|(_, one)| one.address.is_none());
+        let exceeded = Vec::from_iter(items.items.iter_mut().map(|item| item.exceeded.take()));
         let mut in_signals = self.unrecorded(in_signals);
-        let mut recorder = Recorder::new(&self.api.api, &self.hook);
+        let mut recorder = Recorder::new(&self.api, &self.hook);
         // These come first, so that no journey reacts to an event by writing to the same address.
         self.unrecorded(separate).record(&mut recorder).await;
         admitted?;
@@ -302,8 +305,19 @@ impl Intake {
                 results[index].notes.push(note);
             }
         }
+        for (result, why) in results.iter_mut().zip(exceeded) {
+            result.incomplete = why.map(Incomplete::exceeded);
+        }
+        for index in recorder.searching {
+            results[index].incomplete = Some(Incomplete::searching());
+        }
         if let Some(status) = recorder.failure {
             results.iter_mut().for_each(|result| result.defer(&status));
+        }
+        if delivered.retry().is_none() {
+            for (_, opt_out) in &unaddressed {
+                self.api.searched.remove(&self.hook, opt_out);
+            }
         }
         Ok(delivered)
     }

@@ -43,6 +43,10 @@ service!(HooksService {
     deliveries: std::sync::Arc<deliveries::Deliveries>,
     /// The opt-outs that they could not record yet.
     backlog: opt_outs::Backlog,
+    /// The results of the searches that senders' retries need.
+    searched: std::sync::Arc<opt_outs::Searched>,
+    /// How long a sender waits for the searches of its request.
+    search_time: std::time::Duration,
 });
 
 /// What a hook says of itself.

@@ -5,9 +5,12 @@ mod absent;
 mod consent;
 mod customer;
 mod retry;
+mod searched;
 
 pub(crate) use retry::{Backlog, Unrecorded, retry_backlog};
+pub(crate) use searched::Searched;
 
+use super::HooksService;
 use crate::limits;
 use futures::future::join_all;
 use sojourn_engine::erasure::hashed_address;
@@ -23,11 +26,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
+use xxhash_rust::xxh3::xxh3_64;
 
 const EMAIL: &str = "email";
 /// Customers that one request reads at the same time.
 const LOOKUPS: usize = 32;
-/// The time for one request's searches for addresses. Some senders give up after five seconds.
+/// The time for one hook's searches in each round of the backlog.
 const SEARCH_TIME: Duration = Duration::from_secs(3);
 
 /// An opt-out with the position of its event in the request.
@@ -74,6 +78,11 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
     let mut all = Vec::new();
     for (index, item) in items.items.iter_mut().enumerate() {
         for mut opt_out in item.opt_outs.drain(..) {
+            opt_out.fingerprint = match (opt_out.time, &item.event) {
+                (Some(time), _) => time.cast_unsigned(),
+                (None, Ok(event)) => xxh3_64(event.signal.id.as_bytes()),
+                (None, Err(_)) => xxh3_64(item.excerpt.as_bytes()),
+            };
             let time = opt_out.time.map_or(now, |time| time.min(now));
             if opt_out.address.is_none() && opt_out.channel == Some(EMAIL) {
                 let is_bounce = opt_out.reason == Reason::HardBounce;
@@ -101,7 +110,10 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
 pub(super) struct Recorder<'a> {
     api: &'a Arc<ApiContext>,
     hook: &'a CatalogHook,
+    searched: &'a Searched,
     search_until: Instant,
+    /// The positions of the events whose search ran out of time. Their sender must deliver them again.
+    pub searching: Vec<usize>,
     /// Warnings, with the position of their event.
     pub notes: Vec<(usize, String)>,
     /// The error of a step that must be repeated.
@@ -109,11 +121,13 @@ pub(super) struct Recorder<'a> {
 }
 
 impl<'a> Recorder<'a> {
-    pub fn new(api: &'a Arc<ApiContext>, hook: &'a CatalogHook) -> Recorder<'a> {
+    pub fn new(service: &'a HooksService, hook: &'a CatalogHook) -> Recorder<'a> {
         Recorder {
-            api,
+            api: &service.api,
             hook,
-            search_until: Instant::now() + SEARCH_TIME,
+            searched: &service.searched,
+            search_until: Instant::now() + service.search_time,
+            searching: Vec::new(),
             notes: Vec::new(),
             failure: None,
         }
@@ -129,6 +143,8 @@ impl<'a> Recorder<'a> {
             return Vec::new();
         }
         self.list(opt_outs).await;
+        let addressed = opt_outs.iter().filter(|one| one.1.address.is_some());
+        let addressed = BTreeSet::from_iter(addressed.map(|one| one.0));
         let (mut found, mut unknown) = (Vec::new(), Vec::new());
         for chunk in opt_outs.chunks(LOOKUPS) {
             let applied = join_all(chunk.iter().map(|(_, one)| self.apply(one))).await;
@@ -136,16 +152,14 @@ impl<'a> Recorder<'a> {
                 match self.check(addresses) {
                     Some(Some(addresses)) => found.extend(at_addresses(one, addresses)),
                     // Another event of the request supplied the address.
-                    Some(None)
-                        if opt_outs
-                            .iter()
-                            .any(|o| o.0 == one.0 && o.1.address.is_some()) => {}
+                    Some(None) if addressed.contains(&one.0) => {}
                     Some(None) => unknown.push(one),
                     None => {}
                 }
             }
         }
         self.list(&found).await;
+        let unknown = self.reuse_searches(unknown).await;
         let has_failed = self.failure.is_some();
         if !sender_waits {
             self.search_until = Instant::now() + SEARCH_TIME;
@@ -161,6 +175,38 @@ impl<'a> Recorder<'a> {
         all
     }
 
+    /// Applies opt-outs to the customers whom their earlier searches found, and returns those that still need a search.
+    async fn reuse_searches<'o>(&mut self, opt_outs: Vec<&'o Numbered>) -> Vec<&'o Numbered> {
+        let (mut known, mut unknown, mut found) = (Vec::new(), Vec::new(), Vec::new());
+        for one in opt_outs {
+            match self.searched.get(self.hook, &one.1) {
+                Some(keys) => known.push((one, keys)),
+                None => unknown.push(one),
+            }
+        }
+        for chunk in known.chunks(LOOKUPS) {
+            let mut each = Vec::new();
+            for (one, keys) in chunk {
+                each.push(self.apply_to(keys, &one.1));
+            }
+            let applied = join_all(each).await;
+            for ((one, _), addresses) in chunk.iter().zip(applied) {
+                match self.check(addresses).map(Option::unwrap_or_default) {
+                    Some(addresses) if addresses.is_empty() => self.note_no_address(one),
+                    Some(addresses) => found.extend(at_addresses(one, addresses)),
+                    None => {}
+                }
+            }
+        }
+        self.list(&found).await;
+        unknown
+    }
+
+    fn note_no_address(&mut self, (index, opt_out): &Numbered) {
+        let note = format!("no address was suppressed, because none was found for {opt_out}");
+        self.notes.push((*index, note));
+    }
+
     /// Lists the addresses that searches find, and returns the opt-outs whose search failed or ran out of time.
     async fn search_all(&mut self, opt_outs: &[&Numbered], sender_waits: bool) -> Vec<Numbered> {
         let (mut unfinished, mut failed) = (Vec::new(), Vec::new());
@@ -170,14 +216,12 @@ impl<'a> Recorder<'a> {
             let earlier = self.failure.take();
             let searched = self.search(until, &one.1).await;
             match self.check(searched) {
-                Some(Some(addresses)) if addresses.is_empty() => {
-                    let why = "no address was suppressed, because none was found for";
-                    self.notes.push((one.0, format!("{why} {}", one.1)));
-                }
+                Some(Some(addresses)) if addresses.is_empty() => self.note_no_address(one),
                 Some(Some(addresses)) => self.list(&at_addresses(one, addresses)).await,
                 Some(None) => {
                     let note = format!("still searching for the address of {}", one.1);
                     self.notes.push((one.0, note));
+                    self.searching.push(one.0);
                     unfinished.push(one.clone());
                 }
                 None => {}

@@ -5,12 +5,15 @@ use sojourn_node_runtime::access::Rule;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::{Audience, Registry};
 use sojourn_node_runtime::rpcs;
+use std::time::Duration;
 
 pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
     let service = HooksService {
         api: registry.api.clone(),
         deliveries: Default::default(),
         backlog: Default::default(),
+        searched: Default::default(),
+        search_time: Duration::from_millis(registry.config.limits.hook_search_ms.into()),
     };
     rpcs!(registry, service.clone() => hooks {
         Put => HooksService::put, Receiver, SignalsDefine;
@@ -50,10 +53,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
         &service,
         records::deliver_waiting,
     ));
-    let deliveries = service.deliveries.clone();
-    registry
-        .caches
-        .add(move |workspace| deliveries.erase(workspace));
+    let (deliveries, searched) = (service.deliveries.clone(), service.searched.clone());
+    registry.caches.add(move |workspace| {
+        deliveries.erase(workspace);
+        searched.erase(workspace);
+    });
     let measured = service.clone();
     registry.add_metrics(move |scrape| metrics::collect(scrape, &measured));
     service

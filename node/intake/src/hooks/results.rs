@@ -28,6 +28,35 @@ pub(super) fn shorten(text: &str) -> String {
     text[..text.floor_char_boundary(TEXT_BYTES)].to_owned()
 }
 
+/// Seconds after which a sender should ask whether a search has finished.
+const SEARCH_RETRY: u64 = 5;
+
+/// Why a request must not be acknowledged, whatever became of an event's signal: its opt-out may not be stored.
+pub(super) struct Incomplete {
+    status: StatusCode,
+    retry_after: Option<u64>,
+    pub(super) message: String,
+}
+
+impl Incomplete {
+    pub(super) fn searching() -> Incomplete {
+        Incomplete {
+            status: StatusCode::SERVICE_UNAVAILABLE,
+            retry_after: Some(SEARCH_RETRY),
+            message: "the search for the customer of an opt-out has not finished; try again later"
+                .to_owned(),
+        }
+    }
+
+    pub(super) fn exceeded(why: String) -> Incomplete {
+        Incomplete {
+            status: StatusCode::PAYLOAD_TOO_LARGE,
+            retry_after: None,
+            message: format!("some events or opt-outs could not be read: {why}"),
+        }
+    }
+}
+
 /// The result of one event.
 pub(super) struct EventResult {
     pub(super) outcome: Outcome,
@@ -37,6 +66,7 @@ pub(super) struct EventResult {
     pub(super) excerpt: String,
     /// The receipt or error of its signal, once that has been sent.
     pub(super) reply: Option<answer::Item>,
+    pub(super) incomplete: Option<Incomplete>,
 }
 
 impl EventResult {
@@ -50,6 +80,7 @@ impl EventResult {
             customer: customer.unwrap_or_default(),
             excerpt,
             reply: None,
+            incomplete: None,
         }
     }
 
@@ -231,15 +262,24 @@ impl Delivered {
         each.collect()
     }
 
-    /// The status, delay and reason, if the sender must deliver the request again.
+    /// The incomplete event that decides the response. One that a retry can complete comes first.
+    fn incomplete(&self) -> Option<&Incomplete> {
+        let all = self.results.iter().filter_map(|r| r.incomplete.as_ref());
+        all.min_by_key(|one| one.retry_after.is_none())
+    }
+
+    /// The status, delay and reason, if the sender must deliver the request again. With 413, it must send less at once.
     pub fn retry(&self) -> Option<(StatusCode, Option<u64>, &str)> {
         let deferred = self
             .results
             .iter()
             .filter(|r| r.outcome == Outcome::Deferred);
         let replies = deferred.filter_map(|result| result.reply.as_ref());
-        let worst = replies.max_by_key(|reply| (reply.retry_after, reply.code))?;
-        Some((worst.code, worst.retry_after, worst.summary()))
+        if let Some(worst) = replies.max_by_key(|reply| (reply.retry_after, reply.code)) {
+            return Some((worst.code, worst.retry_after, worst.summary()));
+        }
+        let first = self.incomplete()?;
+        Some((first.status, first.retry_after, first.message.as_str()))
     }
 
     /// The counts by outcome and the first failures.
@@ -253,7 +293,11 @@ impl Delivered {
         let failures = failed.take(LISTED).map(|(index, result)| {
             json!({ "index": index, "outcome": result.outcome.name(), "error": shorten(&result.message) })
         });
-        json!({ "counts": counts, "failures": failures.collect::<Vec<_>>() })
+        let mut summary = json!({ "counts": counts, "failures": failures.collect::<Vec<_>>() });
+        if let Some(incomplete) = self.incomplete() {
+            summary["error"] = incomplete.message.as_str().into();
+        }
+        summary
     }
 
     /// The response of a hook. An event that will never be accepted gets 200, because senders disable URLs that keep
@@ -269,6 +313,9 @@ impl Delivered {
             .take()
             .map_or_else(|| json!({ "error": result.message }), |reply| reply.body);
         body["outcome"] = result.outcome.name().into();
+        if let Some(incomplete) = &result.incomplete {
+            body["error"] = incomplete.message.as_str().into();
+        }
         match result.outcome {
             Outcome::Invalid if reports_invalid => {
                 answer::respond(StatusCode::UNPROCESSABLE_ENTITY, None, body)

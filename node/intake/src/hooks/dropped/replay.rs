@@ -41,6 +41,9 @@ enum Fate {
 
 impl From<EventResult> for Fate {
     fn from(result: EventResult) -> Fate {
+        if let Some(incomplete) = result.incomplete {
+            return Fate::Failed(incomplete.message);
+        }
         match result.outcome {
             _ if result.is_erased() => Fate::Skipped,
             Outcome::Accepted | Outcome::Unused | Outcome::Waiting => Fate::Delivered,

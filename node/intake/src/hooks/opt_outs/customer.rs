@@ -130,7 +130,7 @@ impl Recorder<'_> {
     }
 
     /// Applies an opt-out to the existing customers with these keys. Returns the addresses to list, if they have any.
-    async fn apply_to(
+    pub(super) async fn apply_to(
         &self,
         keys: &[v1::Identifier],
         opt_out: &OptOut,
@@ -191,7 +191,7 @@ impl Recorder<'_> {
         let space = &self.hook.workspace;
         let identity = self.api.catalog.newest().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
-        let mut addresses = Vec::new();
+        let (mut addresses, mut found) = (Vec::new(), Vec::new());
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {
                 continue;
@@ -220,12 +220,14 @@ impl Recorder<'_> {
                 let keys = Vec::from_iter(carriers.filter_map(|all| all.into_iter().next()));
                 // These customers are unsubscribed even if a later page fails.
                 addresses.extend(self.apply_to(&keys, opt_out).await?.unwrap_or_default());
+                found.extend(keys);
                 if page.next_page_token.is_empty() {
                     break;
                 }
                 request.page_token = page.next_page_token;
             }
         }
+        self.searched.insert(self.hook, opt_out, found);
         Ok(Some(addresses))
     }
 

@@ -1,4 +1,6 @@
 //! Retries the opt-outs that a request could not record, because some senders never deliver an event twice.
+//!
+//! The backlog does not survive a restart, so a request is never acknowledged while it has an opt-out here.
 
 use super::{Numbered, Recorder};
 use crate::hooks::HooksService;
@@ -74,6 +76,7 @@ pub async fn retry_backlog(service: HooksService) {
     let backlog = &service.backlog;
     loop {
         tokio::time::sleep(INTERVAL).await;
+        service.searched.expire();
         let waiting = std::mem::take(&mut *backlog.0.lock());
         for ((workspace, name), opt_outs) in waiting.by_hook {
             let hook = &CatalogHook {
@@ -81,7 +84,7 @@ pub async fn retry_backlog(service: HooksService) {
                 name,
                 ..CatalogHook::default()
             };
-            let mut recorder = Recorder::new(&service.api, hook);
+            let mut recorder = Recorder::new(&service, hook);
             let unrecorded = Unrecorded {
                 backlog,
                 hook,

@@ -1,0 +1,82 @@
+//! A hook acknowledges a request only when all of its opt-outs are stored.
+
+use super::{covered, is_unsubscribed, run};
+use crate::senders::{post, put_hook};
+use crate::support::{says, send};
+use crate::vendor_opt_outs::Covers;
+use anyhow::{Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Signal;
+use std::time::Duration;
+
+const DOCUMENT: &str = r#"
+each: body
+type: '"crm.changed"'
+id: item.event
+customer: { crm_id: item.id }
+attributes: { plan: item.plan }
+suppress:
+  - channel: email
+    address: item.to
+    reason: [item.why, 'size(item.list.map(x, item.list)) > 0 ? "unsubscribed" : null']
+answer: { body: Thanks }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> {
+    // Every search runs out of time before its first page.
+    let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0");
+    let mut server = Server::start(setup).await?;
+    let file = server.scratch().join("hook.yaml");
+    std::fs::write(&file, DOCUMENT)?;
+    let flags = format!("crm --file {}", file.display());
+    let url = put_hook(&server.commands(), &flags).await?;
+    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    for name in ["ann", "bo"] {
+        let joined = Signal::new("crm.joined").source("test");
+        let joined = joined.customer("email", format!("{name}@example.org"));
+        let joined = joined.customer("crm_id", name);
+        send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
+    }
+
+    // A sender that never retries loses neither the opt-out nor the other event.
+    let batch = json!([
+        { "event": 1, "id": "ann", "why": "unsubscribed" },
+        { "event": 2, "id": "cy", "plan": "platinum" },
+    ]);
+    let response = post(&url, &[], &batch).await?.with_status(503)?;
+    says(&response.head, "retry-after")?;
+    says(&response.body, "has not finished")?;
+    says(&run(&server, "customer show crm_id=cy").await?, "platinum")?;
+    until("the address is listed", patience, async || {
+        let found = covered(&client, "ann@example.org", "+15005550100").await?;
+        Ok((found == [Covers::Email]).then_some(()))
+    })
+    .await?;
+
+    // A crash clears the backlog. The retries start the search again, and one of them succeeds.
+    let batch = json!([{ "event": 3, "id": "bo", "why": "unsubscribed" }]);
+    post(&url, &[], &batch).await?.with_status(503)?;
+    server.crash().await?;
+    post(&url, &[], &batch).await?.with_status(503)?;
+    until("a retry succeeds", patience, async || {
+        Ok((post(&url, &[], &batch).await?.status == 200).then_some(()))
+    })
+    .await?;
+    let client = server.client()?;
+    ensure!(covered(&client, "bo@example.org", "+15005550100").await? == [Covers::Email]);
+    ensure!(is_unsubscribed(&client, "email", "bo@example.org").await?);
+
+    // One event's rule exceeds its budget. The other event's opt-out is still recorded.
+    let batch = json!([
+        { "event": 4, "id": "di", "list": vec![0; 2_000] },
+        { "event": 5, "id": "ed", "to": "ed@example.org", "why": "unsubscribed" },
+    ]);
+    let response = post(&url, &[], &batch).await?.with_status(413)?;
+    let why = "suppress.reason: the expression is too expensive";
+    says(&response.body, why)?;
+    ensure!(covered(&client, "ed@example.org", "+15005550100").await? == [Covers::Email]);
+    says(&run(&server, "hook events crm").await?, "suppress.reason")
+}

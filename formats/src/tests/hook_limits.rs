@@ -1,0 +1,147 @@
+//! Large requests keep their opt-outs, or say that a limit was exceeded.
+
+use crate::hook::{Definition, EVENTS, Items, Request, Skip, Unreadable, preview};
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::{Value, json};
+use sojourn_journey::expr::{Base, Batch, Expression};
+
+const ZOHO_CRM: &str = include_str!("../../presets/zoho_crm/hook.yaml");
+
+fn read(document: &str, body: &Value) -> Result<Items, Unreadable> {
+    let request = Request {
+        body: body.to_string().into_bytes(),
+        ..Request::default()
+    };
+    preview::document_items("app", &Definition::parse(document).unwrap(), &request)
+}
+
+/// Its values are in the opposite order to its IDs.
+fn notification(module: &str, records: usize, values: impl Fn(usize) -> Value) -> Value {
+    let ids = Vec::from_iter((0..records).map(|n| format!("r{n}")));
+    let changes = (0..records).rev();
+    let changes = changes.map(|n| json!({ "record_id": ids[n], "values": values(n) }));
+    json!({
+        "module": module, "operation": "update", "server_time": 1_772_445_600_000_i64,
+        "ids": ids, "affected_values": Vec::from_iter(changes),
+    })
+}
+
+/// Without an index, the lookups in `affected_values` would exceed the request's budget.
+#[test]
+fn the_largest_zoho_crm_notification_keeps_every_opt_out() {
+    let values =
+        |n: usize| json!({ "Email": format!("{n}@example.org"), "Email_Opt_Out": n % 3 != 1 });
+    let items = read(ZOHO_CRM, &notification("Contacts", EVENTS, values)).unwrap();
+    assert_eq!(items.items.len(), EVENTS);
+    for (n, item) in items.items.iter().enumerate() {
+        let data = &item.event.as_ref().unwrap().signal.data;
+        let data: Value = serde_json::from_slice(data).unwrap();
+        assert_eq!(data["values"], values(n));
+        let addresses = Vec::from_iter(item.opt_outs.iter().filter_map(|o| o.address.clone()));
+        let expected = (n % 3 != 1).then(|| format!("{n}@example.org"));
+        assert_eq!(addresses, Vec::from_iter(expected));
+    }
+
+    let contact = |n: usize| json!({ "Contact_Name": { "id": format!("c{n}") } });
+    let items = read(ZOHO_CRM, &notification("Deals", 1_001, contact)).unwrap();
+    assert_eq!(items.items.len(), 2_002);
+    assert!(items.items.iter().all(|item| item.event.is_ok()));
+
+    let refused = read(ZOHO_CRM, &notification("Leads", EVENTS + 1, |_| json!({})));
+    assert!(matches!(refused, Err(Unreadable::TooLarge(_))));
+}
+
+#[test]
+fn only_a_limit_that_may_hide_an_opt_out_fails_the_request() {
+    let body = json!({ "to": "ann@example.org", "list": vec![0; 2_000] });
+    let costly = "size(body.list.map(x, body.list)) > 0";
+    let first = |lines: &str| {
+        let lines = lines.replace("COSTLY", costly);
+        let document = format!("type: '\"left\"'\ncustomer: {{ email: body.to }}\n{lines}");
+        read(&document, &body).unwrap().items.remove(0)
+    };
+    let rule = |condition: &str| {
+        format!("suppress: [{{ address: body.to, reason: '{condition} ? \"complaint\" : null' }}]")
+    };
+    let consent =
+        "suppress: [{ address: body.to, reason: '\"subscribed\"', time: 'COSTLY ? 1 : 2' }]";
+    for (lines, key) in [
+        ("each: 'COSTLY ? [1] : []'", "each"),
+        ("each: { a: body, item: 'COSTLY ? [1] : []' }", "each.item"),
+        (rule("COSTLY").as_str(), "suppress.reason"),
+        // A missing value usually takes precedence over an error.
+        (rule("body.absent || COSTLY").as_str(), "suppress.reason"),
+        ("attributes: { unsubscribed: 'COSTLY' }", "attributes"),
+        (consent, "time"),
+    ] {
+        let item = first(lines);
+        let why = item.exceeded.expect(lines);
+        let expected = format!("{key}: the expression is too expensive");
+        assert!(why.starts_with(&expected), "{why}");
+        assert_eq!(item.event, Err(Skip::Invalid(why)));
+    }
+    for (lines, is_valid) in [
+        ("", true),
+        ("data: { large: 'COSTLY' }", false),
+        ("attributes: { large: 'COSTLY' }", false),
+        ("where: 'body.absent || COSTLY'", false),
+    ] {
+        let item = first(&format!("{}\n{lines}", rule("body.list.all(x, x == 0)")));
+        let found = (item.event.is_ok(), item.opt_outs.len(), item.exceeded);
+        assert_eq!(found, (is_valid, 1, None), "{lines}");
+    }
+
+    let document = "each: json(base64(body.data))\ntype: item.type\ncustomer: { id: item.id }";
+    let data = BASE64_STANDARD.encode(format!("[{}[]]", "[],".repeat(600_000)));
+    let mut items = read(document, &json!({ "data": data })).unwrap().items;
+    let why = items.remove(0).exceeded.unwrap();
+    assert!(why.contains("too many values"), "{why}");
+}
+
+#[test]
+fn an_index_changes_no_result_and_a_batch_has_one_budget() {
+    let value = |json: Value| {
+        sojourn_journey::value::Value::from_json(json.to_string().as_bytes()).unwrap()
+    };
+    let rows = (0..40).map(|n| json!({ "id": n % 20, "n": n }));
+    let rows = Vec::from_iter(rows.chain([json!({ "id": "3", "n": 40 })]));
+    let base = Base::default();
+    for odd in [
+        json!({ "id": 3.0, "n": 41 }),
+        json!({ "id": null, "n": 41 }),
+        json!({ "n": 41 }),
+        json!(3),
+    ] {
+        let mut rows = rows.clone();
+        rows.insert(10, odd);
+        let (body, batch) = (value(json!(rows)), Batch::new(&["body"], u64::MAX));
+        for source in [
+            "body.filter(v, v.id == item)",
+            "body.exists(v, v.n > 20 && item == v.id)",
+            "body.exists(v, v.n > 20 || item == v.id)",
+            "body.exists_one(v, v.id == item)",
+            "body.map(v, v.id == item, v.n)",
+            "body.map(v, v.id == item)",
+            "body.all(v, v.id == item)",
+        ] {
+            let expression = Expression::parse(source).unwrap();
+            for item in [json!(3), json!("3"), json!(3.0), json!(99), json!(null)].map(value) {
+                let bindings = [("body", &body), ("item", &item)];
+                assert_eq!(
+                    batch.eval(&expression, &base, &bindings),
+                    Ok(expression.eval_with(&base, &bindings)),
+                    "{source} for {item:?}"
+                );
+            }
+        }
+    }
+
+    let (body, batch) = (value(json!(vec![0; 1_001])), Batch::new(&["body"], 6_000));
+    let (all, bindings) = ("body.all(x, x == 0)", [("body", &body)]);
+    let all = Expression::parse(all).unwrap();
+    assert!(all.eval_with(&base, &bindings).is_err());
+    let holds = Ok(Ok(value(json!(true))));
+    assert_eq!(batch.eval(&all, &base, &bindings), holds);
+    assert!(batch.eval(&all, &base, &bindings).is_err());
+}

@@ -1,0 +1,167 @@
+//! Evaluates many expressions against one large input, such as the events of a webhook.
+//!
+//! Lists are limited only by the budget here. A macro that picks elements by a field, as in
+//! `body.rows.filter(row, row.id == item.id)`, uses an index, so that looking up every item takes linear time overall.
+
+use super::eval::Eval;
+use super::tree::{Macro, MacroKind, Node, Op, Path};
+use super::{Base, Bindings, Expression, Miss, bindings};
+use crate::value::Value;
+use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+/// A shorter list is walked without an index.
+const INDEXED_FROM: usize = 16;
+/// The cost of adding an element to an index.
+const INDEXING_COST: u64 = 16;
+
+/// The state that the evaluations for one input share.
+#[derive(Debug)]
+pub struct Batch {
+    constants: &'static [&'static str],
+    left: Cell<u64>,
+    /// By the segments of the list's path, followed by the field.
+    indexes: RefCell<BTreeMap<Vec<String>, Index>>,
+}
+
+/// An evaluation exceeded a limit, so its true result is not known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exceeded(pub String);
+
+impl Batch {
+    /// `cost` is the budget of all evaluations together. Each name in `constants` must have the same value in all of them.
+    pub fn new(constants: &'static [&'static str], cost: u64) -> Batch {
+        Batch {
+            constants,
+            left: Cell::new(cost),
+            indexes: RefCell::default(),
+        }
+    }
+
+    /// Like [`Expression::eval_with`], except that no missing value or operator can hide that a limit was exceeded.
+    ///
+    /// # Errors
+    /// The expression or the whole batch has exceeded its budget, or a decoder's input is too large.
+    pub fn eval(
+        &self,
+        expression: &Expression,
+        base: &Base,
+        bindings: &Bindings<'_>,
+    ) -> Result<Result<Value, Miss>, Exceeded> {
+        let nobody = bindings::nobody();
+        let mut eval = Eval::new(base, &bindings::scope_of(&nobody)).bound(bindings);
+        let budget = base.cost.min(self.left.get());
+        (eval.batch, eval.left) = (Some(self), budget);
+        let result = eval.eval(&expression.node).map(Cow::into_owned);
+        self.spend(budget - eval.left);
+        eval.exceeded.map_or(Ok(result), |why| Err(Exceeded(why)))
+    }
+
+    fn spend(&self, cost: u64) {
+        self.left.set(self.left.get().saturating_sub(cost));
+    }
+
+    /// The positions of the elements whose `field` may equal `key`, in order.
+    fn find(&self, path: &Path, list: &[Value], field: &str, key: &Key) -> Option<Vec<usize>> {
+        if list.len() < INDEXED_FROM || !self.constants.contains(&path.name.as_str()) {
+            return None;
+        }
+        let mut name = vec![path.name.clone()];
+        name.extend_from_slice(&path.fields);
+        name.push(field.to_owned());
+        let mut indexes = self.indexes.borrow_mut();
+        let index = match indexes.entry(name) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(_) if self.left.get() == 0 => return None,
+            Entry::Vacant(entry) => {
+                self.spend(INDEXING_COST * list.len() as u64);
+                entry.insert(Index::of(list, field))
+            }
+        };
+        let mut positions = index.unkeyed.clone();
+        positions.extend(index.by_key.get(key).into_iter().flatten());
+        positions.sort_unstable();
+        Some(positions)
+    }
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    Int(i64),
+    Text(String),
+}
+
+impl Key {
+    fn of(value: &Value) -> Option<Key> {
+        match value {
+            Value::Int(number) => Some(Key::Int(*number)),
+            Value::String(text) => Some(Key::Text(text.clone())),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Index {
+    by_key: BTreeMap<Key, Vec<usize>>,
+    /// These are always evaluated, because their comparison may be unknown, an error, or that of `1.0` with `1`.
+    unkeyed: Vec<usize>,
+}
+
+impl Index {
+    fn of(list: &[Value], field: &str) -> Index {
+        let mut index = Index::default();
+        for (position, element) in list.iter().enumerate() {
+            let key = match element {
+                Value::Map(map) => map.get(field).and_then(Key::of),
+                _ => None,
+            };
+            match key {
+                Some(key) => index.by_key.entry(key).or_default().push(position),
+                None => index.unkeyed.push(position),
+            }
+        }
+        index
+    }
+}
+
+/// A field of the element and a path, if the condition is false whenever the two differ.
+fn required_equality(condition: &Node) -> Option<(&str, &Path)> {
+    match condition {
+        Node::And(operands) => operands.iter().find_map(required_equality),
+        Node::Binary(Op::Equal, sides) => match sides.as_ref() {
+            [Node::Select(element, field), Node::Path(path)]
+            | [Node::Path(path), Node::Select(element, field)] => {
+                matches!(**element, Node::Local).then_some((field.as_str(), path))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+impl<'a> Eval<'a> {
+    /// The elements that can affect a macro's result, if an index can rule out the others.
+    pub(super) fn candidates(&mut self, call: &Macro) -> Option<Vec<Cow<'a, Value>>> {
+        let batch = self.batch?;
+        let (field, wanted) = required_equality(match call.kind {
+            MacroKind::Filter | MacroKind::Exists | MacroKind::ExistsOne => &call.body,
+            MacroKind::Map => call.filter.as_ref()?,
+            MacroKind::All => return None,
+        })?;
+        let Node::Path(path) = &call.range else {
+            return None;
+        };
+        let Cow::Borrowed(Value::List(list)) = self.resolve(path)? else {
+            return None;
+        };
+        let key = Key::of(self.resolve(wanted)?.as_ref())?;
+        if let Key::Text(text) = &key {
+            self.charge_bytes(text.len()).ok()?;
+        }
+        let positions = batch.find(path, list, field, &key)?.into_iter();
+        Some(positions.map(|at| Cow::Borrowed(&list[at])).collect())
+    }
+}
