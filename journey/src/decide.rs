@@ -306,6 +306,8 @@ pub enum Gate {
     Open,
     /// The journey is deactivated with `hold`.
     Held,
+    /// The journey is deactivated with `drop`. This is like `Held`, except that signals are refused instead of queued.
+    Dropped,
 }
 
 /// Why a command was not taken, and what would be.
@@ -541,11 +543,11 @@ impl<'a> Deciding<'a> {
 
     /// Whether what comes in must wait: held by hand, held with its journey, or behind others that still wait.
     pub(crate) fn must_wait(&self) -> bool {
-        self.state.status == Status::Held || self.gate == Gate::Held || self.state.has_waiting()
+        self.state.status == Status::Held || self.gate != Gate::Open || self.state.has_waiting()
     }
 
     /// Whether nothing may move now.
     pub(crate) fn is_still(&self) -> bool {
-        self.state.status != Status::Active || self.gate == Gate::Held
+        self.state.status != Status::Active || self.gate != Gate::Open
     }
 }

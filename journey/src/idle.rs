@@ -2,7 +2,7 @@
 //!
 //! Each trigger has one timer and one note, and activity replaces both, so the state does not grow.
 
-use crate::compiled::{Transition, Trigger};
+use crate::compiled::{Compiled, Transition, Trigger};
 use crate::event::EventKind;
 use crate::execution::{Execution, VARIABLE_SINCE};
 use crate::time::Time;
@@ -23,6 +23,14 @@ impl Transition {
     pub(crate) fn is_restarted_by(&self, kind: &str) -> bool {
         self.idle()
             .is_some_and(|(kinds, _)| kinds.iter().any(|named| named == kind))
+    }
+}
+
+impl Compiled {
+    /// Whether an `idle` trigger in any stage names this signal type.
+    pub(crate) fn counts_as_activity(&self, kind: &str) -> bool {
+        let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
+        transitions.any(|transition| transition.is_restarted_by(kind))
     }
 }
 

@@ -25,6 +25,9 @@ mod sender;
 pub use enrol::{Enrolment, Obstacle};
 use entry::{Admission, admission};
 
+/// The reason in the receipt of a signal for a journey that is deactivated with `drop`.
+pub(crate) const DROPS_SIGNALS: &str = "the journey is deactivated and drops signals";
+
 /// Tells whether all places are taken under a cap of the named journey.
 pub type IsFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
 
@@ -390,12 +393,9 @@ impl Planning<'_> {
         }
         let journey = run.journey.clone();
         let instance = run.instance.clone();
-        if state == JourneyState::Dropped {
-            self.refuse(
-                &journey,
-                instance,
-                "the journey is deactivated and drops signals".to_owned(),
-            );
+        // Only the execution can tell whether a signal restarts an `idle` period, so it refuses those signals itself.
+        if state == JourneyState::Dropped && !compiled.is_some_and(|c| c.counts_as_activity(kind)) {
+            self.refuse(&journey, instance, DROPS_SIGNALS.to_owned());
         } else {
             self.parts.push(PlanPart::Existing {
                 journey,
@@ -427,7 +427,7 @@ impl Planning<'_> {
             JourneyState::Held => {
                 Some("the journey is held: no customer enters until it is activated")
             }
-            JourneyState::Dropped => Some("the journey is deactivated and drops signals"),
+            JourneyState::Dropped => Some(DROPS_SIGNALS),
             JourneyState::Draining => Some("the journey is draining: it is closed to entry"),
         };
         if let Some(reason) = closed {

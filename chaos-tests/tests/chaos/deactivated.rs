@@ -1,7 +1,7 @@
 //! A journey that is deactivated in its three ways, and activated again, over a kill.
 
-use crate::support::{customer, execution, publish, send, signal, until_execution};
-use anyhow::{Result, bail, ensure};
+use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use anyhow::{Context, Result, bail, ensure};
 use sojourn_chaos_tests::invariants::{
     events, records, stages, timeline, timers_are_neither_lost_nor_early,
 };
@@ -24,6 +24,15 @@ stages:
     transitions: [{ to: two, on: a.up }]
   - { stage: end, end: done }
 "#;
+
+const PROJECTS: &str = "journey: projects
+instance_key: signal.data.project
+entry: [{ on: app.created }]
+stages:
+  - stage: active
+    transitions: [{ to: dormant, idle: app.edited, where: signal.data.by == 'user', for: 14d }]
+  - { stage: dormant, end: lost }
+";
 
 async fn begun(names: &[&str]) -> Result<(Server, Client)> {
     let server = Server::start(Setup::default()).await?;
@@ -113,6 +122,40 @@ async fn dropped_signals_are_gone_and_timers_wait() -> Result<()> {
     let moved = until_execution(&client, &ann, "steps", "is late", |e| e.stage == "late").await?;
     ensure!(moved.visit == 2);
     timers_are_neither_lost_nor_early(&client, &ann, "steps", 0).await?;
+    dropped_activity_restarts_idle(&server, &client).await
+}
+
+async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Result<()> {
+    publish(client, PROJECTS).await?;
+    let cli = server.commands();
+    let emit = async |kind: &str, project: &str, by: &str| {
+        let data = format!(r#"{{"project":"{project}","by":"{by}"}}"#);
+        let line = format!("signal send {kind} --customer id=cy --data {data}");
+        let output = cli.run(line.split(' ')).await?;
+        anyhow::Ok(String::from_utf8(output.stdout)?)
+    };
+    let due = async |project: &str| {
+        let run = ExecutionRef::Latest {
+            customer: customer("cy"),
+            journey: "projects".to_owned(),
+            instance: Some(project.to_owned()),
+        };
+        let found = client.get(&run, Read::default()).await?.execution;
+        let found = found.context("the answer has no execution")?;
+        ensure!(found.waiting == 0 && found.timers.len() == 1, "{found:?}");
+        anyhow::Ok(found.timers[0].due)
+    };
+    emit("app.created", "used", "user").await?;
+    emit("app.created", "unused", "user").await?;
+    let before = (due("used").await?, due("unused").await?);
+    client
+        .deactivate("projects", Deactivation::Drop, "story")
+        .await?;
+    says(&emit("app.edited", "used", "user").await?, "drops signals")?;
+    says(&emit("app.edited", "unused", "bot").await?, "drops signals")?;
+    client.activate("projects", "story").await?;
+    ensure!(due("used").await? > before.0, "the edit did not count");
+    ensure!(due("unused").await? == before.1, "another edit counted");
     Ok(())
 }
 

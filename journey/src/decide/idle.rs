@@ -76,8 +76,8 @@ impl<'a> Deciding<'a> {
     }
 
     /// Counts the signals in the customer's record. They may not have reached this execution, because they came to a
-    /// customer who has been merged since, or while the journey dropped its signals. The record has only their types and
-    /// times, so it cannot answer a `where` or tell instances apart.
+    /// customer who has been merged since. The record has only their types and times, so it cannot answer a `where` or
+    /// tell instances apart.
     pub(super) fn count_recorded_activity(&mut self) {
         if self.compiled.instance_key.is_some() {
             return;

@@ -1,11 +1,12 @@
 //! A signal: facts, exit rules, transitions that name it, automatic moves, or nothing.
 
-use super::{Broken, Deciding};
+use super::{Broken, Deciding, Gate};
 use crate::compiled::{Compiled, Exit, Transition, Trigger};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, TimerKind};
 use crate::feature::Feature;
 use crate::limits;
+use crate::plan::DROPS_SIGNALS;
 use crate::signal::Signal;
 
 /// What a transition makes of a signal.
@@ -22,6 +23,15 @@ impl Deciding<'_> {
     /// One signal on this execution.
     pub(super) fn signal(&mut self, signal: &Signal) {
         if self.state.is_ended() {
+            return;
+        }
+        if self.gate == Gate::Dropped {
+            self.emit(EventKind::Refused {
+                kind: signal.kind.clone(),
+                reason: DROPS_SIGNALS.to_owned(),
+            });
+            // Otherwise an active customer would count as inactive once the journey is activated again.
+            self.restart_idle(signal);
             return;
         }
         if self.refuse_if_before_start(signal) {

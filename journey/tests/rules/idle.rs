@@ -1,10 +1,11 @@
 //! The trigger `idle`. Holds, merges, migrations and imports are in `tests/interactions/idle.test.yaml`.
 
-use crate::helper::{World, at, check, compile, key, problems};
+use crate::helper::{World, at, check, compile, key, problems, signal};
 use sojourn_journey::activity::Occurrences;
-use sojourn_journey::decide::{Input, Moment, decide_and_evolve, repair_time};
+use sojourn_journey::decide::{Gate, Input, Moment, decide_and_evolve, repair_time};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::limits::WAITING_SIGNALS;
+use sojourn_journey::receipt::fate;
 use sojourn_journey::time::Time;
 use sojourn_journey::{conformance, graph};
 
@@ -186,6 +187,38 @@ fn a_signal_that_only_reached_the_customers_record_stops_the_timer_from_firing()
     let (_, state) =
         decide_and_evolve(&compile(&text), state, &customer, timer, now).expect("a decision");
     assert_eq!((state.visit.number, state.timers[0].due), (1, at("24d")));
+}
+
+#[test]
+fn a_dropped_signal_replaces_an_overdue_timer_and_does_nothing_else() {
+    let text = journey(
+        "{ to: end, idle: a.login, for: 14d, where: signal.data.n > 0 }, { to: end, on: a.login }",
+    );
+    let (world, compiled) = (world(&text, &[("0s", "a.start")]), compile(&text));
+    let customer = world.simulation.customer(&key()).expect("the customer");
+    let dropped = Moment {
+        gate: Gate::Dropped,
+        ..Moment::now(at("20d"))
+    };
+    let timer = Input::Timer {
+        visit: 1,
+        place: "stage/one/transition/0",
+        round: 1,
+    };
+    let (_, overdue) = decide_and_evolve(&compiled, world.execution(), customer, timer, dropped)
+        .expect("a decision");
+    for (sent, stage) in [(r#"a.login {"n":1}"#, "one"), (r#"a.login {"n":0}"#, "end")] {
+        let login = signal(sent, "1", at("20d"));
+        let input = Input::Signal(&login);
+        let (events, state) =
+            decide_and_evolve(&compiled, &overdue, customer, input, dropped).expect("a decision");
+        assert_eq!(fate(&events).word(), "refused");
+        assert_eq!((state.visit.number, state.waiting.len()), (1, 0));
+        let activated = Moment::now(at("21d"));
+        let (_, state) = decide_and_evolve(&compiled, &state, customer, Input::Release, activated)
+            .expect("a decision");
+        assert_eq!(state.visit.stage, stage, "{sent}");
+    }
 }
 
 #[test]

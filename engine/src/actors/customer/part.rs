@@ -82,10 +82,6 @@ impl AwakeCustomer {
             let prepared = self.migration_target(context, asked, &compiled, execution);
             target = Some(Box::new(Box::pin(prepared).await?));
         }
-        let held = matches!(
-            context.workspace.state(&key.journey),
-            JourneyState::Held | JourneyState::Dropped
-        );
         let allowance = context.workspace.allowance.as_ref();
         let allowance = allowance.filter(|_| !context.moment.history);
         let reservation = allowance
@@ -96,9 +92,14 @@ impl AwakeCustomer {
                     .is_some_and(|e| quota::can_wait(context.input, e))
             })
             .map(|allowance| allowance.reserve_move(context.moment.at));
-        let held = held || matches!(reservation, Some(None));
+        let gate = match context.workspace.state(&key.journey) {
+            JourneyState::Dropped => Gate::Dropped,
+            JourneyState::Held => Gate::Held,
+            _ if matches!(reservation, Some(None)) => Gate::Held,
+            JourneyState::Active | JourneyState::Draining => Gate::Open,
+        };
         let moment = Moment {
-            gate: if held { Gate::Held } else { Gate::Open },
+            gate,
             level: self.context.level(),
             ..context.moment
         };

@@ -53,7 +53,10 @@ impl AwakeCustomer {
             return Ok(());
         }
         let backlog = |journey: &str, instance: &Option<String>, run: u32| {
-            let is_held = workspace.state(journey) == JourneyState::Held;
+            let is_held = matches!(
+                workspace.state(journey),
+                JourneyState::Held | JourneyState::Dropped
+            );
             let execution = known.execution(journey, instance.as_deref(), run);
             execution.filter(|execution| owes_release(execution) && !is_held)
         };
