@@ -56,9 +56,9 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let load = Load::start(client.clone(), plan);
 
     for place in 0..cluster.places() {
-        // Until a node is upgraded, the cluster is at the newest level that it knows.
-        if place > 0 {
-            finish_is_refused(&cluster.node(0).commands()).await?;
+        // Old and new nodes respond differently, and either kind may own the catalog.
+        for asked in 0..cluster.places() {
+            finish_is_refused(&cluster.node(asked).commands()).await?;
         }
         restart(cluster, place, None).await?;
         use_released_features(&cli, &format!("upgraded_{place}")).await?;

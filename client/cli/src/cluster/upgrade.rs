@@ -4,6 +4,7 @@ use crate::exit::{CliError, Exit};
 use crate::table::{Align, Table};
 use crate::{ActorArgs, Output};
 use serde_json::{Value, json};
+use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_sdk::internal::listed;
 use sojourn_sdk::{CheckResult, Client, UpgradeReport};
 
@@ -31,20 +32,34 @@ pub(super) async fn run(
     }
     let finished = client.cluster_finish_upgrade(args.by.name()).await?;
     let (level, previous) = (finished.level, finished.previous_level);
+    let summary = summarise(previous, level)?;
     if output.json() {
         output.value(
             &json!({ "level": level, "previous_level": previous, "changed": previous < level }),
         );
-    } else if previous < level {
-        output.talk(format_args!(
-            "the upgrade is finished: the feature level rose from {previous} to {level}"
-        ));
     } else {
-        output.talk(format_args!(
-            "the cluster is already at feature level {level}"
-        ));
+        output.talk(format_args!("{summary}"));
     }
     Ok(Exit::Done)
+}
+
+/// Describes the response to `--finish`. A node of an earlier release reports success at the highest level that it
+/// supports, even if the other nodes have been upgraded.
+fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
+    const ADVICE: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
+    match (previous < level, level < NEWEST_LEVEL) {
+        (true, false) => Ok(format!(
+            "the upgrade is finished: the feature level rose from {previous} to {level}"
+        )),
+        (false, false) => Ok(format!("the cluster is already at feature level {level}")),
+        (true, true) => Ok(format!(
+            "the feature level rose from {previous} to {level}, but this version supports level {NEWEST_LEVEL}; {ADVICE}"
+        )),
+        (false, true) => Err(CliError::no(format!(
+            "cannot finish the upgrade to feature level {NEWEST_LEVEL}: at least one node runs an earlier version of \
+             Sojourn, so the cluster stays at level {level}; {ADVICE}"
+        ))),
+    }
 }
 
 async fn check(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
@@ -105,4 +120,26 @@ fn to_json(report: &UpgradeReport) -> Value {
         "can_finish": report.can_finish(), "nodes_to_upgrade": report.nodes_to_upgrade,
         "checks": checks.collect::<Vec<_>>(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_earlier_release_cannot_report_the_upgrade_as_finished() {
+        let (old, new) = (NEWEST_LEVEL - 1, NEWEST_LEVEL);
+        let refusal = summarise(old, old).expect_err("nothing was finished");
+        assert_eq!(refusal.exit, Exit::No);
+        assert!(refusal.text.contains("runs an earlier version"));
+        for (previous, level, expected) in [
+            (old - 1, old, "but this version supports"),
+            (old, new, "the upgrade is finished"),
+            (new, new, "already at"),
+            (new + 1, new + 1, "already at"),
+        ] {
+            let summary = summarise(previous, level).expect("a success");
+            assert!(summary.contains(expected), "{summary}");
+        }
+    }
 }
