@@ -174,7 +174,15 @@ async fn a_directory_with_its_own_journeys_gets_no_sample_company() -> Result<()
     let folder = tempfile::tempdir()?;
     let own = binary::workspace().join("examples/loan/journey.yaml");
     let mut dev = command("dev", folder.path())?;
-    drop(start(dev.arg("--journey").arg(own), folder.path()).await?);
+    dev.env("TMPDIR", folder.path());
+    let (dev, client) = start(dev.arg("--journey").arg(own), folder.path()).await?;
+    // The suggested journey exists without a clone of the repository.
+    let suggested = dev.log.split(" journey publish '").nth(1);
+    let suggested = suggested.and_then(|rest| rest.split('\'').next());
+    let file = folder.path().join(suggested.unwrap_or_default());
+    let text = std::fs::read_to_string(file)?;
+    ensure!(text.contains("\njourney: welcome\n"), "{text}");
+    drop((dev, client));
 
     let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
     says(&demo.log, "was not added")?;

@@ -11,7 +11,7 @@ use sojourn_node_runtime::membership::disk;
 use sojourn_node_runtime::node_error::NodeError;
 use sojourn_node_runtime::service_manager;
 use sojourn_sdk::Client;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Runs `serve`.
 pub async fn serve(args: ServeArgs) -> ServerExit {
@@ -175,23 +175,44 @@ pub async fn dev(args: DevArgs) -> ServerExit {
             return ServerExit::No;
         }
     }
-    let program = program();
     let at = if server.ends_with(":7410") {
         String::new()
     } else {
         format!(" --server {server}")
     };
-    eprintln!(
-        "\nnext, in another terminal:\n  \
-         {program}{at} journey publish examples/welcome/journey.yaml\n  \
-         {program}{at} signal send web.signup --customer email=ada@example.com --data '{{\"plan\":\"basic\"}}'\n  \
-         {program}{at} execution timeline --customer email=ada@example.com --journey welcome\n  \
-         {program}{at} execution why --customer email=ada@example.com --journey welcome\n  \
-         {program}{at} journey report welcome\nCtrl-C stops it"
-    );
+    let sample = write_sample_journey();
+    match &sample {
+        Ok((_, file)) => suggest_next_steps(&format!("{}{at}", program()), file),
+        Err(error) => eprintln!("\nwarning: cannot write a sample journey to try: {error}"),
+    }
+    eprintln!("Ctrl-C stops it");
     let exit = local.until_stopped(&stop).await;
-    drop(temporary);
+    drop((temporary, sample));
     exit
+}
+
+/// Writes the tutorial's journey to a temporary directory, because an installation does not include the examples.
+fn write_sample_journey() -> std::io::Result<(tempfile::TempDir, PathBuf)> {
+    const WELCOME: &str = include_str!(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/examples/welcome/journey.yaml"
+    ));
+    let dir = tempfile::Builder::new().prefix("sojourn-").tempdir()?;
+    let file = dir.path().join("welcome.yaml");
+    std::fs::write(&file, WELCOME)?;
+    Ok((dir, file))
+}
+
+fn suggest_next_steps(command: &str, journey: &Path) {
+    let journey = journey.display().to_string().replace('\'', r"'\''");
+    eprintln!(
+        "\nTry a sample journey in another terminal:\n  \
+         {command} journey publish '{journey}'\n  \
+         {command} signal send web.signup --customer email=ada@example.com --data '{{\"plan\":\"basic\"}}'\n  \
+         {command} execution timeline --customer email=ada@example.com --journey welcome\n  \
+         {command} execution why --customer email=ada@example.com --journey welcome\n  \
+         {command} journey report welcome"
+    );
 }
 
 /// One node in this process, or several of their own.
