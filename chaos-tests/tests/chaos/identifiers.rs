@@ -1,5 +1,7 @@
 //! Every linked identifier works in every command, query and report.
 
+mod claims;
+
 use crate::support::{execution, publish, says, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
