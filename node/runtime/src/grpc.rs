@@ -1,12 +1,13 @@
 //! The gRPC port: the public services (also as gRPC-Web), a health service that mirrors readiness, and reflection.
 
+mod reflection;
+
 use crate::access::any_identity;
 use crate::context::ApiContext;
 use crate::health::readiness;
 use crate::http::OwnPages;
 use crate::listeners::GrpcPorts;
 use sojourn_cluster::transport::dial::chain;
-use sojourn_proto::DESCRIPTORS;
 use sojourn_proto::rpc::SERVICES;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,12 +17,6 @@ use tonic::service::interceptor::InterceptedService;
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
-/// The standard gRPC services. Many tools know only the older version of reflection.
-const OF_GRPC: [&str; 3] = [
-    "grpc.health.v1.Health",
-    "grpc.reflection.v1.ServerReflection",
-    "grpc.reflection.v1alpha.ServerReflection",
-];
 /// How often health is compared with readiness.
 const HEALTH_EVERY: Duration = Duration::from_millis(500);
 
@@ -60,12 +55,9 @@ async fn serve(
         .layer(tonic_web::GrpcWebLayer::new())
         .add_routes(services)
         .add_service(health_service)
+        .add_service(InterceptedService::new(reflection::v1(), any_identity(api)))
         .add_service(InterceptedService::new(
-            reflection().build_v1()?,
-            any_identity(api),
-        ))
-        .add_service(InterceptedService::new(
-            reflection().build_v1alpha()?,
+            reflection::v1alpha(),
             any_identity(api),
         ))
         .serve_with_incoming_shutdown(ports.incoming, closing.cancelled_owned());
@@ -74,19 +66,6 @@ async fn serve(
         () = follow_readiness(api, &health) => {}
     }
     Ok(())
-}
-
-/// Lists what this port serves, and not what else is in our schemas.
-fn reflection() -> tonic_reflection::server::Builder<'static> {
-    let builder = tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(DESCRIPTORS)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-        .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
-        .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET);
-    SERVICES
-        .iter()
-        .chain(&OF_GRPC)
-        .fold(builder, |builder, name| builder.with_service_name(*name))
 }
 
 fn serving(api: &ApiContext) -> ServingStatus {

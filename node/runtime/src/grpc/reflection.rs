@@ -1,0 +1,67 @@
+//! gRPC reflection. Indexing the schemas would take a third of a node's startup, so it waits for the first request.
+
+use sojourn_proto::DESCRIPTORS;
+use sojourn_proto::rpc::SERVICES;
+use std::sync::{Arc, LazyLock};
+use std::task::{Context, Poll};
+use tonic::server::NamedService;
+use tonic_reflection::server::{Builder, v1, v1alpha};
+use tower::util::Oneshot;
+use tower::{Service, ServiceExt};
+
+/// The standard gRPC services. Many tools know only the older version of reflection.
+const STANDARD: [&str; 3] = [
+    "grpc.health.v1.Health",
+    "grpc.reflection.v1.ServerReflection",
+    "grpc.reflection.v1alpha.ServerReflection",
+];
+const VALID: &str = "the embedded schemas are valid";
+
+pub(super) fn v1() -> Lazy<v1::ServerReflectionServer<impl v1::ServerReflection>> {
+    Lazy::new(|| builder().build_v1().expect(VALID))
+}
+
+pub(super) fn v1alpha() -> Lazy<v1alpha::ServerReflectionServer<impl v1alpha::ServerReflection>> {
+    Lazy::new(|| builder().build_v1alpha().expect(VALID))
+}
+
+/// Lists only the services of this port, although the schemas have others.
+fn builder() -> Builder<'static> {
+    let builder = Builder::configure()
+        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+        .register_encoded_file_descriptor_set(tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET)
+        .register_encoded_file_descriptor_set(tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET);
+    SERVICES
+        .iter()
+        .chain(&STANDARD)
+        .fold(builder, |builder, name| builder.with_service_name(*name))
+}
+
+/// A service that is built when it is first called.
+#[derive(Clone)]
+pub(super) struct Lazy<S>(Arc<LazyLock<S>>);
+
+impl<S> Lazy<S> {
+    fn new(build: fn() -> S) -> Lazy<S> {
+        Lazy(Arc::new(LazyLock::new(build)))
+    }
+}
+
+impl<S: NamedService> NamedService for Lazy<S> {
+    const NAME: &'static str = S::NAME;
+}
+
+impl<S: Service<R> + Clone, R> Service<R> for Lazy<S> {
+    type Response = S::Response;
+    type Error = S::Error;
+    type Future = Oneshot<S, R>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: R) -> Self::Future {
+        S::clone(&self.0).oneshot(request)
+    }
+}
