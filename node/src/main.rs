@@ -64,15 +64,14 @@ fn main() -> ExitCode {
                 ExitCode::SUCCESS
             }
             AnyCommand::Client(command) => {
-                let mut output = Output::standard();
-                sojourn_cli::run(
-                    command,
-                    &sojourn.global,
-                    CommandLine::command(),
-                    &mut output,
-                )
-                .await
-                .into()
+                // Building every command again takes as long as parsing, and only the completions need them.
+                let root = match command {
+                    sojourn_cli::Command::Completions(_) => CommandLine::command(),
+                    _ => clap::Command::default(),
+                };
+                sojourn_cli::run(command, &sojourn.global, root, &mut Output::standard())
+                    .await
+                    .into()
             }
         }
     });

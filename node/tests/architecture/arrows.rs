@@ -9,7 +9,7 @@ use std::process::Command;
 /// The crates of ours that each one may use, including to build and to test. All names but `chaos-tests` have the prefix
 /// `sojourn-`.
 #[rustfmt::skip]
-const ALLOWED: [(&str, &str); 19] = [
+const ALLOWED: [(&str, &str); 20] = [
     ("proto", ""),
     ("journey", ""),
     ("paths", "proto"),
@@ -20,6 +20,7 @@ const ALLOWED: [(&str, &str); 19] = [
     ("cli", "proto journey paths sdk formats"),
     ("client", "proto journey paths sdk formats cli"),
     ("engine", "proto journey paths cluster"),
+    ("node-allocator", "cluster"),
     ("node-runtime", "proto journey cluster engine sdk"),
     ("node-journeys", "proto journey paths cluster engine formats node-runtime"),
     // Feature crates don't use each other, with one exception: a hook adds the opt-outs and bounces that a vendor reports
@@ -29,7 +30,7 @@ const ALLOWED: [(&str, &str); 19] = [
     ("node-insight", "proto journey paths cluster engine formats node-runtime node-journeys"),
     ("node-admin", "proto journey cluster engine sdk formats node-runtime node-journeys"),
     ("node", "proto journey cluster console engine sdk formats cli client node-runtime node-journeys node-intake \
-              node-messaging node-insight node-admin"),
+              node-messaging node-insight node-admin node-allocator"),
     ("chaos-tests", "proto journey paths cluster client engine"),
     ("fuzz", "proto journey paths cluster client engine"),
 ];

@@ -1,6 +1,6 @@
-//! The allocator's cache, with addresses that stand for blocks.
+//! The allocator's cache is tested with fake addresses, so the test needs a copy that the real allocator does not use.
 
-#[path = "../../src/memory/thread_cache.rs"]
+#[path = "../src/thread_cache.rs"]
 mod cache;
 
 use sojourn_cluster::sim::Dice;

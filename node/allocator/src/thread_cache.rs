@@ -59,7 +59,7 @@ pub fn keep(block: *mut u8, size: usize) -> bool {
     OPEN.get() && with_stack(size, push).is_some()
 }
 
-/// From now on this thread keeps blocks. It must [`close`] before it ends, or they are lost.
+/// Lets this thread keep freed blocks. They are lost if it ends before its cache is closed.
 pub fn open() {
     OPEN.set(true);
 }
