@@ -15,6 +15,8 @@ use tokio::time::Instant;
 pub(crate) const DECISIONS: usize = 80;
 /// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
+/// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.
+const LONGEST_IN_FLIGHT: Duration = Duration::from_millis(500);
 /// The permits that a turn takes. It keeps one until its inputs are answered, and returns the others once they are decided.
 pub(super) const PERMITS: u32 = 3;
 
@@ -165,7 +167,7 @@ impl Turns {
             .as_ref()
             .and_then(|_| self.in_flight.pop_back());
         self.in_flight
-            .retain(|turn| !turn.tokens.is_empty() && turn.begun.elapsed() < LONGEST);
+            .retain(|turn| !turn.tokens.is_empty() && turn.begun.elapsed() < LONGEST_IN_FLIGHT);
         self.in_flight.extend(current);
     }
 
@@ -175,10 +177,12 @@ impl Turns {
         turn.map_or(self.wanted, |turn| turn.started >= DECISIONS)
     }
 
-    /// How much longer the oldest turn may hold its permits.
+    /// The time until a turn must return permits.
     pub fn left(&self) -> Option<Duration> {
-        let turn = self.in_flight.front()?;
-        Some(LONGEST.saturating_sub(turn.begun.elapsed()))
+        let deciding = self.current.as_ref().map(|turn| turn.begun + LONGEST);
+        let in_flight = (self.in_flight.front()).map(|turn| turn.begun + LONGEST_IN_FLIGHT);
+        let first = deciding.into_iter().chain(in_flight).min()?;
+        Some(first.saturating_duration_since(Instant::now()))
     }
 }
 
@@ -233,6 +237,8 @@ mod tests {
         shards[0].answered(0);
         shards[0].rest();
         assert_eq!(fire(&mut shards[3]).len(), DECISIONS);
+        tokio::time::advance(LONGEST).await;
+        shards[1].rest();
         assert!(fire(&mut shards[4]).is_empty());
         tokio::time::advance(shards[1].left().expect("a turn in flight")).await;
         shards[1].rest();
