@@ -13,11 +13,13 @@ if [ -n "${CI:-}" ] && [ ! -d "$target/debug" ]; then export CARGO_INCREMENTAL=0
 scratch=$(mktemp -d)
 log=$scratch/log
 failed_steps=()
+background_job=
 : >"$log"
 
 # Prints "N passed, N failed, N skipped" as the last line, however the script ends.
 finish() {
     local status=$?
+    if [ -n "$background_job" ]; then kill -- "-$background_job" 2>/dev/null || true; fi
     if [ "$status" -ne 0 ]; then failed_steps+=("(aborted)"); fi
     if [ "${#failed_steps[@]}" -gt 0 ]; then
         echo "failed steps: ${failed_steps[*]}"
@@ -66,6 +68,28 @@ step() {
     echo "== $name"
     "$@" 2>&1 | tee -a "$log" || failed_steps+=("$name")
     echo "== $name took $((SECONDS - started)) s"
+}
+
+# background NAME COMMAND...: starts a step that gets only the CPU that other steps leave idle. There can be one at a time.
+background() {
+    background_name=$1 background_started=$SECONDS
+    # Linux shares the CPU between sessions first, and browsers start their own. So the step gets a session of low priority,
+    # whose process group also lets `finish` stop the compilers.
+    setsid bash -c 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"' - "${@:2}" </dev/null >"$scratch/background" 2>&1 &
+    background_job=$!
+}
+
+# Waits for the background step, if there is one, and prints its output. Fails if the step did.
+await_background() {
+    [ -n "$background_job" ] || return 0
+    local status=0 waiting=$SECONDS
+    echo "== $background_name"
+    wait "$background_job" || status=$?
+    background_job=
+    cat "$scratch/background"
+    echo "== $background_name started $((waiting - background_started)) s earlier, and took $((SECONDS - waiting)) s more"
+    if [ "$status" -ne 0 ]; then failed_steps+=("$background_name"); fi
+    return "$status"
 }
 
 missing() {
@@ -191,11 +215,6 @@ install_browser_tools() {
     [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell
     has nginx || apt_unpack nginx
     has caddy || apt_unpack caddy
-}
-
-# Runs the console's browser tests against the server. They fail if the server was built without the console.
-stories() {
-    cargo build --bin sojourn && SOJOURN_BIN=$target/debug/sojourn console run stories
 }
 
 # The full-disk tests skip themselves for a user who may not mount, but here they must run.
