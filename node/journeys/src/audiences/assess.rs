@@ -21,7 +21,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::enter::{self, Start};
 use sojourn_journey::event::EventKind;
-use sojourn_journey::plan::{self, Catalog, Plan, PlanPart};
+use sojourn_journey::plan::{self, Catalog, JourneyState, Plan, PlanPart};
 use sojourn_journey::signal::Signal;
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
@@ -172,7 +172,7 @@ impl Campaign {
             } => space.version(journey, *version),
             PlanPart::Existing {
                 journey, version, ..
-            } => space
+            } if space.state(journey) != JourneyState::Dropped => space
                 .version(journey, *version)
                 .filter(|journey| journey.listens.contains(&self.kind)),
             _ => None,
