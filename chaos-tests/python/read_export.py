@@ -14,7 +14,7 @@ import openpyxl
 READERS = {
     "csv": "read_csv(?, union_by_name = true, types = {'customer': 'VARCHAR'})",
     "jsonl": "read_json(?, union_by_name = true)",
-    "parquet": "read_parquet(?)",
+    "parquet": "read_parquet(?, union_by_name = true)",
 }
 KEYS = {"signals": "row_id", "visits": "execution_id, visit", "executions": "execution_id"}
 
