@@ -6,6 +6,9 @@ export CARGO_TERM_COLOR=never NO_COLOR=1
 # Many tests mostly wait for timers and elections, so run two per core.
 export RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) * 2))}
 
+# Both this script and Cargo install the console's packages.
+export npm_config_prefer_offline=true
+
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 # These scripts reuse a developer's build, so they must not change how Cargo compiles. The exception is a fresh clone in CI,
 # where incremental state would only take time to write.
@@ -19,7 +22,11 @@ background_job=
 # Prints "N passed, N failed, N skipped" as the last line, however the script ends.
 finish() {
     local status=$?
-    if [ -n "$background_job" ]; then kill -- "-$background_job" 2>/dev/null || true; fi
+    if [ -n "$background_job" ]; then
+        kill -- "-$background_job" 2>/dev/null || true
+        echo "== $background_name was stopped"
+        tail -n 20 "$scratch/background"
+    fi
     if [ "$status" -ne 0 ]; then failed_steps+=("(aborted)"); fi
     if [ "${#failed_steps[@]}" -gt 0 ]; then
         echo "failed steps: ${failed_steps[*]}"
@@ -82,6 +89,8 @@ background() {
 # Waits for the background step, if there is one, and prints its output. Fails if the step did.
 await_background() {
     [ -n "$background_job" ] || return 0
+    # It now competes only with other programs.
+    echo 0 2>/dev/null >"/proc/$background_job/autogroup" || true
     local status=0 waiting=$SECONDS
     echo "== $background_name"
     wait "$background_job" || status=$?
@@ -166,8 +175,6 @@ install_console() {
     has npm || missing "npm (install Node 20.19 or later)"
     console ci --ignore-scripts --no-audit --no-fund
     console run generate
-    # Cargo installs the same packages again when it builds the console.
-    export npm_config_prefer_offline=true
 }
 
 # docs/site/build installs its pinned version of mdBook before it reads its arguments.
