@@ -127,7 +127,10 @@ impl Items {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
             item.opt_outs = other.opt_outs;
-            item.exceeded = item.exceeded.take().or(other.exceeded);
+            if let (None, Some(why)) = (&item.exceeded, other.exceeded) {
+                item.event = Err(Skip::Invalid(why.clone()));
+                item.exceeded = Some(why);
+            }
         }
     }
 

@@ -180,7 +180,7 @@ impl Definition {
         let body = &scope.0[0];
         let mut items = Items::new(!self.each.is_empty());
         items.follows_addresses = self.suppress.iter().any(|r| r.channel == Some("email"));
-        let budget = Budget::new();
+        let (budget, signal_budget) = (Budget::new(), Budget::new());
         let request = Reader {
             budget: Some(&budget),
             ..scope.reader(REQUEST_BUDGET, None)
@@ -191,10 +191,12 @@ impl Definition {
                 (Err(skip), None) => return items.push(Err(skip), Vec::new(), &item.to_json()),
                 (Ok(reader), None) => reader,
             };
-            let mut event = self.event(name, reader, item, items.fallback_id(request_id));
+            let selected = self.select(reader);
+            let undecided = budget.take_exceeded();
+            let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
             // A limit that only the signal exceeds loses no opt-out, because those are read separately.
-            budget.take_exceeded();
-            let is_ignored = matches!(event, Err(Skip::Ignored(_)));
+            let (signal, id) = (reader.within(&signal_budget), items.fallback_id(request_id));
+            let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
             let mut opt_outs = match is_ignored {
                 true => Vec::new(),
                 false => Vec::from_iter(self.own_opt_out(reader)),
@@ -205,17 +207,32 @@ impl Definition {
                 .iter()
                 .filter(|_| self.has_rule_list || !is_ignored)
             {
-                match self.apply(rule, reader, event.as_mut().ok()) {
+                match self.apply(rule, reader, &signal, event.as_mut().ok()) {
                     Ok(opt_out) => opt_outs.extend(opt_out),
                     Err(why) => event = event.and(Err(Skip::Invalid(why))),
                 }
             }
-            match budget.take_exceeded() {
+            // If `where` exceeded a limit, the opt-outs that depend on it can be neither recorded nor ruled out.
+            let count = opt_outs.len();
+            opt_outs.retain(|one| undecided.is_none() || (self.has_rule_list && !one.is_in_signal));
+            let undecided = undecided.filter(|_| opt_outs.len() < count);
+            match undecided.or(budget.take_exceeded()) {
                 Some(why) => items.push_exceeded(why, opt_outs, &item.to_json()),
                 None => items.push(event, opt_outs, &item.to_json()),
             }
         })?;
         Ok(items)
+    }
+
+    /// Checks `where`.
+    fn select(&self, reader: &Reader<'_>) -> Result<(), Skip> {
+        if let Some(condition) = &self.condition
+            && !reader.holds("where", condition).map_err(Skip::Invalid)?
+        {
+            let source = condition.source.trim();
+            return Err(Skip::Ignored(format!("`{source}` does not hold")));
+        }
+        Ok(())
     }
 
     fn event(
@@ -225,12 +242,6 @@ impl Definition {
         item: &Value,
         fallback_id: String,
     ) -> Result<Event, Skip> {
-        if let Some(condition) = &self.condition
-            && !reader.holds("where", condition).map_err(Skip::Invalid)?
-        {
-            let source = condition.source.trim();
-            return Err(Skip::Ignored(format!("`{source}` does not hold")));
-        }
         let mut identifiers = Vec::new();
         for (name, choice) in &self.customer {
             let value = reader.text(&format!("customer.{name}"), choice);
@@ -370,11 +381,13 @@ impl Definition {
         });
     }
 
-    /// Applies a rule of `suppress`. An opt-out's time or note that cannot be read is left out.
+    /// Applies a rule of `suppress`. An opt-out's time or note that cannot be read is left out. The note is read with
+    /// `signal`, because the opt-out does not depend on it.
     fn apply(
         &self,
         rule: &Suppress,
         reader: &Reader<'_>,
+        signal: &Reader<'_>,
         event: Option<&mut Event>,
     ) -> Result<Option<OptOut>, String> {
         let Some(word) = reader.text("suppress.reason", &rule.reason)? else {
@@ -397,7 +410,7 @@ impl Definition {
             false => Some(scalar(key, &reader.required(key, &rule.address)?)?),
         };
         let mut times = [&rule.time, &self.time].into_iter();
-        let note = reader.text("suppress.note", &rule.note).ok().flatten();
+        let note = signal.text("suppress.note", &rule.note).ok().flatten();
         Ok(Some(OptOut {
             reason,
             address,

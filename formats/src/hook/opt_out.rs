@@ -60,6 +60,10 @@ pub struct OptOut {
     pub is_in_signal: bool,
     /// The same for each delivery of its event. The server sets it.
     pub fingerprint: u64,
+    /// Whether another event supplied its address, so that it needs no search. The server sets it.
+    pub skips_search: bool,
+    /// Whether only its search remains to be done. The server sets it.
+    pub awaits_search: bool,
 }
 
 impl OptOut {

@@ -7,10 +7,10 @@ use sojourn_journey::value::Value;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// The budget of all expressions about a request's events.
+/// The steps in each [`Budget`].
 const TOTAL_COST: u64 = 100_000_000;
 
-/// The budget that a request's events share.
+/// A budget that a request's events share. Their signals have one, and everything that opt-outs depend on has another.
 pub(super) struct Budget {
     batch: Batch,
     exceeded: RefCell<Option<String>>,
@@ -46,6 +46,15 @@ impl Reader<'_> {
             base,
             bindings,
             budget: self.budget,
+        }
+    }
+
+    /// A reader that draws on another budget.
+    pub(super) fn within<'b>(&'b self, budget: &'b Budget) -> Reader<'b> {
+        Reader {
+            base: self.base.clone(),
+            bindings: self.bindings.clone(),
+            budget: Some(budget),
         }
     }
 

@@ -92,11 +92,46 @@ fn only_a_limit_that_may_hide_an_opt_out_fails_the_request() {
         assert_eq!(found, (is_valid, 1, None), "{lines}");
     }
 
+    let single = "suppress: { address: body.to, reason: '\"complaint\"', note: 'COSTLY' }";
+    let item = first(single);
+    let found = (item.event.is_ok(), item.opt_outs.len(), item.exceeded);
+    assert_eq!(found, (true, 1, None));
+    let item = first(&format!("{single}\nwhere: 'body.absent || COSTLY'"));
+    assert!(item.opt_outs.is_empty());
+    assert!(item.exceeded.unwrap().starts_with("where: "));
+
     let document = "each: json(base64(body.data))\ntype: item.type\ncustomer: { id: item.id }";
     let data = BASE64_STANDARD.encode(format!("[{}[]]", "[],".repeat(600_000)));
     let mut items = read(document, &json!({ "data": data })).unwrap().items;
     let why = items.remove(0).exceeded.unwrap();
     assert!(why.contains("too many values"), "{why}");
+}
+
+/// Each use of the long text costs many steps but little time.
+#[test]
+fn signals_that_use_up_their_budget_leave_the_opt_outs_theirs() {
+    let document = "each: body.to\ntype: '\"left\"'\ncustomer: { email: item }\n\
+        add: { same: 'body.list.all(x, body.text.startsWith(\"a\"))' }\n\
+        suppress: [{ address: item, reason: '\"complaint\"' }]";
+    let to = Vec::from_iter((0..1_000).map(|n| format!("{n}@example.org")));
+    let body = json!({ "to": to, "list": vec![0; 10], "text": "a".repeat(1 << 20) });
+    let items = read(document, &body).unwrap().items;
+    assert!(items[0].event.is_ok());
+    assert!(matches!(items[999].event, Err(Skip::Invalid(_))));
+    for item in items {
+        assert_eq!((item.opt_outs.len(), item.exceeded), (1, None));
+    }
+}
+
+#[test]
+fn only_the_newer_document_exceeding_a_limit_still_keeps_the_event_for_a_replay() {
+    let body = json!({ "to": "ann@example.org", "list": vec![0; 2_000] });
+    let own = "type: '\"left\"'\ncustomer: { email: body.to }";
+    let rule = "suppress: [{ address: body.to, reason: 'size(body.list.map(x, body.list))' }]";
+    let mut items = read(own, &body).unwrap();
+    items.replace_opt_outs(read(&format!("{own}\n{rule}"), &body).unwrap());
+    let item = items.items.remove(0);
+    assert_eq!(item.event, Err(Skip::Invalid(item.exceeded.unwrap())));
 }
 
 #[test]

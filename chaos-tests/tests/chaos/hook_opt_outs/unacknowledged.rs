@@ -21,6 +21,7 @@ suppress:
   - channel: email
     address: item.to
     reason: [item.why, 'size(item.list.map(x, item.list)) > 0 ? "unsubscribed" : null']
+  - { channel: phone, address: item.phone, reason: item.sms }
 answer: { body: Thanks }
 "#;
 
@@ -41,9 +42,10 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
         send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
     }
 
-    // A sender that never retries loses neither the opt-out nor the other event.
+    // A sender that never retries loses neither the opt-out nor the other event. A phone number does not replace the
+    // search for the email address.
     let batch = json!([
-        { "event": 1, "id": "ann", "why": "unsubscribed" },
+        { "event": 1, "id": "ann", "why": "unsubscribed", "sms": "unsubscribed", "phone": "+15005550199" },
         { "event": 2, "id": "cy", "plan": "platinum" },
     ]);
     let response = post(&url, &[], &batch).await?.with_status(503)?;
@@ -73,10 +75,12 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     let batch = json!([
         { "event": 4, "id": "di", "list": vec![0; 2_000] },
         { "event": 5, "id": "ed", "to": "ed@example.org", "why": "unsubscribed" },
+        { "id": "flo" },
     ]);
     let response = post(&url, &[], &batch).await?.with_status(413)?;
     let why = "suppress.reason: the expression is too expensive";
     says(&response.body, why)?;
+    says(&response.body, "not sent, because it has no ID")?;
     ensure!(covered(&client, "ed@example.org", "+15005550100").await? == [Covers::Email]);
     says(&run(&server, "hook events crm").await?, "suppress.reason")
 }

@@ -132,6 +132,20 @@ pub async fn decode<T: Send + 'static>(
     .await
 }
 
+/// Drops the events without an ID of their own from a request that will get 413. Its sender may split it or repeat it for
+/// days, and they would then count as new events.
+fn hold_back_unidentified(items: &mut Items) {
+    if items.items.iter().all(|item| item.exceeded.is_none()) {
+        return;
+    }
+    for item in &mut items.items {
+        if item.event.as_ref().is_ok_and(|event| event.has_fallback_id) {
+            let why = "not sent, because it has no ID and another event exceeded a limit";
+            item.event = Err(Skip::Invalid(why.to_owned()));
+        }
+    }
+}
+
 /// One request to a hook or write key.
 pub struct Intake {
     pub api: HooksService,
@@ -251,7 +265,8 @@ impl Intake {
     ///
     /// # Errors
     /// The request exceeds the hook's rate. Its opt-outs are recorded anyway.
-    pub async fn deliver(&self, items: Items, is_hashed: bool) -> Result<Delivered, Refusal> {
+    pub async fn deliver(&self, mut items: Items, is_hashed: bool) -> Result<Delivered, Refusal> {
+        hold_back_unidentified(&mut items);
         let admitted = self.admit(&items);
         self.process(items, is_hashed, admitted, clock::wall().0)
             .await
@@ -262,6 +277,24 @@ impl Intake {
         self.process(items, false, Ok(()), self.arrived_at).await
     }
 
+    /// Gives opt-outs the time that they had in an unacknowledged attempt, and returns whether there was one.
+    fn resume(&self, opt_outs: &mut [Numbered], items: &Items, is_hashed: bool, now: i64) -> bool {
+        let mut is_retry = false;
+        for (index, opt_out) in opt_outs {
+            let Some(first) = self.api.searched.first_time(&self.hook, opt_out) else {
+                continue;
+            };
+            is_retry = true;
+            let event = items.items[*index].event.as_ref();
+            let has_id = event.is_ok_and(|event| !(is_hashed && event.has_fallback_id));
+            // Without an ID, this may be a second opt-out, which must override any consent given since the first.
+            if has_id || now.saturating_sub(first) < RETRY_WINDOW {
+                opt_out.time = Some(first);
+            }
+        }
+        is_retry
+    }
+
     async fn process(
         &self,
         mut items: Items,
@@ -270,13 +303,12 @@ impl Intake {
         now: i64,
     ) -> Result<Delivered, Refusal> {
         let mut arrivals = Arrival::all(&items, now);
-        let (in_signals, separate): (Vec<_>, Vec<_>) = (opt_outs::take(&mut items, &arrivals, now)
-            .into_iter())
-        .partition(|(_, one)| one.is_in_signal && admitted.is_ok());
+        let mut all = opt_outs::take(&mut items, &arrivals, now);
+        let is_retry = self.resume(&mut all, &items, is_hashed, now);
+        let (in_signals, separate): (Vec<_>, Vec<_>) =
+            (all.iter().cloned()).partition(|(_, one)| one.is_in_signal && admitted.is_ok());
         let mut personal = separate.clone();
         personal.retain(|(_, one)| one.channel.is_some());
-        let mut unaddressed = personal.clone();
-        unaddressed.retain(|(_, one)| one.address.is_none());
         let exceeded = Vec::from_iter(items.items.iter_mut().map(|item| item.exceeded.take()));
         let mut in_signals = self.unrecorded(in_signals);
         let mut recorder = Recorder::new(&self.api, &self.hook);
@@ -287,8 +319,10 @@ impl Intake {
         recorder.resubscribe(&items, now).await;
         recorder.follow(&arrivals).await;
 
+        // The retries that a search causes must not count as new events, however late they come.
+        let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
         let mut delivered = self
-            .send_events(items, is_hashed, recorder.failure.take())
+            .send_events(items, may_repeat, recorder.failure.take())
             .await;
         let results = &mut delivered.results;
         in_signals
@@ -314,19 +348,24 @@ impl Intake {
         if let Some(status) = recorder.failure {
             results.iter_mut().for_each(|result| result.defer(&status));
         }
-        if delivered.retry().is_none() {
-            for (_, opt_out) in &unaddressed {
+        let is_incomplete = results.iter().any(|result| result.incomplete.is_some());
+        let is_acknowledged = delivered.retry().is_none();
+        for (_, opt_out) in &all {
+            if is_acknowledged {
                 self.api.searched.remove(&self.hook, opt_out);
+            } else if is_incomplete {
+                self.api.searched.insert(&self.hook, opt_out);
             }
         }
         Ok(delivered)
     }
 
-    /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`.
+    /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`. With `may_repeat`, those that have
+    /// neither an ID nor a time count as new after [`RETRY_WINDOW`].
     async fn send_events(
         &self,
         items: Items,
-        is_hashed: bool,
+        may_repeat: bool,
         unrecorded: Option<Status>,
     ) -> Delivered {
         let is_batch = items.is_batch;
@@ -343,7 +382,7 @@ impl Intake {
             match item.event {
                 Ok(event) if event.signal.encoded_len() <= SIGNAL_BYTES => {
                     let is_repeatable =
-                        is_hashed && event.has_fallback_id && event.signal.time.is_none();
+                        may_repeat && event.has_fallback_id && event.signal.time.is_none();
                     records.add(index, &event, self.arrived_at, is_repeatable);
                     result.notes = event.notes;
                     if event.about.is_none() || !event.signal.identifiers.is_empty() {

@@ -94,7 +94,9 @@ pub(super) fn take(items: &mut Items, arrivals: &[Arrival], now: i64) -> Vec<Num
                     // Only one address bounced, but an opt-out also covers those that the customer had before.
                     if !is_bounce {
                         opt_out.time = Some(time);
-                        all.push((index, opt_out.clone()));
+                        let mut own = opt_out.clone();
+                        own.skips_search = true;
+                        all.push((index, own));
                     }
                     (opt_out.address, opt_out.channel) = (Some(latest.address.clone()), None);
                 }
@@ -143,16 +145,19 @@ impl<'a> Recorder<'a> {
             return Vec::new();
         }
         self.list(opt_outs).await;
-        let addressed = opt_outs.iter().filter(|one| one.1.address.is_some());
-        let addressed = BTreeSet::from_iter(addressed.map(|one| one.0));
-        let (mut found, mut unknown) = (Vec::new(), Vec::new());
-        for chunk in opt_outs.chunks(LOOKUPS) {
-            let applied = join_all(chunk.iter().map(|(_, one)| self.apply(one))).await;
-            for (one, addresses) in chunk.iter().zip(applied) {
+        let (mut unknown, unapplied): (Vec<&Numbered>, Vec<&Numbered>) =
+            opt_outs.iter().partition(|one| one.1.awaits_search);
+        let mut found = Vec::new();
+        for chunk in unapplied.chunks(LOOKUPS) {
+            let mut each = Vec::new();
+            for one in chunk {
+                each.push(self.apply(&one.1));
+            }
+            let applied = join_all(each).await;
+            for (&one, addresses) in chunk.iter().zip(applied) {
                 match self.check(addresses) {
                     Some(Some(addresses)) => found.extend(at_addresses(one, addresses)),
-                    // Another event of the request supplied the address.
-                    Some(None) if addressed.contains(&one.0) => {}
+                    Some(None) if one.1.skips_search => {}
                     Some(None) => unknown.push(one),
                     None => {}
                 }
@@ -161,7 +166,11 @@ impl<'a> Recorder<'a> {
         self.list(&found).await;
         let unknown = self.reuse_searches(unknown).await;
         let has_failed = self.failure.is_some();
-        if !sender_waits {
+        if sender_waits {
+            for one in &unknown {
+                self.searched.insert(self.hook, &one.1);
+            }
+        } else {
             self.search_until = Instant::now() + SEARCH_TIME;
         }
         let unfinished = self.search_all(&unknown, sender_waits).await;
@@ -175,11 +184,11 @@ impl<'a> Recorder<'a> {
         all
     }
 
-    /// Applies opt-outs to the customers whom their earlier searches found, and returns those that still need a search.
+    /// Applies opt-outs to the results of their earlier searches, and returns those that still need a search.
     async fn reuse_searches<'o>(&mut self, opt_outs: Vec<&'o Numbered>) -> Vec<&'o Numbered> {
         let (mut known, mut unknown, mut found) = (Vec::new(), Vec::new(), Vec::new());
         for one in opt_outs {
-            match self.searched.get(self.hook, &one.1) {
+            match self.searched.found(self.hook, &one.1) {
                 Some(keys) => known.push((one, keys)),
                 None => unknown.push(one),
             }
@@ -233,6 +242,9 @@ impl<'a> Recorder<'a> {
         }
         // One that keeps failing must not take the others' turn.
         unfinished.extend(failed);
+        for (_, opt_out) in &mut unfinished {
+            opt_out.awaits_search = true;
+        }
         unfinished
     }
 

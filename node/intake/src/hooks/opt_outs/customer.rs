@@ -1,6 +1,6 @@
 //! Applies an opt-out to the records of its customer, and finds their addresses.
 
-use super::{Arrival, EMAIL, Numbered, Recorder, identifies_person};
+use super::{Arrival, EMAIL, Numbered, Recorder, identifies_person, searched};
 use serde_json::{Value, json};
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
@@ -192,6 +192,7 @@ impl Recorder<'_> {
         let identity = self.api.catalog.newest().identity(space).cloned();
         let customers = CustomersService::from(self.api.clone());
         let (mut addresses, mut found) = (Vec::new(), Vec::new());
+        let erasures = self.searched.erasures(space);
         for given in &opt_out.identifiers {
             let Ok(stored) = Identifier::new(&given.name, &given.value) else {
                 continue;
@@ -227,7 +228,8 @@ impl Recorder<'_> {
                 request.page_token = page.next_page_token;
             }
         }
-        self.searched.insert(self.hook, opt_out, found);
+        let key = searched::key(self.hook, opt_out);
+        self.searched.finish(key, erasures, found);
         Ok(Some(addresses))
     }
 

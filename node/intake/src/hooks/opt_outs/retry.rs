@@ -1,12 +1,13 @@
 //! Retries the opt-outs that a request could not record, because some senders never deliver an event twice.
 //!
-//! The backlog does not survive a restart, so a request is never acknowledged while it has an opt-out here.
+//! The backlog does not survive a restart, so a request that adds to it is not acknowledged. A later delivery of the
+//! request can be, if it records the opt-outs itself.
 
-use super::{Numbered, Recorder};
+use super::{Numbered, Recorder, searched};
 use crate::hooks::HooksService;
 use parking_lot::Mutex;
 use sojourn_proto::stored::CatalogHook;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +19,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 struct Waiting {
     by_hook: BTreeMap<(String, String), Vec<Numbered>>,
+    /// The key and time of each, so that a sender's retries add no copies.
+    keys: BTreeSet<(searched::Key, Option<i64>)>,
     bytes: usize,
 }
 
@@ -59,6 +62,10 @@ impl Drop for Unrecorded<'_> {
             );
             return;
         }
+        self.opt_outs.retain(|(_, one)| {
+            let key = searched::key(self.hook, one);
+            waiting.keys.insert((key, one.time))
+        });
         let sizes = self
             .opt_outs
             .iter()

@@ -1,4 +1,5 @@
-//! Remembers whom finished searches found, so that a sender's retry succeeds without repeating a slow search.
+//! Remembers the opt-outs of unacknowledged requests, so that a sender's retry keeps their time and succeeds without
+//! repeating a slow search.
 //!
 //! Losing an entry loses no opt-out: the retry then starts the search again.
 
@@ -11,67 +12,166 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A generation ends after this time, or at this many searches and customers. An entry lasts for one or two generations.
+/// A generation ends after this time, or at this many opt-outs and customers. An entry lasts for one or two generations.
 const GENERATION_TIME: Duration = Duration::from_secs(86_400);
 const GENERATION_SIZE: usize = 100_000;
 
-/// The keys of the customers who were found, by workspace and search.
-type Generation = BTreeMap<(String, u128), Vec<Identifier>>;
+/// A workspace, and a hash that is the same for each delivery of an opt-out.
+pub(super) type Key = (String, u128);
+
+pub(super) fn key(hook: &CatalogHook, opt_out: &OptOut) -> Key {
+    let who = (&opt_out.identifiers, &opt_out.address, opt_out.channel);
+    let what = (opt_out.reason, opt_out.is_in_signal, opt_out.fingerprint);
+    let hash = xxh3_128(format!("{:?}", (&hook.name, who, what)).as_bytes());
+    (hook.workspace.clone(), hash)
+}
+
+struct Entry {
+    /// The opt-out's time in the first attempt.
+    time: Option<i64>,
+    /// The keys of the customers who were found, once the search has finished.
+    found: Option<Vec<Identifier>>,
+}
+
+impl Entry {
+    fn size(&self) -> usize {
+        1 + self.found.as_ref().map_or(0, Vec::len)
+    }
+}
 
 #[derive(Default)]
 struct Generations {
     /// The current one, and the one before it.
-    both: [Generation; 2],
+    both: [BTreeMap<Key, Entry>; 2],
     started: Option<Instant>,
+    /// The size of the current one.
     size: usize,
+    /// The number of erasures in each workspace.
+    erasures: BTreeMap<String, u64>,
 }
 
-/// The finished searches of the requests that have not been acknowledged.
+impl Generations {
+    fn get(&self, key: &Key) -> Option<&Entry> {
+        self.both.iter().find_map(|one| one.get(key))
+    }
+
+    fn take(&mut self, key: &Key) -> Option<Entry> {
+        let current = self.both[0].remove(key);
+        self.size -= current.as_ref().map_or(0, Entry::size);
+        current.or_else(|| self.both[1].remove(key))
+    }
+
+    /// Adds an entry that neither generation has.
+    fn put(&mut self, key: Key, entry: Entry) {
+        self.expire();
+        self.started.get_or_insert_with(Instant::now);
+        self.size += entry.size();
+        self.both[0].insert(key, entry);
+    }
+
+    fn expire(&mut self) {
+        let is_old = (self.started).is_some_and(|at| at.elapsed() > GENERATION_TIME);
+        if is_old || self.size >= GENERATION_SIZE {
+            self.both[1] = std::mem::take(&mut self.both[0]);
+            (self.started, self.size) = (Some(Instant::now()), 0);
+        }
+    }
+}
+
+/// The opt-outs of the requests that this node has not acknowledged, with the results of their searches.
 #[derive(Default)]
 pub struct Searched(Mutex<Generations>);
 
-fn key(hook: &CatalogHook, opt_out: &OptOut) -> (String, u128) {
-    let search = (&hook.name, &opt_out.identifiers, opt_out.fingerprint);
-    let hash = xxh3_128(format!("{search:?}").as_bytes());
-    (hook.workspace.clone(), hash)
-}
-
 impl Searched {
-    pub(super) fn get(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<Vec<Identifier>> {
-        let (key, all) = (key(hook, opt_out), self.0.lock());
-        all.both.iter().find_map(|one| one.get(&key)).cloned()
+    /// Remembers an opt-out, unless an earlier attempt has done so.
+    pub(in crate::hooks) fn insert(&self, hook: &CatalogHook, opt_out: &OptOut) {
+        let (key, mut all) = (key(hook, opt_out), self.0.lock());
+        if all.get(&key).is_none() {
+            let time = opt_out.time;
+            all.put(key, Entry { time, found: None });
+        }
     }
 
-    pub(super) fn insert(&self, hook: &CatalogHook, opt_out: &OptOut, found: Vec<Identifier>) {
-        self.expire();
+    /// The time that an opt-out had in its first attempt.
+    pub(in crate::hooks) fn first_time(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<i64> {
+        let key = key(hook, opt_out);
+        self.0.lock().get(&key)?.time
+    }
+
+    pub(super) fn found(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<Vec<Identifier>> {
+        let key = key(hook, opt_out);
+        self.0.lock().get(&key)?.found.clone()
+    }
+
+    /// The count to read before a search, and to pass to [`Searched::finish`].
+    pub(super) fn erasures(&self, workspace: &str) -> Option<u64> {
+        self.0.lock().erasures.get(workspace).copied()
+    }
+
+    /// Stores a search's result, unless its request was acknowledged or a customer was erased in the meantime.
+    pub(super) fn finish(&self, key: Key, erasures: Option<u64>, found: Vec<Identifier>) {
         let mut all = self.0.lock();
-        all.started.get_or_insert_with(Instant::now);
-        all.size += 1 + found.len();
-        all.both[0].insert(key(hook, opt_out), found);
+        if all.erasures.get(&key.0).copied() == erasures
+            && let Some(mut entry) = all.take(&key)
+        {
+            entry.found = Some(found);
+            all.put(key, entry);
+        }
     }
 
-    /// Forgets a search once its request is acknowledged, because an identical request would then be a new opt-out.
+    /// Forgets an opt-out once its request is acknowledged, because an identical request would then be a new one.
     pub(in crate::hooks) fn remove(&self, hook: &CatalogHook, opt_out: &OptOut) {
         let key = key(hook, opt_out);
-        for generation in &mut self.0.lock().both {
-            generation.remove(&key);
-        }
+        self.0.lock().take(&key);
     }
 
     /// Starts a new generation if the current one is old or full.
     pub(super) fn expire(&self) {
-        let mut all = self.0.lock();
-        let is_old = (all.started).is_some_and(|at| at.elapsed() > GENERATION_TIME);
-        if is_old || all.size >= GENERATION_SIZE {
-            all.both[1] = std::mem::take(&mut all.both[0]);
-            (all.started, all.size) = (Some(Instant::now()), 0);
-        }
+        self.0.lock().expire();
     }
 
-    /// Forgets a workspace's searches, which may name a customer who has been erased.
+    /// Forgets the results of a workspace's searches, which may name a customer who has been erased.
     pub(in crate::hooks) fn erase(&self, workspace: &str) {
-        for generation in &mut self.0.lock().both {
-            generation.retain(|key, _| key.0 != workspace);
+        let mut all = self.0.lock();
+        *all.erasures.entry(workspace.to_owned()).or_default() += 1;
+        for (key, entry) in all.both.iter_mut().flatten() {
+            if key.0 == workspace {
+                entry.found = None;
+            }
         }
+        all.size = all.both[0].values().map(Entry::size).sum();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_result_outlives_neither_an_erasure_nor_an_acknowledgement() {
+        let (searched, hook) = (Searched::default(), &CatalogHook::default());
+        let at = |time| OptOut {
+            time: Some(time),
+            ..OptOut::default()
+        };
+        let (first, retry, found) = (&at(1), &at(2), vec![Identifier::default()]);
+        let finish = |erasures| searched.finish(key(hook, first), erasures, found.clone());
+        searched.insert(hook, first);
+        searched.insert(hook, retry);
+
+        let before = searched.erasures(&hook.workspace);
+        finish(before);
+        searched.erase(&hook.workspace);
+        finish(before);
+        assert_eq!(searched.found(hook, retry), None);
+        assert_eq!(searched.first_time(hook, retry), Some(1));
+
+        let after = searched.erasures(&hook.workspace);
+        finish(after);
+        assert_eq!(searched.found(hook, retry), Some(found.clone()));
+        searched.remove(hook, retry);
+        finish(after);
+        assert_eq!(searched.first_time(hook, retry), None);
+        assert_eq!(searched.0.lock().size, 0);
     }
 }
