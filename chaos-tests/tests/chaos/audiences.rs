@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_client::{Client, Identifier, Read, Signal, wire};
+use sojourn_client::{Client, Deactivation, Identifier, Read, Signal, wire};
 
 /// A second invitation would move a customer who is already in, and email them again.
 const WEBINAR: &str = r#"
@@ -153,6 +153,21 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
     std::fs::write(&path, vec![b'a'; (8 << 20) + 1])?;
     says(&cli.ends(1, &command).await?, "larger than 8 MiB")?;
     ensure!(client.list_customers("", 0, "").await?.customers.is_empty());
+
+    // A journey that drops signals does not react, although its `idle` trigger counts them.
+    let quiet = "journey: quiet
+entry: [{ on: app.opened }]
+stages:
+  - { stage: active, transitions: [{ to: gone, idle: webinar.invited, for: 14d }] }
+  - { stage: gone, end: lost }";
+    publish(&client, quiet).await?;
+    send(&client, about("app.opened", "ann")).await?;
+    std::fs::write(&path, PEOPLE)?;
+    ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3, "quiet": 1 }));
+    client
+        .deactivate("quiet", Deactivation::Drop, "test")
+        .await?;
+    ensure!(cli.json(&command).await?["other_journeys"] == json!({ "echo": 3 }));
     Ok(())
 }
 
