@@ -157,6 +157,7 @@ pub mod evolve;
 pub mod experiment;
 pub mod id_text;
 pub mod identifier;
+#[cfg(feature = "rules")]
 mod idle;
 pub mod limits;
 #[cfg(feature = "rules")]
