@@ -12,6 +12,7 @@ pub use settle::settle;
 pub use survivor::Position;
 
 use crate::action_kind::Destination;
+use crate::activity::Occurrences;
 use crate::customer::{Customer, Run};
 use crate::early::EarlyFact;
 use crate::execution::Execution;
@@ -54,6 +55,31 @@ pub struct Adoption {
     workspace: String,
     /// The goals that either customer has reached, by journey and instance.
     milestones: BTreeMap<(String, Option<String>), Vec<Milestone>>,
+    /// The customer whose key remains.
+    into: Side,
+    /// The customer whose key is given up.
+    from: Side,
+}
+
+/// What one of the two customers had done before the merge.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Side {
+    /// The times of their signals, by type.
+    pub signals: BTreeMap<String, Occurrences>,
+    /// The journeys that they had entered.
+    pub journeys: BTreeSet<String>,
+    active: Vec<ExecutionId>,
+}
+
+impl Side {
+    fn of(workspace: &str, customer: &Customer) -> Side {
+        let active = customer.runs.iter().filter(|run| run.is_active());
+        Side {
+            active: active.map(|r| r.id(workspace, &customer.key)).collect(),
+            signals: customer.activity.signals.clone(),
+            journeys: customer.runs.iter().map(|r| r.journey.clone()).collect(),
+        }
+    }
 }
 
 /// An active run that ends with the outcome `merged`.
@@ -159,6 +185,8 @@ pub fn adopt(
     let mut adoption = Adoption {
         left_out: into.absorb(from, merge.link.clone()),
         workspace: merge.workspace.to_owned(),
+        into: Side::of(merge.workspace, &before),
+        from: Side::of(merge.workspace, from),
         ..Adoption::default()
     };
     if Feature::CurrentAddress.is_available_at(merge.level) {

@@ -1,4 +1,4 @@
-//! The trigger `idle` on a real server: across a kill, an erasure and a restore.
+//! The trigger `idle` on a real server: across a kill, a merge, an erasure and a restore.
 
 use crate::erasure::erase;
 use crate::support::{customer, execution, now, publish, send, signal, until_execution};
@@ -55,6 +55,38 @@ async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
     fires_once_at(&client, &ann, due).await?;
     let erased = execution(&client, &bo, "quiet").await;
     ensure!(erased.is_err(), "the timer brought back {erased:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    cli.ends(0, &["identity", "put", "id", "device"]).await?;
+    let filtered = JOURNEY.replace("for: 12s", "for: 1h, where: signal.data.human");
+    publish(&client, &filtered).await?;
+    let due = async |who: &Identifier| {
+        let timers = execution(&client, who, "quiet").await?.timers;
+        Ok::<_, anyhow::Error>(timers.first().context("a timer")?.due)
+    };
+    const HOUR: i64 = 3_600_000_000;
+    // The customer with the `id` keeps their key, so the second execution moves to another record.
+    for (name, in_journey) in [("ann", 0), ("bo", 1)] {
+        let both = [customer(name), Identifier::new("device", name)];
+        let (inside, outside) = (&both[in_journey], &both[1 - in_journey]);
+        let id = |number: u8| format!("{name}-{number}");
+        send(&client, signal("app.signup", inside, &id(0))).await?;
+        let before = now();
+        send(&client, signal("app.login", outside, &id(1))).await?;
+        let after = now();
+        send(&client, signal("app.login", inside, &id(2))).await?;
+        ensure!(due(inside).await? <= before + HOUR);
+
+        let link = signal("app.linked", &both[0], &id(3)).customer("device", name);
+        send(&client, link).await?;
+        let restarted = due(&both[0]).await? - HOUR;
+        ensure!((before..=after).contains(&restarted), "{name}: {restarted}");
+    }
     Ok(())
 }
 

@@ -38,6 +38,11 @@ pub fn settle(
             compiled: &compiled,
             customer,
             milestones: adoption.milestones.get(&slot).map_or(&[], Vec::as_slice),
+            other_side: if adoption.from.active.contains(&id(before)) {
+                &adoption.into
+            } else {
+                &adoption.from
+            },
             moment: Moment { gate, ..moment },
         };
         let superseded = || adoption.superseded.iter();

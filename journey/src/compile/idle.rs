@@ -51,12 +51,8 @@ impl Builder<'_> {
 
 /// Makes customer records keep the times of the signals that restart `idle` triggers, for executions that miss them.
 pub(super) fn remember_activity(compiled: &mut Compiled) {
-    if compiled.instance_key.is_some() {
-        return;
-    }
     let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
-    let unfiltered = ways.filter(|way| way.where_.is_none());
-    for (kinds, _) in unfiltered.filter_map(|way| way.idle()) {
+    for (kinds, _) in ways.filter_map(|way| way.idle()) {
         compiled.happened.extend(kinds.iter().cloned());
     }
 }

@@ -1,13 +1,33 @@
 //! Restarts `idle` triggers when the customer is active.
 
 use super::Deciding;
-use crate::compiled::{Compiled, Transition};
+use crate::adoption::Side;
+use crate::compiled::{Compiled, Reentry, Transition};
 use crate::execution::{Execution, Timer, TimerKind};
 use crate::idle;
 use crate::migration::counterparts::is_same_trigger;
 use crate::migration::stage_named;
 use crate::signal::Signal;
 use crate::time::Time;
+use std::sync::Arc;
+
+/// A run that loses to another in a merge.
+pub(super) struct Rival<'a> {
+    pub state: &'a Execution,
+    /// Its version, if the survivor inherits its activity.
+    pub version: Option<Arc<Compiled>>,
+}
+
+impl Rival<'_> {
+    /// When its visit began, if its stage has the same trigger as `way`.
+    fn watches_since(&self, way: &Transition) -> Option<Time> {
+        let stage = stage_named(self.version.as_ref()?, &self.state.visit.stage)?;
+        let mut transitions = stage.transitions.iter();
+        transitions
+            .any(|theirs| is_same_trigger(theirs, way) && !self.state.has_acted(&theirs.place))
+            .then_some(self.state.visit.began.at)
+    }
+}
 
 impl<'a> Deciding<'a> {
     /// The current stage's `idle` transitions that can still be taken in this visit.
@@ -76,8 +96,8 @@ impl<'a> Deciding<'a> {
     }
 
     /// Counts the signals in the customer's record. They may not have reached this execution, because they came to a
-    /// customer who has been merged since. The record has only their types and times, so it cannot answer a `where` or
-    /// tell instances apart.
+    /// customer who has been merged since. The record has only their types and times, so triggers with a `where` or
+    /// an instance key rely on [`Self::count_unseen_activity`] instead.
     pub(super) fn count_recorded_activity(&mut self) {
         if self.compiled.instance_key.is_some() {
             return;
@@ -88,6 +108,36 @@ impl<'a> Deciding<'a> {
                 let times = kinds.iter().filter_map(|kind| recorded.get(kind));
                 self.restart_if_later(way, times.map(|times| times.last).max());
             }
+        }
+    }
+
+    /// Counts the signals of the other customer in a merge. Nothing shows whether they would have passed `where` or
+    /// belonged to this instance, so they count unless one of that customer's runs has judged them. A late message does
+    /// less harm than one that tells an active customer that they have gone quiet.
+    pub(super) fn count_unseen_activity(&mut self, other: &Side, rivals: &[Rival<'_>]) {
+        let compiled = self.compiled;
+        // A signal that always starts a run was for another instance, or this one would have a rival.
+        let has_only_other_instances = compiled.instance_key.is_some()
+            && compiled.reentry != Reentry::Concurrent
+            && other.journeys.contains(&compiled.name)
+            && rivals.is_empty();
+        let is_for_another = |kind: &String| {
+            let mut rules = compiled.entry.iter().filter(|rule| rule.on.contains(kind));
+            has_only_other_instances
+                && rules.any(|r| r.where_.is_none() && r.when.is_none() && !r.can_close())
+        };
+        for way in self.idle_transitions() {
+            let judged_from = rivals
+                .iter()
+                .filter_map(|rival| rival.watches_since(way))
+                .min();
+            let kinds = way.idle().into_iter().flat_map(|(kinds, _)| kinds);
+            let times = kinds
+                .filter(|kind| !is_for_another(kind))
+                .filter_map(|kind| other.signals.get(kind))
+                .map(|times| times.last)
+                .filter(|time| judged_from.is_none_or(|from| *time <= from));
+            self.restart_if_later(way, times.max());
         }
     }
 

@@ -3,9 +3,10 @@
 mod progress;
 
 use super::facts::{fit, since_path, value_since};
+use super::idle::Rival;
 use super::{Deciding, Moment};
 use crate::address::is_blank;
-use crate::adoption::Milestone;
+use crate::adoption::{Milestone, Side};
 use crate::compiled::{Compiled, Variable};
 use crate::customer::Customer;
 use crate::event::{Event, EventKind, Inherited};
@@ -33,6 +34,8 @@ pub(crate) struct Merging<'a> {
     pub customer: &'a Customer,
     /// The goals that the customer's runs of this journey and instance have reached.
     pub milestones: &'a [Milestone],
+    /// The customer to whom the execution did not belong.
+    pub other_side: &'a Side,
     pub moment: Moment,
 }
 
@@ -57,13 +60,20 @@ impl Merging<'_> {
     /// Lets an execution inherit from those that end, and then try its conditions on the merged customer.
     pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
         let mut deciding = Deciding::new(self.compiled, self.customer, state.clone(), self.moment);
+        let mut rivals = Vec::new();
         for other in others {
             let version = self
                 .catalog
                 .version(&other.state.journey, other.state.version);
             deciding.inherit(other, version.as_deref(), self.catalog);
+            if other.is_rival {
+                let state = other.state;
+                let version = version.filter(|_| !deciding.is_of_the_past(state));
+                rivals.push(Rival { state, version });
+            }
         }
         deciding.count_recorded_activity();
+        deciding.count_unseen_activity(self.other_side, &rivals);
         deciding.credit_milestones(self.milestones);
         if deciding.is_before_start() {
             deciding.changed |= others.iter().any(|other| other.is_rival);

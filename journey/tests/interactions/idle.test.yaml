@@ -62,6 +62,52 @@ tests:
       - { after: 10d, signal: app.login, customer: { user: u-1 } }
       - { after: 1d, link: { user: u-1 }, expect: { stage: active, due: 24d } }
 
+  - test: a login outside the journey counts in a merge, although its data is no longer known
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+      - { after: 12d, expect: { stage: trial, sent: [] } }
+      - { after: 1d, expect: { stage: dormant, sent: [We miss you] } }
+
+  - test: it also counts if the key of the customer in the journey remains
+    customer: { user: u-1 }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { email: ada@example.com } }
+      - { after: 1d, link: { email: ada@example.com }, expect: { stage: trial, due: 24d } }
+
+  - test: a merge does not count a login that the run itself rejected
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 2d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 8d, signal: app.login, data: { human: false } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 16d } }
+
+  - test: a merge counts a login that the other run saw in a stage with another trigger
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 1d, signal: web.signup, customer: { user: u-1 } }
+      - { after: 9d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+
+  - test: a held run counts the other customer's login too
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 1d, hold: review }
+      - { after: 9d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 } }
+      - { after: 9d, resume: done, expect: { stage: trial, due: 24d, sent: [] } }
+
   - test: a migration keeps the timer, and the next login uses the new period
     version: week
     customer: { email: ada@example.com }
