@@ -5,7 +5,8 @@ use crate::senders::{post, put_hook};
 use crate::support::{says, send};
 use crate::vendor_opt_outs::Covers;
 use anyhow::{Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
+use sojourn_chaos_tests::faults::{Library, micros};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Signal;
@@ -83,4 +84,67 @@ async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> 
     says(&response.body, "not sent, because it has no ID")?;
     ensure!(covered(&client, "ed@example.org", "+15005550100").await? == [Covers::Email]);
     says(&run(&server, "hook events crm").await?, "suppress.reason")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_opt_out_is_not_mistaken_for_a_retry() -> Result<()> {
+    const UNIDENTIFIED: &str = r#"
+type: '"crm.changed"'
+customer: { crm_id: body.id }
+attributes: { unsubscribed: body.off }
+suppress: [{ channel: phone, reason: body.sms }]
+"#;
+    let library = Library::build()?;
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0")
+    };
+    let server = Server::start(setup).await?;
+    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    let mut urls = Vec::new();
+    for (name, document) in [("crm", DOCUMENT), ("sms", UNIDENTIFIED)] {
+        let file = server.scratch().join("hook.yaml");
+        std::fs::write(&file, document)?;
+        let flags = format!("{name} --file {}", file.display());
+        urls.push(put_hook(&server.commands(), &flags).await?);
+    }
+    let deliver = async |url: &str, body: &Value| {
+        until("the hook acknowledges", patience, async || {
+            Ok((post(url, &[], body).await?.status == 200).then_some(()))
+        })
+        .await
+    };
+    let resubscribe = async |name: &str, value: &str| {
+        until("the customer has opted out", patience, async || {
+            Ok(is_unsubscribed(&client, name, value).await?.then_some(()))
+        })
+        .await?;
+        let consent = Signal::new("email.subscribed").source("test");
+        send(&client, consent.customer(name, value)).await?;
+        ensure!(!is_unsubscribed(&client, name, value).await?);
+        Ok(())
+    };
+
+    // The sender uses the contact's ID for every event, and does not retry the first.
+    let joined = Signal::new("crm.joined").source("test");
+    let joined = joined.customer("email", "ann@example.org");
+    let joined = joined.customer("crm_id", "ann");
+    send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
+    let event =
+        |plan| json!([{ "event": "ann", "id": "ann", "why": "unsubscribed", "plan": plan }]);
+    post(&urls[0], &[], &event("free"))
+        .await?
+        .with_status(503)?;
+    resubscribe("email", "ann@example.org").await?;
+    deliver(&urls[0], &event("pro")).await?;
+    ensure!(is_unsubscribed(&client, "email", "ann@example.org").await?);
+
+    // The same body arrives again much later, and its search is slow again.
+    let event = json!({ "id": "bo", "off": true, "sms": "unsubscribed" });
+    deliver(&urls[1], &event).await?;
+    resubscribe("crm_id", "bo").await?;
+    server.faults()?.clock(micros(Duration::from_secs(3_600)))?;
+    deliver(&urls[1], &event).await?;
+    ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
+    Ok(())
 }

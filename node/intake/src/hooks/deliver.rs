@@ -140,7 +140,8 @@ fn hold_back_unidentified(items: &mut Items) {
     }
     for item in &mut items.items {
         if item.event.as_ref().is_ok_and(|event| event.has_fallback_id) {
-            let why = "not sent, because it has no ID and another event exceeded a limit";
+            let why = "not sent, because it has no ID and another event exceeded a limit; \
+                       replay it only if the sender has not sent it again";
             item.event = Err(Skip::Invalid(why.to_owned()));
         }
     }
@@ -304,6 +305,7 @@ impl Intake {
     ) -> Result<Delivered, Refusal> {
         let mut arrivals = Arrival::all(&items, now);
         let mut all = opt_outs::take(&mut items, &arrivals, now);
+        let as_new = all.clone();
         let is_retry = self.resume(&mut all, &items, is_hashed, now);
         let (in_signals, separate): (Vec<_>, Vec<_>) =
             (all.iter().cloned()).partition(|(_, one)| one.is_in_signal && admitted.is_ok());
@@ -321,14 +323,32 @@ impl Intake {
 
         // The retries that a search causes must not count as new events, however late they come.
         let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
+        // Such an event may nevertheless be new, so a duplicate does not prove that its opt-out has been recorded.
+        let is_unsure = Vec::from_iter(items.items.iter().map(|item| {
+            let event = item.event.as_ref();
+            is_hashed
+                && !may_repeat
+                && event.is_ok_and(|event| event.has_fallback_id && event.signal.time.is_none())
+        }));
         let mut delivered = self
             .send_events(items, may_repeat, recorder.failure.take())
             .await;
         let results = &mut delivered.results;
-        in_signals
-            .opt_outs
-            .retain(|(index, _)| !results[*index].is_settled());
+        in_signals.opt_outs.retain(|(index, _)| {
+            let result = &results[*index];
+            !result.is_settled() || (is_unsure[*index] && result.outcome == Outcome::Duplicate)
+        });
         in_signals.record(&mut recorder).await;
+        // An event that only shares its ID with an earlier one is not a retry, and its opt-outs take effect now.
+        let backdated = as_new
+            .into_iter()
+            .zip(&all)
+            .filter_map(|(new, (index, kept))| {
+                (new.1.time != kept.time && results[*index].outcome == Outcome::Conflict)
+                    .then_some(new)
+            });
+        let backdated = self.unrecorded(backdated.collect());
+        backdated.record(&mut recorder).await;
         personal.retain(|(index, one)| one.address.is_some() && results[*index].is_settled());
         recorder.reapply(&personal).await;
         // Another request may have brought an opt-out just before the address was stored.
