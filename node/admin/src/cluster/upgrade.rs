@@ -24,8 +24,21 @@ const APPLIED_WITHIN: Duration = Duration::from_secs(3);
 /// Names each node that prevents the upgrade from finishing.
 pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
     let status = status::of(membership);
-    if status.feature_level >= NEWEST_LEVEL {
+    let obstacles = obstacles(status.feature_level, &status.nodes);
+    if obstacles.is_empty() {
         return Ok(());
+    }
+    let text = format!("cannot finish the upgrade: {}", obstacles.join("; "));
+    Err(with_reason(Code::FailedPrecondition, "refused", text))
+}
+
+/// What keeps a cluster at `level` from reaching the highest level that any of its nodes supports. That may be above this
+/// node's own, while a later version is being rolled out.
+fn obstacles(level: u32, nodes: &[v1::NodeStatus]) -> Vec<String> {
+    let supported = nodes.iter().filter(|node| node.reachable);
+    let target = supported.fold(NEWEST_LEVEL, |max, node| max.max(node.max_feature_level));
+    if level >= target {
+        return Vec::new();
     }
     let obstacle = |node: &v1::NodeStatus| {
         let id = node.info.as_ref()?.id;
@@ -34,16 +47,11 @@ pub(crate) fn check_nodes(membership: &ClusterContext) -> Result<(), Status> {
                 "node {id} is unreachable (start it, or run `sojourn cluster remove {id}` if it is lost)"
             ));
         }
-        (node.max_feature_level < NEWEST_LEVEL).then(|| {
-            format!("node {id} runs an earlier version of Sojourn (restart it with this one)")
+        (node.max_feature_level < target).then(|| {
+            format!("node {id} runs an earlier version of Sojourn (restart it with the new one)")
         })
     };
-    let obstacles: Vec<String> = status.nodes.iter().filter_map(obstacle).collect();
-    if obstacles.is_empty() {
-        return Ok(());
-    }
-    let text = format!("cannot finish the upgrade: {}", obstacles.join("; "));
-    Err(with_reason(Code::FailedPrecondition, "refused", text))
+    nodes.iter().filter_map(obstacle).collect()
 }
 
 /// Finishes the upgrade. Runs on the owner of the catalog.
@@ -57,8 +65,8 @@ pub(crate) async fn finish(
 ) -> Result<v1::FinishUpgradeResponse, Status> {
     let membership = &api.membership;
     let previous_level = api.catalog.level().get();
+    check_nodes(membership)?;
     if previous_level < NEWEST_LEVEL {
-        check_nodes(membership)?;
         let cluster = api.topology.cluster();
         let marked: Vec<NodeId> = cluster.present().map(|node| node.id).collect();
         let marks = marked.iter().map(|node| mark(membership, *node, call));
@@ -122,4 +130,31 @@ async fn applied_everywhere(membership: &ClusterContext) {
         reports.any(|status| status.cluster_level < NEWEST_LEVEL)
     };
     while lags() && version.changed().await.is_ok() {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(id: u64, max_feature_level: u32, reachable: bool) -> v1::NodeStatus {
+        v1::NodeStatus {
+            info: Some(v1::NodeInfo {
+                id,
+                ..Default::default()
+            }),
+            max_feature_level,
+            reachable,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn an_upgrade_to_a_later_version_is_not_finished_while_this_one_runs() {
+        let (ours, later) = (NEWEST_LEVEL, NEWEST_LEVEL + 1);
+        let found = obstacles(ours, &[node(1, ours, true), node(2, later, true)]);
+        assert_eq!(found.len(), 1);
+        assert!(found[0].starts_with("node 1 runs an earlier version"));
+        // A finished upgrade passes, even while a node is down.
+        assert!(obstacles(ours, &[node(1, ours, true), node(2, 0, false)]).is_empty());
+    }
 }
