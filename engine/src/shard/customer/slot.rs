@@ -1,0 +1,260 @@
+//! The three forms of a bucket in memory (awake, packed and evicted), and the byte format of the last two.
+
+use super::{Bucket, CustomerState, DecisionId};
+use crate::convert::Unreadable;
+use prost::Message;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored;
+use std::num::NonZeroI64;
+use std::sync::Arc;
+
+/// A bucket in memory.
+#[derive(Clone)]
+pub enum Slot {
+    /// As values, because it was touched lately.
+    Awake(Arc<Bucket>),
+    /// As bytes.
+    Packed(Arc<[u8]>),
+    /// In history, because nothing of it has been active for long. The hash of the customers' last decisions stays
+    /// ([`chain_of`]), so that a decision is applied to the very state it was decided on and no other. So does the
+    /// time at which their audiences are due.
+    Evicted(u64, Option<NonZeroI64>),
+}
+
+// Every customer has a slot for ever, so an evicted one must fit in the space that a packed one needs.
+const _: () = assert!(size_of::<Slot>() <= 24);
+
+/// `format u8 | flags u8 | i64 LE` precede the messages, so that an owner looks at ten bytes each. What the
+/// number is, the flags say.
+const HEAD: usize = 10;
+const FORMAT: u8 = 1;
+/// Most customers fit in this many bytes, apart from their trace.
+const USUAL_BYTES: usize = 1_024;
+/// When something is due next.
+const HAS_DUE: u8 = 1;
+/// Nothing can become due: the `at` of the last decision.
+const IDLE: u8 = 2;
+/// Another `i64 LE` follows the head: when the audiences of its customers are due. From level 9.
+const AUDIENCES_DUE: u8 = 4;
+/// The format of a bucket that is away: no messages follow, and the number is the hash of its last decisions.
+const EVICTED: u8 = 2;
+
+fn head(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<u8> {
+    let mut out = vec![format, flags];
+    out.extend_from_slice(&number.to_le_bytes());
+    if let Some(due) = audiences_due {
+        out[1] |= AUDIENCES_DUE;
+        out.extend_from_slice(&due.0.to_le_bytes());
+    }
+    out
+}
+
+fn audiences_due_of(packed: &[u8]) -> Option<Time> {
+    let (flags, _) = head_of(packed)?;
+    let due = packed
+        .get(HEAD..HEAD + 8)
+        .filter(|_| flags & AUDIENCES_DUE != 0)?;
+    Some(Time(i64::from_le_bytes(due.try_into().ok()?)))
+}
+
+fn audiences_due(bucket: &Bucket) -> Option<Time> {
+    bucket
+        .iter()
+        .filter_map(|c| c.customer.audiences.due())
+        .min()
+}
+
+/// The messages of a packed bucket.
+pub(crate) fn messages(packed: &[u8]) -> &[u8] {
+    let start = HEAD + audiences_due_of(packed).map_or(0, |_| 8);
+    packed.get(start..).unwrap_or_default()
+}
+
+/// What a packed bucket begins with: flags and number.
+fn head_of(packed: &[u8]) -> Option<(u8, i64)> {
+    let number = packed.get(2..HEAD)?.try_into().ok()?;
+    Some((packed[1], i64::from_le_bytes(number)))
+}
+
+/// [`chain_of`] of a slot, whether its customers are in memory or away.
+///
+/// # Errors
+/// They are damaged.
+pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
+    match slot {
+        Slot::Awake(bucket) => Ok(chain_of(bucket)),
+        Slot::Packed(packed) => chain_of_packed(packed),
+        Slot::Evicted(chain, _) => Ok(*chain),
+    }
+}
+
+/// Hash of the last decisions of all customers of a bucket: what the next decision of an absent bucket is checked by.
+pub fn chain_of(bucket: &Bucket) -> u64 {
+    chain(bucket.iter().filter_map(|c| c.last))
+}
+
+/// The same of a packed bucket, of which no more is read.
+///
+/// # Errors
+/// It is damaged.
+pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
+    let mut rest = messages(packed);
+    let mut ids = Vec::with_capacity(1);
+    while !rest.is_empty() {
+        let customer = stored::CustomerLast::decode_length_delimited(&mut rest);
+        let customer = customer.map_err(|e| Unreadable {
+            what: "the last decision of a packed customer",
+            why: e.to_string(),
+        })?;
+        ids.extend(customer.last.map(DecisionId::from));
+    }
+    Ok(chain(ids.into_iter()))
+}
+
+pub(crate) fn chain(ids: impl Iterator<Item = DecisionId>) -> u64 {
+    let mut bytes = Vec::with_capacity(32);
+    for id in ids {
+        for part in [id.term, id.node, id.epoch, id.counter] {
+            bytes.extend_from_slice(&part.to_be_bytes());
+        }
+    }
+    xxhash_rust::xxh3::xxh3_64(&bytes)
+}
+
+/// The `at` of the last decision of a bucket whose only customer is idle. Two customers of one hash stay.
+pub fn idle_since(bucket: &Bucket) -> Option<Time> {
+    match bucket.as_slice() {
+        [only] if only.is_idle() => Some(only.last_at),
+        _ => None,
+    }
+}
+
+/// Packs a bucket.
+pub fn pack(bucket: &Bucket) -> Vec<u8> {
+    let due = bucket.iter().filter_map(CustomerState::next_due).min();
+    let (flags, number) = match (due, idle_since(bucket)) {
+        (Some(due), _) => (HAS_DUE, due.0),
+        (None, Some(since)) => (IDLE, since.0),
+        (None, None) => (0, 0),
+    };
+    let mut out = head(FORMAT, flags, number, audiences_due(bucket));
+    for customer in bucket {
+        out.reserve(USUAL_BYTES + customer.trace.bytes().len());
+        // encoding into a Vec cannot fail: it grows
+        customer
+            .to_stored()
+            .encode_length_delimited(&mut out)
+            .unwrap_or_default();
+    }
+    out
+}
+
+/// Unpacks a bucket.
+pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
+    let unreadable = |why: String| Unreadable {
+        what: "a packed customer",
+        why,
+    };
+    if packed.first() != Some(&FORMAT) || packed.len() < HEAD {
+        return Err(unreadable(format!(
+            "format {:?}, this version reads {FORMAT}",
+            packed.first()
+        )));
+    }
+    let mut rest = bytes::Bytes::copy_from_slice(messages(packed));
+    let mut bucket = Vec::with_capacity(1);
+    while !rest.is_empty() {
+        let state = stored::CustomerState::decode_length_delimited(&mut rest)
+            .map_err(|e| unreadable(e.to_string()))?;
+        bucket.push(CustomerState::from_stored(state)?);
+    }
+    Ok(bucket)
+}
+
+impl Slot {
+    /// What stays in memory of a bucket that is evicted.
+    pub fn evicted(bucket: &Bucket) -> Slot {
+        Slot::evicted_until(chain_of(bucket), audiences_due(bucket))
+    }
+
+    fn evicted_until(chain: u64, audiences_due: Option<Time>) -> Slot {
+        Slot::Evicted(
+            chain,
+            audiences_due.and_then(|due| NonZeroI64::new(due.0.max(1))),
+        )
+    }
+
+    /// When the audiences of its customers are due, without unpacking it.
+    pub fn audiences_due(&self) -> Option<Time> {
+        match self {
+            Slot::Awake(bucket) => audiences_due(bucket),
+            Slot::Packed(bytes) => audiences_due_of(bytes),
+            Slot::Evicted(_, due) => due.map(|due| Time(due.get())),
+        }
+    }
+
+    /// From canonical bytes.
+    ///
+    /// # Errors
+    /// They are of a format that this version does not know.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
+        match (bytes.first(), head_of(bytes)) {
+            (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
+            (Some(&EVICTED), Some((_, chain))) => Ok(Slot::evicted_until(
+                chain.cast_unsigned(),
+                audiences_due_of(bytes),
+            )),
+            (format, _) => Err(Unreadable {
+                what: "a packed customer",
+                why: format!(
+                    "format {format:?} in {} bytes, this version reads {FORMAT} and {EVICTED}",
+                    bytes.len()
+                ),
+            }),
+        }
+    }
+
+    /// When something of the bucket is due, without unpacking it.
+    pub fn next_due(&self) -> Option<Time> {
+        match self {
+            Slot::Awake(bucket) => bucket.iter().filter_map(CustomerState::next_due).min(),
+            Slot::Packed(bytes) => {
+                let (flags, number) = head_of(bytes)?;
+                (flags & HAS_DUE != 0).then_some(Time(number))
+            }
+            Slot::Evicted(..) => None,
+        }
+    }
+
+    /// Since when its customer is idle, without unpacking it.
+    pub fn idle_since(&self) -> Option<Time> {
+        match self {
+            Slot::Packed(bytes) => {
+                let (flags, number) = head_of(bytes)?;
+                (flags & IDLE != 0).then_some(Time(number))
+            }
+            Slot::Awake(bucket) => idle_since(bucket),
+            Slot::Evicted(..) => None,
+        }
+    }
+
+    /// The bucket as values; `None`: it is away.
+    pub fn open(&self) -> Result<Option<Arc<Bucket>>, Unreadable> {
+        match self {
+            Slot::Awake(bucket) => Ok(Some(bucket.clone())),
+            Slot::Packed(bytes) => unpack(bytes).map(|bucket| Some(Arc::new(bucket))),
+            Slot::Evicted(..) => Ok(None),
+        }
+    }
+
+    /// The canonical bytes.
+    pub fn bytes(&self) -> Arc<[u8]> {
+        match self {
+            Slot::Awake(bucket) => pack(bucket).into(),
+            Slot::Packed(bytes) => bytes.clone(),
+            Slot::Evicted(chain, _) => {
+                head(EVICTED, 0, chain.cast_signed(), self.audiences_due()).into()
+            }
+        }
+    }
+}
