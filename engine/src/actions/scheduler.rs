@@ -203,9 +203,9 @@ pub async fn run(
             scheduler.turns.left().map_or(next, |left| left.min(next))
         };
         if turn.is_terminated()
-            && let Some(all) = scheduler.wanted_turn()
+            && let Some(next) = scheduler.turns.next(scheduler.customers.node_in_flight())
         {
-            turn.set(all.acquire_many_owned(turns::PERMITS).fuse());
+            turn.set(next.fuse());
         }
         tokio::select! {
             Ok(permit) = &mut turn => scheduler.turns.begin(permit),

@@ -188,6 +188,11 @@ impl ActiveCustomers {
         drop(old);
     }
 
+    /// The clients' requests on all of the node's shards.
+    pub fn node_in_flight(&self) -> &Arc<InFlight> {
+        &self.node_in_flight
+    }
+
     /// The leadership, while this node owns the shard.
     pub fn session(&self) -> Option<Arc<Session>> {
         self.inner.lock().session.clone()

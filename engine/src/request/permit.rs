@@ -28,6 +28,17 @@ impl InFlight {
         freed
     }
 
+    /// Waits until no request is in flight.
+    pub async fn drained(&self) {
+        loop {
+            let freed = self.freed();
+            if self.count() == 0 {
+                return;
+            }
+            freed.await;
+        }
+    }
+
     /// Lowers the in-flight limit below its configured value. Requests already in flight are unaffected.
     pub fn set_limit(&self, limit: usize) {
         self.limit.store(limit, Ordering::Relaxed);

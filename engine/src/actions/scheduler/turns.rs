@@ -1,14 +1,14 @@
 //! When thousands of timers are due together, a node's shards take turns: each fires a few, and waits until they are decided.
 //! A signal therefore never waits behind more than one turn, while the timers of a turn still share a log entry. The next
 //! shard has its turn while that entry is committed and applied, but only a few turns can be in flight, so that signals do not
-//! queue behind them in the log. Audiences that change for many customers use the same turns.
+//! queue behind them in the log. A shard with a backlog also lets the signals in flight finish before it fires again.
+//! Audiences that change for many customers use the same turns.
 
-use super::Scheduler;
-use crate::request::Share;
+use crate::request::{InFlight as Requests, Share};
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{AcquireError, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
 /// How many decisions one turn may ask for.
@@ -17,10 +17,12 @@ pub(crate) const DECISIONS: usize = 80;
 const LONGEST: Duration = Duration::from_millis(100);
 /// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.
 const LONGEST_IN_FLIGHT: Duration = Duration::from_millis(500);
-/// The permits that a turn takes. It keeps one until its inputs are answered, and returns the others once they are decided.
-pub(super) const PERMITS: u32 = 3;
+/// How long a backlog waits for signals before each turn. A node that always has some in flight must still fire its timers.
+const GIVE_WAY: Duration = Duration::from_millis(4);
+/// The permits that a turn takes. It keeps one until its inputs are answered, and returns the other once they are decided.
+const PERMITS: u32 = 2;
 
-/// Lets `count` turns decide at once, and three times as many be in flight.
+/// Lets `count` turns decide at once, and twice as many be in flight.
 pub fn at_once(count: usize) -> Arc<Semaphore> {
     Arc::new(Semaphore::new((count + 1) * PERMITS as usize - 1))
 }
@@ -77,8 +79,10 @@ pub(super) struct Turns {
     /// Keeps the turn open while the scheduler is firing.
     held: Option<Arc<Share>>,
     ended: Arc<Notify>,
-    /// Something is due, but other shards have all the turns.
+    /// Something is due, but this shard must wait for its turn.
     wanted: bool,
+    /// The latest turn was full.
+    has_backlog: bool,
 }
 
 impl Turns {
@@ -104,7 +108,7 @@ impl Turns {
             tokens: Vec::new(),
         });
         let share = Share::new(permit, self.ended());
-        self.wanted = false;
+        (self.wanted, self.has_backlog) = (false, false);
         self.current = Some(Turn {
             share: Arc::downgrade(&share),
             begun,
@@ -113,7 +117,8 @@ impl Turns {
         self.held = Some(share);
     }
 
-    /// Whether another timer may be fired now. Begins a turn if the shard has none and one is free.
+    /// Whether another timer may be fired now. Begins a turn if one is free, unless the shard has a backlog, which must
+    /// wait for [`Self::next`].
     pub fn has_room(&mut self) -> bool {
         if self.all.is_none() {
             return true;
@@ -122,19 +127,38 @@ impl Turns {
         self.held = self.current.as_ref().and_then(|turn| turn.share.upgrade());
         if let (None, Some(all)) = (&self.held, &self.all) {
             self.current = None;
-            match all.clone().try_acquire_many_owned(PERMITS) {
-                Ok(permit) => self.begin(permit),
-                Err(_) => self.wanted = true,
+            let free = (!self.has_backlog).then(|| all.clone().try_acquire_many_owned(PERMITS));
+            match free {
+                Some(Ok(permit)) => self.begin(permit),
+                _ => self.wanted = true,
             }
         }
         let turn = self.current.as_ref();
         turn.is_some_and(|turn| turn.started < DECISIONS)
     }
 
+    /// The permit for [`Self::begin`], if this shard is waiting for a turn. `requests` are those of the whole node.
+    pub fn next(
+        &self,
+        requests: &Arc<Requests>,
+    ) -> Option<impl Future<Output = Result<OwnedSemaphorePermit, AcquireError>> + use<>> {
+        let all = self.all.clone().filter(|_| self.wanted)?;
+        let ahead = self.has_backlog.then(|| requests.clone());
+        Some(async move {
+            let permit = all.acquire_many_owned(PERMITS).await;
+            // Holding the permit makes the other shards wait too.
+            if let Some(requests) = ahead {
+                let _ = tokio::time::timeout(GIVE_WAY, requests.drained()).await;
+            }
+            permit
+        })
+    }
+
     /// Counts an input towards the current turn, if there is one, and returns its share.
     pub fn fired(&mut self) -> Option<Arc<Share>> {
         let turn = self.current.as_mut()?;
         turn.started += 1;
+        self.has_backlog = turn.started >= DECISIONS;
         turn.share.upgrade()
     }
 
@@ -186,16 +210,10 @@ impl Turns {
     }
 }
 
-impl Scheduler {
-    /// The node's turns, if this shard is waiting for one.
-    pub(super) fn wanted_turn(&self) -> Option<Arc<Semaphore>> {
-        self.turns.all.clone().filter(|_| self.turns.wanted)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::request::Permit;
     use futures::FutureExt;
 
     fn two_shards(turns: usize) -> [Turns; 2] {
@@ -212,6 +230,15 @@ mod tests {
         fired
     }
 
+    /// Begins the next turn of a shard with a backlog, and returns how long it waited.
+    async fn resume(turns: &mut Turns, requests: &Arc<Requests>) -> Duration {
+        assert!(fire(turns).is_empty());
+        let begun = Instant::now();
+        let permit = turns.next(requests).expect("a turn is wanted").await;
+        turns.begin(permit.unwrap());
+        begun.elapsed()
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_turn_ends_when_its_last_timer_is_decided() {
         let [mut first, mut second] = two_shards(1);
@@ -226,23 +253,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_fourth_turn_waits_until_an_earlier_one_is_answered_or_stalls() {
+    async fn a_third_turn_waits_until_an_earlier_one_is_answered_or_stalls() {
         let all = at_once(1);
-        let mut shards = [(); 5].map(|()| Turns::new(Some(all.clone())));
+        let mut shards = [(); 4].map(|()| Turns::new(Some(all.clone())));
         let fired = shards.each_mut().map(|shard| fire(shard).len());
-        assert_eq!(fired, [DECISIONS, DECISIONS, DECISIONS, 0, 0]);
+        assert_eq!(fired, [DECISIONS, DECISIONS, 0, 0]);
         (1..DECISIONS as u64).for_each(|token| shards[0].answered(token));
         shards[0].rest();
-        assert!(fire(&mut shards[3]).is_empty());
+        assert!(fire(&mut shards[2]).is_empty());
         shards[0].answered(0);
         shards[0].rest();
-        assert_eq!(fire(&mut shards[3]).len(), DECISIONS);
+        assert_eq!(fire(&mut shards[2]).len(), DECISIONS);
         tokio::time::advance(LONGEST).await;
         shards[1].rest();
-        assert!(fire(&mut shards[4]).is_empty());
+        assert!(fire(&mut shards[3]).is_empty());
         tokio::time::advance(shards[1].left().expect("a turn in flight")).await;
         shards[1].rest();
-        assert_eq!(fire(&mut shards[4]).len(), DECISIONS);
+        assert_eq!(fire(&mut shards[3]).len(), DECISIONS);
     }
 
     #[tokio::test(start_paused = true)]
@@ -263,6 +290,32 @@ mod tests {
         let abandoned = fire(&mut second);
         assert_eq!(abandoned.len(), DECISIONS);
         drop(second);
+        assert_eq!(resume(&mut first, &Arc::default()).await, Duration::ZERO);
         assert_eq!(fire(&mut first).len(), DECISIONS);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_backlog_lets_signals_finish_first_but_is_not_starved() {
+        let [mut shard, _] = two_shards(1);
+        let requests = Arc::default();
+        let signal = || Permit::take(&requests, &Arc::default(), &Arc::default()).unwrap();
+        fire(&mut shard);
+
+        let (quick, short) = (signal(), GIVE_WAY / 4);
+        tokio::spawn(async move {
+            tokio::time::sleep(short).await;
+            drop(quick);
+        });
+        assert_eq!(resume(&mut shard, &requests).await, short);
+        assert_eq!(fire(&mut shard).len(), DECISIONS);
+
+        let _slow = signal();
+        (0..DECISIONS as u64).for_each(|token| shard.answered(token));
+        assert_eq!(resume(&mut shard, &requests).await, GIVE_WAY);
+
+        // After a turn that is not full, the next timer fires at once.
+        assert!(shard.has_room() && shard.fired().is_some());
+        shard.rest();
+        assert!(shard.has_room());
     }
 }
