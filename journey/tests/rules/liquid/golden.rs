@@ -49,7 +49,11 @@ fn verdict(case: &Value) -> Result<&'static str, String> {
 #[ignore = "needs the suite's file in SOJOURN_GOLDEN_LIQUID"]
 #[allow(clippy::disallowed_methods)] // The test reads the file; the rules do not.
 fn golden_liquid_cases_agree_or_are_refused() {
-    let path = std::env::var("SOJOURN_GOLDEN_LIQUID").expect("the path of the suite");
+    let Ok(path) = std::env::var("SOJOURN_GOLDEN_LIQUID") else {
+        // The test harness would capture `eprintln!`.
+        let line = b"skipped: Golden Liquid: SOJOURN_GOLDEN_LIQUID is not set\n";
+        return std::io::Write::write_all(&mut std::io::stderr(), line).unwrap();
+    };
     let suite: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     let mut counts = BTreeMap::<_, u32>::new();
     let mut unexpected = Vec::new();
