@@ -37,33 +37,36 @@ test("500 stages with 1,000 arrows are moved without being drawn again", async (
   const workspace = "large";
   await apiOf(inject("server")).journeys.publish({ workspace, text: large(500), actor: "Ada" });
   const user = await User.with(browser, inject("console"), { width: 1500, height: 900 });
-  await user.open(`/w/${workspace}/journeys/large`);
   const { page } = user;
+  // Function calls measure the page's work on any machine. `npm run frames` measures its speed.
+  const session = await page.context().newCDPSession(page);
+  await session.send("Profiler.enable");
+  await session.send("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
+  const callsSinceLast = async () => {
+    const { result } = await session.send("Profiler.takePreciseCoverage");
+    const functions = result.flatMap((script) => script.functions);
+    return functions.reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
+  };
+  await user.open(`/w/${workspace}/journeys/large`);
   await page.locator('[data-stage="s499"]').waitFor();
   expect(await page.locator("[data-stage]").count()).toBe(500);
   const pane = await page.locator(".react-flow").boundingBox();
   if (!pane) throw new Error("nothing is drawn");
-  const session = await page.context().newCDPSession(page);
-  // the time that the page computes, however busy the machine is
-  await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  const script = async () => {
-    const { metrics } = await session.send("Performance.getMetrics");
-    return (metrics.find(({ name }) => name === "ScriptDuration")?.value ?? Number.NaN) * 1000;
-  };
   const [x, y] = [pane.x + pane.width / 2, pane.y + pane.height / 2];
   await page.mouse.move(x, y);
   await page.mouse.down();
   await page.mouse.move(x + 10, y + 10);
-  const before = await script();
+  await callsSinceLast();
   const moves = 30;
   for (let at = 0; at < moves; at += 1) {
     await page.mouse.move(x + 200 * Math.sin(at / 5), y + 100 * Math.cos(at / 5));
     await page.evaluate(() => new Promise((done) => requestAnimationFrame(done)));
   }
-  const each = ((await script()) - before) / moves;
+  const each = (await callsSinceLast()) / moves;
   await page.mouse.up();
   await session.detach();
-  expect(each).toBeLessThan(16);
+  // A move takes about 90,000 calls, or 580,000 if it renders every card again.
+  expect(each).toBeLessThan(150_000);
   expect(user.errors).toEqual([]);
 });
 
