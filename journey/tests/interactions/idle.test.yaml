@@ -8,6 +8,12 @@ versions:
       - stage: active
         transitions: [{ to: dormant, on: app.left }, { to: dormant, idle: [shop.order, app.login], for: 7d }]
       - { stage: dormant, end: lost }
+  short_trial: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - { stage: trial, transitions: [{ to: dormant, idle: app.login, where: signal.data.human, for: 12d }] }
+      - { stage: dormant, end: lost }
   absent: |
     journey: winback
     entry: [{ on: web.signup }]
@@ -107,6 +113,25 @@ tests:
       - { after: 9d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
       - { after: 1d, link: { user: u-1 } }
       - { after: 9d, resume: done, expect: { stage: trial, due: 24d, sent: [] } }
+
+  - test: a migration keeps the activity that a merge has counted
+    version: short_trial
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { due: 22d } }
+      - { migrate: { to: current }, expect: { stage: trial, due: 22d } }
+
+  - test: a merge counts the other customer's imported login at its own time
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - after: 10d
+        history: [{ signal: app.login, time: "2026-03-05T00:00:00Z", data: { human: true }, customer: { user: u-1 } }]
+      - { link: { user: u-1 }, expect: { stage: trial, due: 18d } }
 
   - test: a migration keeps the timer, and the next login uses the new period
     version: week
