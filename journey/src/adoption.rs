@@ -66,8 +66,6 @@ pub struct Adoption {
 pub(crate) struct Side {
     /// The times of their signals, by type.
     pub signals: BTreeMap<String, Occurrences>,
-    /// The journeys that they had entered.
-    pub journeys: BTreeSet<String>,
     active: Vec<ExecutionId>,
 }
 
@@ -77,7 +75,6 @@ impl Side {
         Side {
             active: active.map(|r| r.id(workspace, &customer.key)).collect(),
             signals: customer.activity.signals.clone(),
-            journeys: customer.runs.iter().map(|r| r.journey.clone()).collect(),
         }
     }
 }

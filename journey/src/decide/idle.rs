@@ -2,7 +2,7 @@
 
 use super::Deciding;
 use crate::adoption::Side;
-use crate::compiled::{Compiled, Reentry, Transition};
+use crate::compiled::{Compiled, Transition};
 use crate::execution::{Execution, Timer, TimerKind};
 use crate::idle;
 use crate::migration::counterparts::is_same_trigger;
@@ -112,20 +112,9 @@ impl<'a> Deciding<'a> {
     }
 
     /// Counts the signals of the other customer in a merge. Nothing shows whether they would have passed `where` or
-    /// belonged to this instance, so they count unless one of that customer's runs has judged them. A late message does
+    /// belonged to this instance, so they count unless that customer's run of it has judged them. A late message does
     /// less harm than one that tells an active customer that they have gone quiet.
     pub(super) fn count_unseen_activity(&mut self, other: &Side, rivals: &[Rival<'_>]) {
-        let compiled = self.compiled;
-        // A signal that always starts a run was for another instance, or this one would have a rival.
-        let has_only_other_instances = compiled.instance_key.is_some()
-            && compiled.reentry != Reentry::Concurrent
-            && other.journeys.contains(&compiled.name)
-            && rivals.is_empty();
-        let is_for_another = |kind: &String| {
-            let mut rules = compiled.entry.iter().filter(|rule| rule.on.contains(kind));
-            has_only_other_instances
-                && rules.any(|r| r.where_.is_none() && r.when.is_none() && !r.can_close())
-        };
         for way in self.idle_transitions() {
             let judged_from = rivals
                 .iter()
@@ -133,10 +122,12 @@ impl<'a> Deciding<'a> {
                 .min();
             let kinds = way.idle().into_iter().flat_map(|(kinds, _)| kinds);
             let times = kinds
-                .filter(|kind| !is_for_another(kind))
                 .filter_map(|kind| other.signals.get(kind))
-                .map(|times| times.last)
-                .filter(|time| judged_from.is_none_or(|from| *time <= from));
+                .filter_map(|times| match judged_from {
+                    // Only the first and last times are kept, so any signal between them may be as late as `from`.
+                    Some(from) => (times.first <= from).then(|| times.last.min(from)),
+                    None => Some(times.last),
+                });
             self.restart_if_later(way, times.max());
         }
     }

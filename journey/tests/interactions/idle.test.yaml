@@ -20,6 +20,16 @@ versions:
     stages:
       - { stage: active, transitions: [{ to: dormant, absent: app.login, within: 14d }] }
       - { stage: dormant, end: lost }
+  nudge: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - stage: active
+        transitions:
+          - { idle: app.login, where: signal.data.human, for: 2d, do: [{ log: { text: quiet } }] }
+          - { to: trial, on: app.trial }
+      - { stage: trial, transitions: [{ to: dormant, idle: app.login, where: signal.data.human, for: 14d }] }
+      - { stage: dormant, end: lost }
 tests:
   - test: logins during a hold count, even after the timer came due
     customer: { email: ada@example.com }
@@ -210,3 +220,58 @@ tests:
         expect: { due: 19d }
       - { history: [{ signal: app.login, time: "2026-01-12T09:00:00Z" }], expect: { due: 21d } }
       - { after: 11d, expect: { sent: [We miss you] } }
+
+  - test: a merge counts a login that came after the other run's trigger had acted
+    version: nudge
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { signal: web.signup, customer: { user: u-1 } }
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+
+  - test: a merge counts a login from before the other run began to watch
+    version: nudge
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 9d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, signal: web.signup, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 23d } }
+
+  - test: a later login that the other run rejected does not hide that one
+    version: nudge
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 9d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { after: 1d, signal: web.signup, customer: { user: u-1 } }
+      - { after: 1d, signal: app.login, data: { human: false }, customer: { user: u-1 } }
+      # Its time is no longer known, so it counts from when the other run began to watch.
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+
+  - test: a login at the very start of the other run's visit counts
+    version: nudge
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - { signal: web.signup, customer: { user: u-1 } }
+      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+
+  - test: an imported row that links an older run keeps that run's later login
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: web.signup, customer: { user: u-1 } }
+      - { signal: app.trial, customer: { user: u-1 } }
+      - { after: 2d, signal: web.signup }
+      - signal: app.trial
+      - { after: 8d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - after: 1d
+        history: [{ signal: crm.linked, time: "2026-03-02T00:00:00Z", customer: { user: u-1, email: ada@example.com } }]
+        expect: { stage: trial, due: 24d }
