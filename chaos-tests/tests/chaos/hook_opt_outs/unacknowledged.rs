@@ -2,14 +2,14 @@
 
 use super::{covered, is_unsubscribed, run};
 use crate::senders::{post, put_hook};
-use crate::support::{says, send};
+use crate::support::{execution, publish, says, send};
 use crate::vendor_opt_outs::Covers;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::faults::{Library, micros};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::Signal;
+use sojourn_client::{Identifier, Signal};
 use std::time::Duration;
 
 const DOCUMENT: &str = r#"
@@ -145,6 +145,40 @@ suppress: [{ channel: phone, reason: body.sms }]
     resubscribe("crm_id", "bo").await?;
     server.faults()?.clock(micros(Duration::from_secs(3_600)))?;
     deliver(&urls[1], &event).await?;
+    ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_retry_of_an_opt_out_without_an_id_starts_no_second_run() -> Result<()> {
+    const HOOK: &str = r#"
+type: '"email.unsubscribed"'
+customer: { crm_id: body.id }
+suppress: [{ channel: phone, reason: body.sms }]
+"#;
+    const JOURNEY: &str = "
+journey: bye
+entry: [{ on: email.unsubscribed }]
+stages: [{ stage: done, end: done }]
+";
+    let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0");
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    let file = server.scratch().join("hook.yaml");
+    std::fs::write(&file, HOOK)?;
+    let flags = format!("sms --file {}", file.display());
+    let url = put_hook(&server.commands(), &flags).await?;
+
+    let event = json!({ "id": "bo", "sms": "unsubscribed" });
+    post(&url, &[], &event).await?.with_status(503)?;
+    let patience = Duration::from_secs(30);
+    until("the hook acknowledges", patience, async || {
+        Ok((post(&url, &[], &event).await?.status == 200).then_some(()))
+    })
+    .await?;
+    let latest = execution(&client, &Identifier::new("crm_id", "bo"), "bye").await?;
+    ensure!(latest.run == 1, "{latest:?}");
     ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
     Ok(())
 }

@@ -323,20 +323,20 @@ impl Intake {
 
         // The retries that a search causes must not count as new events, however late they come.
         let may_repeat = is_hashed && !is_retry && recorder.searching.is_empty();
-        // Such an event may nevertheless be new, so a duplicate does not prove that its opt-out has been recorded.
+        // After the window, such an event may nevertheless be new, so its opt-out is recorded even if it is a duplicate.
         let is_unsure = Vec::from_iter(items.items.iter().map(|item| {
             let event = item.event.as_ref();
             is_hashed
                 && !may_repeat
                 && event.is_ok_and(|event| event.has_fallback_id && event.signal.time.is_none())
         }));
-        let mut delivered = self
+        let (mut delivered, first_seen) = self
             .send_events(items, may_repeat, recorder.failure.take())
             .await;
         let results = &mut delivered.results;
         in_signals.opt_outs.retain(|(index, _)| {
-            let result = &results[*index];
-            !result.is_settled() || (is_unsure[*index] && result.outcome == Outcome::Duplicate)
+            let is_late = first_seen[*index].is_some_and(|at| now - at >= RETRY_WINDOW);
+            !results[*index].is_settled() || (is_unsure[*index] && is_late)
         });
         in_signals.record(&mut recorder).await;
         // An event that only shares its ID with an earlier one is not a retry, and its opt-outs take effect now.
@@ -381,13 +381,13 @@ impl Intake {
     }
 
     /// Sends the events' signals, or defers all of them if an opt-out is `unrecorded`. With `may_repeat`, those that have
-    /// neither an ID nor a time count as new after [`RETRY_WINDOW`].
+    /// neither an ID nor a time count as new after [`RETRY_WINDOW`]. Also returns when each duplicate was first seen.
     async fn send_events(
         &self,
         items: Items,
         may_repeat: bool,
         unrecorded: Option<Status>,
-    ) -> Delivered {
+    ) -> (Delivered, Vec<Option<i64>>) {
         let is_batch = items.is_batch;
         let mut results = Vec::with_capacity(items.items.len());
         let (mut signals, mut repeatable) = (Vec::new(), Vec::new());
@@ -428,11 +428,12 @@ impl Intake {
         }
         if let Some(status) = unrecorded {
             results.iter_mut().for_each(|result| result.defer(&status));
-            return Delivered { results, is_batch };
+            let first_seen = vec![None; results.len()];
+            return (Delivered { results, is_batch }, first_seen);
         }
         let first_seen = self.send_all(signals, repeatable, &mut results).await;
         self.route(records, &mut results, &first_seen).await;
-        Delivered { results, is_batch }
+        (Delivered { results, is_batch }, first_seen)
     }
 
     /// Like [`Intake::send`], except that the `repeatable` ones among the signals, which have neither an ID nor a time of
