@@ -66,6 +66,7 @@ test("500 stages with 1,000 arrows are moved without being drawn again", async (
   await page.mouse.up();
   await session.detach();
   // A move takes about 90,000 calls, or 580,000 if it renders every card again.
+  expect(each).toBeGreaterThan(1_000);
   expect(each).toBeLessThan(150_000);
   expect(user.errors).toEqual([]);
 });
