@@ -9,6 +9,7 @@ use crate::migration::counterparts::is_same_trigger;
 use crate::migration::stage_named;
 use crate::signal::Signal;
 use crate::time::Time;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A run that loses to another in a merge.
@@ -40,7 +41,29 @@ impl<'a> Deciding<'a> {
     /// Restarts every trigger that the signal matches.
     pub(super) fn restart_idle(&mut self, signal: &Signal) {
         for way in self.idle_transitions() {
+            let before = idle::since(&self.state, &way.place);
             self.observe_activity(way, signal);
+            // A row that a hold releases was counted when it arrived.
+            let is_new_row = self.replay.is_some_and(|replay| !replay.releasing);
+            if is_new_row && idle::since(&self.state, &way.place) > before {
+                self.count_activity_after_row(way);
+            }
+        }
+    }
+
+    /// Counts the recorded signals that fall within a period that imported history has just started. They arrived before
+    /// the row did, so this visit may never have seen them. Their data is not kept, so no `where` or instance excludes them.
+    pub(super) fn count_activity_after_row(&mut self, way: &Transition) {
+        let (Some((kinds, _)), Some(_)) = (way.idle(), self.replay) else {
+            return;
+        };
+        let recorded = &self.customer.activity.signals;
+        let times = kinds.iter().filter_map(|kind| recorded.get(kind));
+        for time in BTreeSet::from_iter(times.flat_map(|times| [times.first, times.last])) {
+            let mut timers = self.state.timers.iter();
+            if timers.any(|timer| timer.place == way.place && time < timer.due) {
+                self.restart_if_later(way, Some(time));
+            }
         }
     }
 

@@ -264,6 +264,7 @@ impl Deciding<'_> {
                         from,
                         signal,
                     );
+                    self.count_activity_after_row(transition);
                 }
                 Trigger::After(wait) => {
                     self.arm_wait(

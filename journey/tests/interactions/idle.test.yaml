@@ -14,6 +14,12 @@ versions:
     stages:
       - { stage: trial, transitions: [{ to: dormant, idle: app.login, where: signal.data.human, for: 12d }] }
       - { stage: dormant, end: lost }
+  fixed_trial: |
+    journey: winback
+    entry: [{ on: app.trial }]
+    stages:
+      - { stage: trial, transitions: [{ to: dormant, after: 60d }] }
+      - { stage: dormant, end: lost }
   absent: |
     journey: winback
     entry: [{ on: web.signup }]
@@ -208,6 +214,98 @@ tests:
           - { signal: app.login, time: "2025-02-10T00:00:00Z" }
       - { after: 30d, expect: { stage: dormant, sent: [] } }
 
+  - test: a live login counts for a run that a later import starts, although its data is no longer known
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+        expect: { stage: trial, due: 24d }
+      - { after: 12d, expect: { sent: [] } }
+      - { after: 1d, expect: { sent: [We miss you] } }
+
+  - test: it also counts if imported logins keep that run going
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-02-20T00:00:00Z" }
+          - { signal: app.trial, time: "2026-02-20T00:00:00Z" }
+          - { signal: app.login, data: { human: true }, time: "2026-03-02T00:00:00Z" }
+        expect: { stage: trial, due: 24d }
+
+  - test: it also counts if that run then loses a merge
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - { after: 10d, signal: app.login, data: { human: true }, customer: { user: u-1 } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-03-02T00:00:00Z", customer: { user: u-1 } }
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z", customer: { user: u-1 } }
+      - { link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+
+  - test: it also counts in a period that would have ended before the import
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { after: 2d, signal: app.login }
+      - after: 9d
+        history: [{ signal: web.signup, time: "2026-02-20T00:00:00Z" }]
+        expect: { stage: active, due: 16d }
+
+  - test: it does not erase a quiet period that ended before it
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-01-01T00:00:00Z" }
+          - { signal: app.trial, time: "2026-01-01T00:00:00Z" }
+        expect: { stage: dormant, sent: [] }
+
+  - test: an imported login that `where` rejects does not count
+    start: 2026-03-12T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - history:
+          - { signal: web.signup, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
+        expect: { stage: trial, due: "2026-03-16T00:00:00Z" }
+
+  - test: nor does it count when a hold releases it
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - signal: app.trial
+      - hold: review
+      - after: 11d
+        history:
+          - { signal: app.login, data: { human: true }, time: "2026-03-03T00:00:00Z" }
+          - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
+      - { resume: done, expect: { stage: trial, due: 16d } }
+
+  - test: a migration checks imported and live logins in the timeline against `where`
+    version: fixed_trial
+    start: 2026-03-12T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - history:
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: true }, time: "2026-03-05T00:00:00Z" }
+      - { after: 3d, signal: app.login, data: { human: false } }
+      - { after: 1d, migrate: { recompute_timers: true }, expect: { stage: trial, due: "2026-03-19T00:00:00Z" } }
+
   - test: an import postpones a live run only with a newer login
     customer: { email: ada@example.com }
     steps:
@@ -251,7 +349,7 @@ tests:
       - { after: 1d, signal: web.signup, customer: { user: u-1 } }
       - { after: 1d, signal: app.login, data: { human: false }, customer: { user: u-1 } }
       # Its time is no longer known, so it counts from when the other run began to watch.
-      - { after: 1d, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
+      - { after: 12h, link: { user: u-1 }, expect: { stage: trial, due: 24d } }
 
   - test: a login at the very start of the other run's visit counts
     version: nudge
