@@ -29,6 +29,15 @@ async fn rejection(client: &Client, signal: Signal) -> Result<Error> {
     }
 }
 
+/// The error of a signal whose token has just stopped working. That ends its stream, and the outcome is unknown to a
+/// client that had not noticed yet, so the caller must check that the signal was not accepted.
+async fn lockout(client: &Client, signal: Signal) -> Result<Error> {
+    match client.send(signal).await {
+        Err(error) | Ok(Outcome::Refused(error) | Outcome::Unknown(error)) => Ok(error),
+        Ok(Outcome::Done(receipt)) => bail!("expected a refusal, found {receipt:?}"),
+    }
+}
+
 /// Splits a command line that has no quotes.
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
@@ -79,11 +88,11 @@ async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled(
         .ends(root, 0, &words("account disable shop"))
         .await?;
     says(
-        rejection(&shop, from("shop", "5")).await?.message(),
+        lockout(&shop, from("shop", "5")).await?.message(),
         "is disabled",
     )?;
     guarded.ends(root, 0, &words("account enable shop")).await?;
-    send(&shop, from("shop", "5")).await?;
+    ensure!(!send(&shop, from("shop", "5")).await?.duplicate);
 
     until("the use is recorded", WHOLE, async || {
         let tokens = guarded.admin()?.tokens(Some("shop")).await?;
@@ -97,10 +106,11 @@ async fn an_application_sends_only_its_own_sources_and_only_while_it_is_enabled(
     ensure!(listed.contains(&token[..16]) && !listed.contains(&token[16..]));
     guarded.ends(root, 0, &words("account delete shop")).await?;
     ensure!(
-        rejection(&shop, from("shop", "6"))
+        lockout(&shop, from("shop", "6"))
             .await?
             .is_unauthenticated()
     );
+    ensure!(!send(&guarded.admin()?, from("shop", "6")).await?.duplicate);
     Ok(())
 }
 
