@@ -17,6 +17,9 @@ pub struct Activity {
     pub engagements: Vec<u64>,
     /// The marks that batches have left, in ascending order. Only the highest [`BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
+    /// The time of each signal of the types in [`crate::idle::Overtaking`]. It is supplied for one decision, and is never
+    /// stored or merged.
+    pub times: BTreeMap<String, Vec<Time>>,
 }
 
 /// The event times of the earliest and the latest signal of one type.
@@ -76,6 +79,29 @@ impl Activity {
             let excess = self.batches.len().saturating_sub(BATCH_MARKS);
             self.batches.drain(..excess);
         }
+    }
+
+    /// Adds one signal to [`Self::times`].
+    pub fn supply_time(&mut self, kind: &str, time: Time) {
+        self.times.entry(kind.to_owned()).or_default().push(time);
+    }
+
+    /// The known times of the signals of one type that are later than `after`, in order.
+    pub(crate) fn known_times(&self, kind: &str, after: Time) -> Vec<Time> {
+        let mut times = self.times.get(kind).cloned().unwrap_or_default();
+        for end in self
+            .signals
+            .get(kind)
+            .iter()
+            .flat_map(|s| [s.first, s.last])
+        {
+            if !times.contains(&end) {
+                times.push(end);
+            }
+        }
+        times.retain(|time| *time > after);
+        times.sort_unstable();
+        times
     }
 
     /// The latest known time of a signal type, up to `now`. Only a history import has a `now` before recorded signals.

@@ -52,7 +52,7 @@ pub struct Compiled {
     pub variables: Vec<Variable>,
     /// Signal types that a rule names (entry, exit, transitions), including those of notices.
     pub listens: BTreeSet<String>,
-    /// Signal types whose times customer records keep: those of `happened`, and of `idle` triggers without `where`.
+    /// Signal types whose times customer records keep: those of `happened`, and of `idle` triggers.
     pub happened: BTreeSet<String>,
     /// See [`Compiled::audiences`].
     pub(crate) audiences: BTreeSet<String>,

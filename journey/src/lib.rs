@@ -158,7 +158,7 @@ pub mod experiment;
 pub mod id_text;
 pub mod identifier;
 #[cfg(feature = "rules")]
-mod idle;
+pub mod idle;
 pub mod limits;
 #[cfg(feature = "rules")]
 pub mod linking;

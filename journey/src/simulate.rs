@@ -10,6 +10,7 @@ use crate::event::{Action, Event, EventKind};
 use crate::evolve::evolve;
 use crate::execution::Execution;
 use crate::feature::NEWEST_LEVEL;
+use crate::idle::Overtaking;
 use crate::linking::Conflict;
 use crate::plan::{Catalog, plan_capped};
 use crate::signal::{Identifier, Signal};
@@ -483,13 +484,10 @@ impl<'w> Simulation<'w> {
                 key.journey
             )));
         };
-        decide(
-            &compiled,
-            state,
-            &simulated.customer,
-            input,
-            self.at_level(moment),
-        )
+        let (record, is_release) = (&simulated.customer, matches!(input, Input::Release));
+        let overtaking = Overtaking::of(&compiled, Some(state), record, moment, is_release);
+        let customer = simulated.with_signal_times(overtaking);
+        decide(&compiled, state, &customer, input, self.at_level(moment))
     }
 
     fn input(&mut self, key: &Key, input: Input<'_>, moment: Moment) -> Result<(), Refusal> {

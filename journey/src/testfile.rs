@@ -241,12 +241,8 @@ impl<'c> TestRun<'c> {
         if let Some(policy) = setting.contact_policy(&test.value) {
             simulation.use_outbox(policy);
         }
-        if test
-            .value
-            .steps
-            .iter()
-            .any(|step| step.value.migrate.is_some())
-        {
+        let mut steps = test.value.steps.iter();
+        if steps.any(|step| step.value.migrate.is_some() || step.value.history.is_some()) {
             simulation.keep_timelines();
         }
         for (split, group) in &test.value.groups {

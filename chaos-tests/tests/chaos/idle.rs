@@ -1,12 +1,16 @@
-//! The trigger `idle` on a real server: across a kill, a merge, an erasure and a restore.
+//! The trigger `idle` on a real server: across a kill, a merge, an import, an erasure and a restore.
 
 use crate::erasure::erase;
 use crate::support::{customer, execution, now, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
+use jiff::Timestamp;
+use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::invariants::timers_are_neither_lost_nor_early;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
+use std::fmt::Write;
 
 const JOURNEY: &str = "journey: quiet
 entry: [{ on: app.signup }]
@@ -87,6 +91,61 @@ async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()>
         let restarted = due(&both[0]).await? - HOUR;
         ensure!((before..=after).contains(&restarted), "{name}: {restarted}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
+    const DAY: i64 = 86_400_000_000;
+    let setup = Setup::default().many_checkpoints();
+    let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, &JOURNEY.replace("12s", "14d")).await?;
+    let today = now();
+    let ago = |days: i64| Timestamp::from_microsecond(today - days * DAY);
+    let log_in_on = async |name: &str, days: [i64; 4]| {
+        for days in days {
+            let login = signal("app.login", &customer(name), &format!("{name}-{days}"));
+            send(&client, login.time(ago(days)?)).await?;
+        }
+        anyhow::Ok(())
+    };
+    // All three have the same first and last login.
+    log_in_on("evicted", [30, 20, 10, 1]).await?;
+    until("the customer leaves memory", WHOLE, async || {
+        let (_, metrics) = server.http("/metrics").await?;
+        let is_evicted = metrics.lines().any(|l| l == "sojourn_customers_evicted 1");
+        Ok(is_evicted.then_some(()))
+    })
+    .await?;
+    log_in_on("regular", [30, 20, 10, 1]).await?;
+    log_in_on("absent", [30, 3, 2, 1]).await?;
+
+    let mut rows = "time,type,who\n".to_owned();
+    for name in ["evicted", "regular", "absent"] {
+        for (kind, days) in [
+            ("app.other", 61),
+            ("app.signup", 60),
+            ("app.login", 50),
+            ("app.login", 40),
+        ] {
+            writeln!(rows, "{},{kind},{name}", ago(days)?)?;
+        }
+    }
+    let file = server.scratch().join("history.csv");
+    std::fs::write(&file, rows)?;
+    let file = file.display().to_string();
+    let mut import = vec!["signal", "import", "--history", &file];
+    import.extend("--time time --type type --customer id=who".split(' '));
+    cli.ends(0, &import).await?;
+
+    for name in ["evicted", "regular"] {
+        let run = execution(&client, &customer(name), "quiet").await?;
+        let due = run.timers.iter().map(|timer| timer.due);
+        ensure!(due.eq([today + 13 * DAY]), "{name}: {run:?}");
+    }
+    let run = execution(&client, &customer("absent"), "quiet").await?;
+    ensure!(run.stage == "dormant", "{run:?}");
     Ok(())
 }
 

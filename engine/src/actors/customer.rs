@@ -45,6 +45,7 @@ use sojourn_journey::enter::Start as StartExecution;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::notice::is_internal;
+use sojourn_journey::time::Time;
 use sojourn_proto::{stored, v1};
 use std::sync::Arc;
 
@@ -66,6 +67,8 @@ pub(super) struct AwakeCustomer {
     unread: Unread,
     /// The signals in the customer's trace that `happened` asks about, once they have been read.
     recalled: Option<planning::Recalled>,
+    /// The latest event time that the readable trace may lack because of a pending decision.
+    untraced_until: Option<Time>,
     /// The memberships as of the last decision. Those of `known` may have caught up since.
     decided_memberships: Memberships,
     /// The execution whose queue last rejected a signal.
@@ -104,6 +107,7 @@ impl AwakeCustomer {
             returning: None,
             unread: Unread::Woken,
             recalled: None,
+            untraced_until: None,
             decided_memberships: Memberships::default(),
             backlogged: None,
             executions: Vec::new(),
@@ -412,6 +416,12 @@ impl AwakeCustomer {
             executions: draft.afters,
         };
         let is_signal = matches!(&draft.cause, stored::cause::Cause::Signal(sent) if !is_internal(&sent.r#type));
+        if self.returning.is_some() {
+            // The whole trace is out of reach until this decision has brought the customer back.
+            self.untraced_until = self.untraced_until.max(Some(draft.moment.at));
+        } else if is_signal {
+            self.untraced_until = self.untraced_until.max(Some(draft.moment.occurred));
+        }
         let mut decision = Decision {
             id,
             previous,

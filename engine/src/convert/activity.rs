@@ -28,5 +28,6 @@ pub(super) fn activity_from(stored: Option<stored::Activity>) -> Activity {
         signals: signals.collect(),
         engagements: stored.engagements,
         batches: stored.batches,
+        ..Activity::default()
     }
 }

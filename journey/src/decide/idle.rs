@@ -4,12 +4,12 @@ use super::Deciding;
 use crate::adoption::Side;
 use crate::compiled::{Compiled, Transition};
 use crate::execution::{Execution, Timer, TimerKind};
+use crate::expr::Miss;
 use crate::idle;
 use crate::migration::counterparts::is_same_trigger;
 use crate::migration::stage_named;
 use crate::signal::Signal;
 use crate::time::Time;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A run that loses to another in a merge.
@@ -43,28 +43,97 @@ impl<'a> Deciding<'a> {
         for way in self.idle_transitions() {
             let before = idle::since(&self.state, &way.place);
             self.observe_activity(way, signal);
-            // A row that a hold releases was counted when it arrived.
-            let is_new_row = self.replay.is_some_and(|replay| !replay.releasing);
-            if is_new_row && idle::since(&self.state, &way.place) > before {
+            if idle::since(&self.state, &way.place) > before {
                 self.count_activity_after_row(way);
             }
         }
     }
 
-    /// Counts the recorded signals that fall within a period that imported history has just started. They arrived before
-    /// the row did, so this visit may never have seen them. Their data is not kept, so no `where` or instance excludes them.
+    /// Extends a period that imported history has just started or restarted, up to the first gap in the signals that overtook
+    /// the row. This visit may never have seen them.
     pub(super) fn count_activity_after_row(&mut self, way: &Transition) {
-        let (Some((kinds, _)), Some(_)) = (way.idle(), self.replay) else {
+        let timer = self.state.timers.iter().find(|t| t.place == way.place);
+        if let (Some(timer), Some(_)) = (timer, self.replay) {
+            let (due, times) = (timer.due, self.overtaking_times(way));
+            self.extend_period(way, Some(due), times);
+        }
+    }
+
+    /// Starts a new period with the next overtaking signal, if a replayed timer could not take its transition because of
+    /// `when`. A row before that signal may still satisfy `when`, so `until` must have reached it.
+    pub(super) fn count_activity_after_gap(&mut self, timer: &Timer, until: Time) {
+        if self.state.is_ended() || self.state.visit.number != timer.visit {
             return;
-        };
-        let recorded = &self.customer.activity.signals;
-        let times = kinds.iter().filter_map(|kind| recorded.get(kind));
-        for time in BTreeSet::from_iter(times.flat_map(|times| [times.first, times.last])) {
-            let mut timers = self.state.timers.iter();
-            if timers.any(|timer| timer.place == way.place && time < timer.due) {
-                self.restart_if_later(way, Some(time));
+        }
+        let mut ways = self.idle_transitions().into_iter();
+        if let Some(way) = ways.find(|way| way.place == timer.place) {
+            let mut times = self.overtaking_times(way);
+            times.retain(|time| *time >= timer.due);
+            if times.first().is_some_and(|next| *next <= until) {
+                self.extend_period(way, None, times);
             }
         }
+    }
+
+    /// Checks the customer's record before a transition whose period has run out is taken because of its `when`. Returns
+    /// whether that has restarted the period. With a `where` or an instance key, the record's signals may not count.
+    pub(super) fn has_come_back(&mut self, way: &Transition) -> bool {
+        if way.idle().is_none() || way.where_.is_some() || self.compiled.instance_key.is_some() {
+            return false;
+        }
+        let mut times = self.overtaking_times(way).into_iter();
+        let Some(latest) = times.rfind(|time| *time <= self.at) else {
+            return false;
+        };
+        self.restart(way, latest);
+        self.count_activity_after_row(way);
+        true
+    }
+
+    /// Restarts a period with each of these times, until one comes too late. `due` is the end of the running period.
+    fn extend_period(&mut self, way: &Transition, mut due: Option<Time>, times: Vec<Time>) {
+        let Some((_, period)) = way.idle() else {
+            return;
+        };
+        let mut latest = None;
+        for time in times {
+            if due.is_some_and(|due| time >= due) {
+                break;
+            }
+            latest = Some(time);
+            match period.due(time, &self.compiled.base, &self.scope(None)) {
+                Ok(next) => due = Some(next),
+                Err(_) => break,
+            }
+        }
+        self.restart_if_later(way, latest);
+    }
+
+    /// The known times of the trigger's signals since its period began, in order. Only signals that wait for a hold still
+    /// have their data, so the others count whatever their `where` or instance.
+    fn overtaking_times(&self, way: &Transition) -> Vec<Time> {
+        let since = idle::since(&self.state, &way.place);
+        let mut all = Vec::new();
+        for kind in way.idle().into_iter().flat_map(|(kinds, _)| kinds) {
+            let mut times = self.customer.activity.known_times(kind, since);
+            for signal in self.state.waiting.iter().filter(|s| s.kind == *kind) {
+                let found = signal.time.and_then(|time| times.binary_search(&time).ok());
+                if let Some(index) = found.filter(|_| self.fails_where(way, signal)) {
+                    times.remove(index);
+                }
+            }
+            all.extend(times);
+        }
+        all.sort_unstable();
+        all
+    }
+
+    /// Raises no incident, because the signal is checked again in its turn.
+    fn fails_where(&self, way: &Transition, signal: &Signal) -> bool {
+        way.where_.as_ref().is_some_and(|condition| {
+            let holds = condition.holds(&self.compiled.base, &self.scope(Some(signal)));
+            matches!(holds, Ok(false) | Err(Miss::Unknown(_)))
+        })
     }
 
     /// Restarts one trigger from the signal's event time, if the signal matches it.

@@ -169,6 +169,7 @@ impl Deciding<'_> {
         self.unsettled = false;
         while !self.is_still() {
             match self.open_condition() {
+                Ok(Some(transition)) if self.has_come_back(transition) => {}
                 Ok(Some(transition)) if moves < limits::MOVES_IN_A_ROW => {
                     let cause = Cause::Condition {
                         place: transition.place.clone(),

@@ -8,6 +8,7 @@ use crate::customer::Customer;
 use crate::decide::{Refusal, replay_signal};
 use crate::event::{Event, EventKind};
 use crate::execution::{Execution, Fact, RecentSignal, VARIABLE_SINCE};
+use crate::idle;
 use crate::limits::RESERVED_APPLICATIONS;
 use crate::plan::{Instance, instance_of};
 use crate::signal::Signal;
@@ -40,6 +41,9 @@ pub struct Backfill {
     rebuilt: Vec<String>,
     /// The signals that were behind a hold at this point of the timeline. They count when they are released.
     waiting: VecDeque<Signal>,
+    /// The latest activity that each `idle` trigger counted from a merge or an import, by the path of its note. The timeline
+    /// does not have those signals.
+    unseen: BTreeMap<String, Time>,
     has_start: bool,
     /// The execution's current visit, and whether the timeline has reached it.
     visit: (u32, bool),
@@ -76,6 +80,7 @@ impl Backfill {
             scratch: Some(scratch),
             rebuilt: rebuilt.iter().map(|way| way.place.clone()).collect(),
             waiting: VecDeque::new(),
+            unseen: BTreeMap::new(),
             has_start: false,
             visit: (execution.visit.number, false),
         })
@@ -94,8 +99,11 @@ impl Backfill {
         {
             self.replay(signal, event.at);
         }
+        let mut is_migration = false;
         for event in events {
             match &event.what {
+                // The notes that follow were themselves rebuilt from the timeline.
+                EventKind::Migrated(_) => is_migration = true,
                 EventKind::Started { .. } => {
                     self.has_start = true;
                     self.visit.1 = self.visit.0 == 1;
@@ -113,6 +121,15 @@ impl Backfill {
                         self.replay(&signal, event.at);
                     }
                 }
+                EventKind::Fact { path, value, .. }
+                    if !is_migration && path.starts_with(VARIABLE_SINCE) =>
+                {
+                    let time = idle::noted(value, self.visit.0);
+                    let is_waiting = |time| self.waiting.iter().any(|s| s.time == Some(time));
+                    if let Some(time) = time.filter(|t| *t != event.occurred && !is_waiting(*t)) {
+                        self.unseen.insert(path.clone(), time);
+                    }
+                }
                 _ => {}
             }
         }
@@ -127,9 +144,9 @@ impl Backfill {
     ///
     /// # Errors
     /// The timeline was incomplete, so the values could be wrong.
-    pub fn finish(self) -> Result<Filled, Refusal> {
+    pub fn finish(mut self) -> Result<Filled, Refusal> {
         let is_complete = self.has_start || (self.visit.1 && !needs_values(&self.old, &self.new));
-        let Some(mut scratch) = self.scratch.filter(|_| is_complete) else {
+        let Some(mut scratch) = self.scratch.take().filter(|_| is_complete) else {
             return Err(Refusal::new(
                 "the new version needs values from earlier signals, but the start of this execution's timeline cannot be \
                  found: let it finish on its version",
@@ -148,17 +165,36 @@ impl Backfill {
         for path in paths {
             filled.facts.extend(scratch.facts.remove_entry(&path));
         }
-        for place in self.rebuilt {
+        for place in &self.rebuilt {
+            let replayed = idle::last_activity(&scratch, place);
             let note = scratch
                 .facts
                 .remove_entry(&format!("{VARIABLE_SINCE}{place}"));
             filled
                 .notes
                 .extend(note.map(|(path, fact)| (path, fact.value)));
-            let seen = scratch.patterns.remove(&place).unwrap_or_default();
-            filled.progress.insert(place, seen);
+            if let Some(time) = self.unseen_activity(place).filter(|t| Some(*t) > replayed) {
+                let note = idle::note_value(self.visit.0, time);
+                filled.notes.insert(idle::note_path(place), note);
+            }
+            let seen = scratch.patterns.remove(place).unwrap_or_default();
+            filled.progress.insert(place.clone(), seen);
         }
         Ok(filled)
+    }
+
+    /// The latest activity that the timeline cannot show, and that may have been of a type that the new `idle` trigger at
+    /// `place` watches. Its data is unknown, so it counts whatever the new `where` says.
+    fn unseen_activity(&self, place: &str) -> Option<Time> {
+        let (kinds, _) = transition_at(&self.new, place)?.idle()?;
+        let may_match = |path: &str| {
+            let old = path.strip_prefix(VARIABLE_SINCE);
+            // An earlier migration may have moved the trigger.
+            old.and_then(|place| transition_at(&self.old, place))
+                .is_none_or(|old| kinds.iter().any(|kind| old.is_restarted_by(kind)))
+        };
+        let unseen = self.unseen.iter().filter(|(path, _)| may_match(path));
+        unseen.map(|(_, time)| *time).max()
     }
 
     fn replay(&mut self, signal: &Signal, at: Time) {
@@ -193,6 +229,11 @@ pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transi
         ) && !old.is_some_and(|old| is_same_trigger(old, new))
     });
     changed.map(|(_, new)| new).collect()
+}
+
+fn transition_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Transition> {
+    let mut transitions = compiled.stages.iter().flat_map(|stage| &stage.transitions);
+    transitions.find(|transition| transition.place == place)
 }
 
 fn needs_values(old: &Compiled, new: &Compiled) -> bool {

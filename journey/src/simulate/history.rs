@@ -1,10 +1,29 @@
 //! Imported history in a simulation: fires replay timers, and wakes live runs when the import ends.
 
-use super::{Key, Simulation};
+use super::{Key, SimulatedCustomer, Simulation};
+use crate::customer::Customer;
 use crate::decide::{Input, Moment};
+use crate::idle::Overtaking;
 use crate::owed::earliest_replay;
 use crate::signal::Identifier;
 use crate::time::Time;
+use std::sync::Arc;
+
+impl SimulatedCustomer {
+    /// The record that an execution decides with: a copy with the times of the overtaking signals, if there are any.
+    pub(super) fn with_signal_times(&self, wanted: Option<Overtaking<'_>>) -> Arc<Customer> {
+        let mut customer = self.customer.clone();
+        if let Some(Overtaking { after, kinds }) = wanted {
+            for (time, signal) in &self.signals {
+                if *time >= after && kinds.contains(signal.kind.as_str()) {
+                    let activity = &mut Arc::make_mut(&mut customer).activity;
+                    activity.supply_time(&signal.kind, *time);
+                }
+            }
+        }
+        customer
+    }
+}
 
 impl Simulation<'_> {
     /// Ends an import by firing the timers that it left overdue. With `wake`, the live runs whose customers it changed

@@ -7,6 +7,7 @@ use crate::customer::Customer;
 use crate::decide::{Input, Moment};
 use crate::event::By;
 use crate::execution::Execution;
+use crate::idle::Overtaking;
 use crate::linking::{Conflict, Link, LinkCause, Route, Settings, exceeds_limits};
 use crate::signal::{Identifier, Signal};
 use std::sync::Arc;
@@ -242,7 +243,8 @@ impl Simulation<'_> {
         let adopted = adopted.map(|e| (Key::of(e).slot(), Execution::clone(e)));
         record.executions.extend(adopted);
         let all: Vec<Arc<Execution>> = record.executions.values().cloned().map(Arc::new).collect();
-        let customer = record.customer.clone();
+        let overtaking = Overtaking::of_merge(&record.customer, moment);
+        let customer = record.with_signal_times(overtaking);
         // A live signal's own time does not count for the merge that it causes.
         let occurred = if moment.history {
             moment.occurred

@@ -3,6 +3,7 @@
 use super::{Key, PartOutcome, Simulation};
 use crate::decide::{Input, Moment};
 use crate::enter::{Start, start};
+use crate::idle::Overtaking;
 use crate::plan::{Catalog, PlanPart, Touched};
 use crate::receipt::{Fate, fate};
 use crate::signal::{Identifier, Signal};
@@ -78,7 +79,10 @@ impl Simulation<'_> {
                             run,
                             stage,
                         };
-                        start(&compiled, entry, &simulated.customer, signal, moment)
+                        let overtaking =
+                            Overtaking::of(&compiled, None, &simulated.customer, moment, false);
+                        let customer = simulated.with_signal_times(overtaking);
+                        start(&compiled, entry, &customer, signal, moment)
                     }
                     _ => Vec::new(),
                 };

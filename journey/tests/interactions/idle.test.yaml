@@ -14,6 +14,25 @@ versions:
     stages:
       - { stage: trial, transitions: [{ to: dormant, idle: app.login, where: signal.data.human, for: 12d }] }
       - { stage: dormant, end: lost }
+  free_plan: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - { stage: active, transitions: [{ to: dormant, idle: app.login, for: 7d, when: "customer.plan == 'free'" }] }
+      - { stage: dormant, end: lost }
+  verified: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - { stage: new, transitions: [{ to: active, when: customer.verified }] }
+      - { stage: active, transitions: [{ to: dormant, idle: app.login, where: signal.data.human, for: 14d }] }
+      - { stage: dormant, end: lost }
+  any_login: |
+    journey: winback
+    entry: [{ on: web.signup }]
+    stages:
+      - { stage: trial, transitions: [{ to: dormant, idle: app.login, for: 12d }] }
+      - { stage: dormant, end: lost }
   fixed_trial: |
     journey: winback
     entry: [{ on: app.trial }]
@@ -261,7 +280,172 @@ tests:
         history: [{ signal: web.signup, time: "2026-02-20T00:00:00Z" }]
         expect: { stage: active, due: 16d }
 
-  - test: it does not erase a quiet period that ended before it
+  - test: weekly live logins keep a run going, although neither the first nor the last is in its first period
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: app.login, data: { human: true } }
+      - { after: 7d, signal: app.login, data: { human: true } }
+      - { after: 7d, signal: app.login, data: { human: true } }
+      - { after: 7d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.trial, time: "2026-03-20T00:00:00Z" }
+        expect: { stage: trial, due: 35d }
+      - { after: 12d, expect: { sent: [] } }
+      - { after: 1d, expect: { sent: [We miss you] } }
+
+  - test: they take over where the imported logins end
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: app.login
+      - { after: 10d, signal: app.login }
+      - { after: 10d, signal: app.login }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2025-01-01T00:00:00Z" }
+          - { signal: app.login, time: "2026-02-25T00:00:00Z" }
+        expect: { stage: active, due: 34d }
+
+  - test: they count only up to their first gap
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    version: short_trial
+    steps:
+      - { signal: app.login, data: { human: true } }
+      - { after: 7d, signal: app.login, data: { human: true } }
+      - { after: 13d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history: [{ signal: web.signup, time: "2026-02-28T00:00:00Z" }]
+        expect: { stage: dormant }
+
+  - test: they count again after a gap in which `when` kept the customer in the stage
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    version: free_plan
+    steps:
+      - { signal: app.login, attributes: { plan: pro } }
+      - { after: 10d, signal: app.login }
+      - { after: 10d, signal: app.login }
+      - { after: 1d, history: [{ signal: web.signup, time: "2026-02-28T00:00:00Z" }] }
+      - { signal: crm.changed, attributes: { plan: free }, expect: { stage: active, due: 27d } }
+
+  - test: they also count if another row falls in that gap
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    version: free_plan
+    steps:
+      - { signal: app.login, attributes: { plan: pro } }
+      - after: 1d
+        history:
+          - { signal: web.signup, time: "2026-01-01T00:00:00Z" }
+          - { signal: shop.order, time: "2026-01-20T00:00:00Z" }
+      - { signal: crm.changed, attributes: { plan: free }, expect: { stage: active, due: 7d } }
+      - { after: 6d, expect: { stage: dormant } }
+
+  - test: a row in that gap can still satisfy `when`
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    version: free_plan
+    steps:
+      - signal: app.login
+      - after: 1d
+        history:
+          - { signal: web.signup, attributes: { plan: pro }, time: "2026-01-01T00:00:00Z" }
+          - { signal: crm.changed, attributes: { plan: free }, time: "2026-01-20T00:00:00Z" }
+        expect: { stage: dormant }
+
+  - test: live logins still count after a migration changes `where`
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    version: any_login
+    steps:
+      - { signal: app.login, data: { human: true } }
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - { after: 1d, history: [{ signal: web.signup, time: "2026-02-28T00:00:00Z" }] }
+      - { migrate: { recompute_timers: true }, expect: { stage: trial, due: 34d, sent: [] } }
+
+  - test: they count for a visit that begins when a row merges two customers
+    start: 2026-03-01T00:00:00Z
+    customer: { user: u-1 }
+    version: verified
+    steps:
+      - signal: web.signup
+      - { signal: crm.checked, attributes: { verified: true }, customer: { email: ada@example.com } }
+      - { signal: app.login, data: { human: true } }
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - { after: 10d, signal: app.login, data: { human: true } }
+      - after: 1d
+        history: [{ signal: crm.linked, time: "2026-03-02T00:00:00Z", customer: { user: u-1, email: ada@example.com } }]
+        expect: { stage: active, due: 34d }
+
+  - test: a rejected row does not hide a live login at the same time
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 9d, signal: app.login, data: { human: true } }
+      - hold: review
+      - after: 1d
+        history:
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
+      - { resume: done, expect: { stage: trial, due: 23d } }
+
+  - test: they count for a visit that begins when a hold ends, even if a later row is rejected
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 4d, signal: app.login, data: { human: true } }
+      - { after: 4d, signal: app.login, data: { human: true } }
+      - hold: review
+      - after: 3d
+        history:
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
+      - { resume: done, expect: { stage: trial, due: 22d } }
+
+  - test: they count after a released row has restarted that visit's period
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - { after: 5d, signal: shop.order }
+      - { after: 13d, signal: app.login, data: { human: true } }
+      - hold: review
+      - after: 1d
+        history:
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: true }, time: "2026-03-10T00:00:00Z" }
+      - { resume: done, expect: { stage: trial, due: 32d } }
+
+  - test: a live login that waits behind a row counts only if it passes `where`
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - hold: review
+      - { after: 2d, history: [{ signal: app.trial, time: "2026-03-02T00:00:00Z" }] }
+      - { after: 7d, signal: app.login, data: { human: true } }
+      - { after: 2d, signal: app.login, data: { human: false } }
+      - { after: 9d, resume: done, expect: { stage: trial, due: 23d } }
+
+  - test: an imported login counts although it waits behind a live signal
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - hold: review
+      - { after: 2d, history: [{ signal: app.trial, time: "2026-03-02T00:00:00Z" }] }
+      - { after: 1d, signal: shop.order }
+      - { after: 8d, history: [{ signal: app.login, data: { human: true }, time: "2026-03-11T00:00:00Z" }] }
+      - { after: 9d, resume: done, expect: { stage: trial, due: 24d } }
+
+  - test: a live login does not erase a quiet period that ended before it
     start: 2026-03-01T00:00:00Z
     customer: { email: ada@example.com }
     steps:
@@ -295,6 +479,18 @@ tests:
           - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
       - { resume: done, expect: { stage: trial, due: 16d } }
 
+  - test: nor when the hold also releases the row that enters the stage
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: web.signup
+      - hold: review
+      - after: 11d
+        history:
+          - { signal: app.trial, time: "2026-03-02T00:00:00Z" }
+          - { signal: app.login, data: { human: false }, time: "2026-03-10T00:00:00Z" }
+      - { resume: done, expect: { stage: trial, due: 15d } }
+
   - test: a migration checks imported and live logins in the timeline against `where`
     version: fixed_trial
     start: 2026-03-12T00:00:00Z
@@ -305,6 +501,16 @@ tests:
           - { signal: app.login, data: { human: true }, time: "2026-03-05T00:00:00Z" }
       - { after: 3d, signal: app.login, data: { human: false } }
       - { after: 1d, migrate: { recompute_timers: true }, expect: { stage: trial, due: "2026-03-19T00:00:00Z" } }
+
+  - test: a second migration checks them again
+    version: fixed_trial
+    start: 2026-03-01T00:00:00Z
+    customer: { email: ada@example.com }
+    steps:
+      - signal: app.trial
+      - { after: 10d, signal: app.login, data: { human: false } }
+      - { after: 1d, migrate: { to: any_login, recompute_timers: true }, expect: { due: 22d } }
+      - { migrate: { recompute_timers: true }, expect: { stage: trial, due: 14d } }
 
   - test: an import postpones a live run only with a newer login
     customer: { email: ada@example.com }

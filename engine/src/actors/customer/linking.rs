@@ -28,6 +28,7 @@ use sojourn_journey::customer::{Customer, CustomerChange};
 use sojourn_journey::decide::Moment;
 use sojourn_journey::execution::{Execution, Status};
 use sojourn_journey::feature::Feature;
+use sojourn_journey::idle::Overtaking;
 use sojourn_journey::linking::{Link, LinkCause, exceeds_limits};
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
@@ -362,13 +363,11 @@ impl AwakeCustomer {
                     .quarantine(&e.journey, e.instance.as_deref(), e.run)
                     .is_none()
             });
-            let changed = adoption::settle(
-                catalog,
-                &after.customer,
-                &executions,
-                &adopted,
-                draft.moment,
-            );
+            let merged = match Overtaking::of_merge(&after.customer, draft.moment) {
+                Some(overtaking) => self.with_applied_times(&after.customer, overtaking)?,
+                None => after.customer.clone(),
+            };
+            let changed = adoption::settle(catalog, &merged, &executions, &adopted, draft.moment);
             for (execution, events) in changed {
                 let stored = events.iter().map(crate::convert::event::event_to_stored);
                 bytes += stored.map(|event| event.encoded_len()).sum::<usize>();

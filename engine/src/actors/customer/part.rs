@@ -11,6 +11,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::{Gate, Moment};
 use sojourn_journey::event::{Event, EventKind};
 use sojourn_journey::execution::Execution;
+use sojourn_journey::idle::Overtaking;
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::receipt::Fate;
 use std::sync::Arc;
@@ -103,6 +104,12 @@ impl AwakeCustomer {
             level: self.context.level(),
             ..context.moment
         };
+        let (state, record) = (pending.as_deref(), context.customer);
+        let is_release = matches!(**context.input, Input::Release { .. });
+        let customer = match Overtaking::of(&compiled, state, record, moment, is_release) {
+            Some(wanted) => Box::pin(self.with_signal_times(record, wanted)).await?,
+            None => record.clone(),
+        };
         let awake = self.executions.iter().position(|(other, _)| *other == key);
         let place = match awake {
             Some(place) => place,
@@ -117,7 +124,7 @@ impl AwakeCustomer {
         let decide = Decide {
             wakes_with: awake.is_none().then(|| pending.clone()),
             input: context.input.clone(),
-            customer: context.customer.clone(),
+            customer,
             compiled,
             moment,
             start,

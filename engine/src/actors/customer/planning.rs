@@ -1,8 +1,9 @@
-//! Plans a signal with the data that the rules cannot fetch themselves: the customer's earlier signals for `happened`, and
-//! places under the caps of entry rules.
+//! Plans a signal with the data that the rules cannot fetch themselves: the customer's earlier signals for `happened` and
+//! `idle`, and places under the caps of entry rules.
 
 use super::AwakeCustomer;
 use crate::catalog::WorkspaceView;
+use crate::convert::Unreadable;
 use crate::request::Reply;
 use crate::shard::customer::{customer_of, unpack};
 use crate::shard::state::Look;
@@ -12,6 +13,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::idle::Overtaking;
 use sojourn_journey::limits;
 use sojourn_journey::plan::{Catalog, Plan, PlanPart, plan_capped};
 use sojourn_journey::signal::Signal;
@@ -130,12 +132,7 @@ impl AwakeCustomer {
         record: &Customer,
     ) -> Result<Activity, Reply> {
         if self.recalled.as_ref().is_none_or(|r| r.catalog != position) {
-            // Only applied decisions are in the trace.
-            let last = self.known.as_ref().and_then(|known| known.last);
-            if let Some(applied) = last.and_then(|last| self.context.pending.fate_of(last)) {
-                // The sender is dropped once the decision's fate is known.
-                let _ = applied.await;
-            }
+            self.await_pending().await;
             self.recalled = Some(Recalled {
                 catalog: position,
                 activity: self.traced(workspace)?,
@@ -152,30 +149,81 @@ impl AwakeCustomer {
 
     /// Reads the types that journeys ask about from the customer's trace.
     fn traced(&self, workspace: &WorkspaceView) -> Result<Activity, Reply> {
-        let internal = |error: crate::convert::Unreadable| Reply::Internal(error.to_string());
+        let mut activity = Activity::default();
+        self.read_trace(workspace.remembered(), |kind, time| {
+            activity.record(kind, Occurrences::at(time));
+        })
+        .map_err(|error| Reply::Internal(error.to_string()))?;
+        Ok(activity)
+    }
+
+    /// Like [`Self::with_applied_times`], but first waits for the pending decisions that may add one.
+    pub(super) async fn with_signal_times(
+        &mut self,
+        customer: &Customer,
+        overtaking: Overtaking<'_>,
+    ) -> Result<Arc<Customer>, Reply> {
+        // Earlier signals cannot extend a period, so the rows of a sorted import need not wait for each other.
+        if self.untraced_until > Some(overtaking.after) {
+            self.await_pending().await;
+        }
+        let customer = self.with_applied_times(customer, overtaking);
+        customer.map_err(|error| Reply::Internal(error.to_string()))
+    }
+
+    /// A copy of the record with the times of the overtaking signals in the trace.
+    pub(super) fn with_applied_times(
+        &self,
+        customer: &Customer,
+        Overtaking { after, kinds }: Overtaking<'_>,
+    ) -> Result<Arc<Customer>, Unreadable> {
+        let mut customer = customer.clone();
+        self.read_trace(kinds, |kind, time| {
+            if time >= after {
+                customer.activity.supply_time(kind, time);
+            }
+        })?;
+        Ok(Arc::new(customer))
+    }
+
+    /// Waits until the customer's decisions are applied or ignored. Only applied decisions are in the trace.
+    async fn await_pending(&mut self) {
+        let last = self.known.as_ref().and_then(|known| known.last);
+        if let Some(applied) = last.and_then(|last| self.context.pending.fate_of(last)) {
+            // The sender is dropped once the decision's fate is known.
+            let _ = applied.await;
+        }
+        self.untraced_until = None;
+    }
+
+    /// Passes the type and time of each of the customer's signals of these types to `visit`.
+    fn read_trace<'k>(
+        &self,
+        kinds: impl IntoIterator<Item = &'k str>,
+        mut visit: impl FnMut(&str, Time),
+    ) -> Result<(), Unreadable> {
         let (look, kinds) = {
             let state = self.context.state.lock();
             let numbered = |kind| Some((state.traces.number_of(kind)?, kind));
-            let kinds: BTreeMap<u32, &str> = workspace.remembered().filter_map(numbered).collect();
+            let kinds: BTreeMap<u32, &str> = kinds.into_iter().filter_map(numbered).collect();
             if kinds.is_empty() {
-                return Ok(Activity::default());
+                return Ok(());
             }
-            (state.look(self.me.hash).map_err(internal)?, kinds)
+            (state.look(self.me.hash)?, kinds)
         };
         let bucket = match (look, &self.returning) {
             (Look::Here(bucket), _) => bucket,
-            (Look::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed).map_err(internal)?),
+            (Look::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed)?),
             // The pending state is out of date, so this decision will be ignored and made again.
             (Look::Evicted { .. } | Look::Nobody, _) => Arc::default(),
         };
-        let mut activity = Activity::default();
         let customer = customer_of(&bucket, &self.me.workspace, &self.me.key);
         for step in sojourn_paths::steps(customer.map_or(&[][..], |c| c.trace.bytes())) {
             if let Some(kind) = kinds.get(&step.activity) {
-                activity.record(kind, Occurrences::at(Time(step.time)));
+                visit(kind, Time(step.time));
             }
         }
-        Ok(activity)
+        Ok(())
     }
 
     /// Whether a signal is the open that a click implies, for an email that is already known to have been opened.
