@@ -4,7 +4,7 @@
 //! A node is named by its *place*, the order in which it was added; its id is what the cluster gave it, and changes when
 //! its disk is lost.
 
-mod rough;
+mod chaos;
 
 use crate::cli::Cli;
 use crate::links::{self, Links};

@@ -7,8 +7,8 @@ mod figures;
 pub mod history;
 pub(crate) mod once;
 pub(crate) mod receipts;
+pub mod simulation;
 pub(crate) mod timers;
-pub mod world;
 
 pub use acknowledged::acknowledged_is_never_lost;
 pub use commit_then_act::commit_then_act;

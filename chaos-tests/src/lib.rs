@@ -4,11 +4,12 @@
 //! ([`invariants`]), and an auditor of who owns what ([`owners`]).
 //!
 //! All this knows nothing of the node's insides: it sees a binary, its ports and its data folder, as an operator does. Only
-//! the simulated worlds ([`world`]) use libraries: that of the layer below, whose disks and wires they replace, and the
+//! the simulated worlds ([`simulation`]) use libraries: that of the layer below, whose disks and wires they replace, and the
 //! node's, whose shards live in them.
 
 pub mod binary;
 pub mod chance;
+pub mod chaos;
 pub mod cli;
 pub mod cluster;
 pub mod data;
@@ -28,9 +29,8 @@ pub mod owners;
 pub mod process;
 pub mod raw;
 pub mod restore;
-pub mod rough;
 pub mod scale;
+pub mod simulation;
 pub mod upgrade;
 pub mod wait;
 pub mod whole;
-pub mod world;

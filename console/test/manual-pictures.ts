@@ -1,5 +1,5 @@
 // Takes the manual's screenshots: `npm run manual-pictures`, or add `-- -t NAME` for one page. Look at them before you commit.
-// Each guide's commands run against a new server, by the rules in chaos-tests/tests/chaos/manual/guides.rs, and each picture is
+// Each guide's commands run against a new server, by the rules in chaos-tests/tests/chaos/operations/manual/guides.rs, and each picture is
 // taken at the point where the guide shows it.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// An OpenID Connect provider on loopback, for the browser tests and chaos-tests/tests/chaos/single_sign_on.rs.
+// An OpenID Connect provider on loopback, for the browser tests and chaos-tests/tests/chaos/access/single_sign_on.rs.
 //
 //   node provider.mjs REDIRECT_URL
 //

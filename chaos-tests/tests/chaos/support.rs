@@ -1,4 +1,12 @@
-//! What the stories share.
+//! Helpers that several areas use.
+
+pub mod certificates;
+pub mod disk_search;
+pub mod guarded;
+pub mod load;
+pub mod mailing;
+pub mod mock_api;
+pub mod senders;
 
 use anyhow::{Context, Result, bail};
 pub use sojourn_chaos_tests::chance::chance;

@@ -1,9 +1,9 @@
 //! What holds the house together: which crate may know which, that the documents say what is there, that the examples
 //! work, and that what places a customer never changes. Knows no server: nothing runs here.
 
-mod arrows;
 mod documents;
 mod examples;
+mod layering;
 mod packaging;
 mod released;
 mod released_sdk;

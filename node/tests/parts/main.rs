@@ -1,3 +1,3 @@
 //! Tests of the server's parts that cannot sit beside their code.
 
-mod identity_worlds;
+mod identity_simulation;

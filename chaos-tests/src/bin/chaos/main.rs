@@ -7,10 +7,10 @@
 use anyhow::{Context, Result};
 use clap::Parser;
 use sojourn_chaos_tests::binary;
-use sojourn_chaos_tests::rough::clients::Load;
-use sojourn_chaos_tests::rough::nemesis::About;
-use sojourn_chaos_tests::rough::plan::Kind;
-use sojourn_chaos_tests::rough::{Plan, report, run};
+use sojourn_chaos_tests::chaos::clients::Load;
+use sojourn_chaos_tests::chaos::nemesis::About;
+use sojourn_chaos_tests::chaos::plan::Kind;
+use sojourn_chaos_tests::chaos::{Plan, report, run};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::Duration;

@@ -2,7 +2,7 @@
 //! and in which whatever was answered before another call began comes before that call.
 //!
 //! The records are the order of the signals, and each says how far its execution was after it (run, events); a read says the
-//! same of what it saw. So it is enough to compare places, as in [`crate::invariants::world::linearizable`]. What timers and
+//! same of what it saw. So it is enough to compare places, as in [`crate::invariants::simulation::linearizable`]. What timers and
 //! results of actions did in between no client called for; it has no interval. A read's position must not lie before that of a
 //! receipt that was given before it began.
 

@@ -1,0 +1,172 @@
+//! **What is shown of a customer is what was.** There is one order of all signals of a customer and of all that was shown of
+//! them that every answer agrees with, and in which whatever was answered before another call began comes before that call.
+//! "No execution is known" is such an answer too: it comes before the first decision that begins one, and says nothing of
+//! signals that were only remembered before that.
+//!
+//! History is the order of the decisions; the rest is as with lists: see [`super::linearizable`].
+
+use super::linearizable::{Placed, in_wrong_order};
+use crate::simulation::shards::books::{Answer, Call, Finals, ObservedEvent, Request};
+use std::collections::BTreeMap;
+
+/// What fits into no order.
+pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+    let mut broken = Vec::new();
+    let mut customers: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
+    for call in calls.iter().filter(|c| finals.contains_key(&c.group)) {
+        let who = (call.group, call.customer);
+        customers.entry(who).or_default().push(call);
+    }
+    for ((group, who), calls) in customers {
+        let customer = finals.get(&group).and_then(|all| all.get(&who));
+        let lines = customer.map_or(&[][..], |customer| &customer.lines[..]);
+        let places: BTreeMap<&str, usize> =
+            lines.iter().map(|l| l.decision.as_str()).zip(0..).collect();
+        // one signal is one thing that happens, however often it was sent
+        let mut signals: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
+        let mut placed = Vec::new();
+        let mut without = Vec::new();
+        for call in calls {
+            let mut shown = |at: u64, place: usize, what: &str| {
+                placed.push(Placed {
+                    begun: call.begun,
+                    ended: at,
+                    place: 2 * place,
+                    what: format!("{what}, by node {},", call.node),
+                });
+            };
+            match (call.request, &call.answer) {
+                (Request::Input { id }, answer) => {
+                    let (begun, ended) = signals.entry(id).or_insert((u64::MAX, u64::MAX));
+                    *begun = call.begun.min(*begun);
+                    match answer {
+                        Some((at, Answer::Receipt { .. })) => *ended = (*at).min(*ended),
+                        Some((at, Answer::NoCustomer)) => without.push(Placed {
+                            begun: call.begun,
+                            ended: *at,
+                            place: 0,
+                            what: format!("\"no execution is known\", by node {},", call.node),
+                        }),
+                        _ => {}
+                    }
+                }
+                (Request::Look, Some((at, Answer::Seen(None)))) => {
+                    shown(*at, 0, "a look that found no customer")
+                }
+                (Request::Look, Some((at, Answer::Seen(Some(last))))) => {
+                    match places.get(last.as_str()) {
+                        Some(place) => shown(*at, place + 1, &format!("a look at {last}")),
+                        None => broken.push(format!(
+                            "customers seen: a look at customer {who} of {group} by node {} at {at} µs shows {last}, which is \
+                             not there",
+                            call.node
+                        )),
+                    }
+                }
+                (Request::Look, _) => {}
+            }
+        }
+        let first = lines.iter().position(|line| {
+            line.events
+                .iter()
+                .any(|e| matches!(e.what, ObservedEvent::Started { .. }))
+        });
+        for (n, line) in lines.iter().enumerate() {
+            let times = line.input.and_then(|signal| signals.get(&signal));
+            if let (Some((begun, ended)), Some(place)) = (times, places.get(line.decision.as_str()))
+            {
+                let input = Placed {
+                    begun: *begun,
+                    ended: *ended,
+                    place: 2 * place + 1,
+                    what: format!("input {:?}", line.input.unwrap_or(0)),
+                };
+                if first.is_some_and(|first| n >= first) {
+                    without.push(input.clone());
+                }
+                placed.push(input);
+            }
+        }
+        let wrong = in_wrong_order(placed)
+            .into_iter()
+            .chain(in_wrong_order(without));
+        for (first, later) in wrong {
+            broken.push(format!(
+                "customers seen: customer {who} of {group}: {} began at {} µs, after {} had ended at {} µs, and comes before it",
+                later.what, later.begun, first.what, first.ended
+            ));
+        }
+    }
+    broken
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::invariants::simulation::testing::{
+        event, finals, line, look_call, of_signal, signal_call,
+    };
+    use crate::simulation::shards::books::Line;
+
+    fn receipt(decision: &str, index: u64) -> Answer {
+        Answer::Receipt {
+            decision: decision.to_owned(),
+            index,
+            again: false,
+        }
+    }
+
+    fn begins(line: Line) -> Line {
+        let begun = event(1, 1, ObservedEvent::Started { version: 1 });
+        Line {
+            events: vec![begun],
+            ..line
+        }
+    }
+
+    #[test]
+    fn who_was_only_remembered_has_no_execution() {
+        let there = finals([
+            of_signal(line(1, "a", None), 7),
+            begins(of_signal(line(2, "b", Some("a")), 8)),
+        ]);
+        let remembered = signal_call(7, 0, Some((10, receipt("a", 1))));
+        let begun = signal_call(8, 40, Some((50, receipt("b", 2))));
+        for (at, broken) in [(20, 0), (60, 1)] {
+            let none = signal_call(9, at, Some((at + 5, Answer::NoCustomer)));
+            let found = check(&[remembered.clone(), begun.clone(), none], &there);
+            assert_eq!(found.len(), broken, "{found:?}");
+        }
+    }
+
+    #[test]
+    fn an_answer_from_the_past_is_found() {
+        let there = finals([
+            begins(of_signal(line(1, "a", None), 7)),
+            of_signal(line(2, "b", Some("a")), 8),
+        ]);
+        let acknowledged = || signal_call(7, 0, Some((10, receipt("a", 1))));
+        for (what, call, broken) in [
+            ("what was", look_call(20, 30, Some("a")), 0),
+            ("no customer, before", look_call(5, 30, None), 0),
+            ("no customer, after", look_call(20, 30, None), 1),
+            (
+                "not found, after",
+                signal_call(9, 20, Some((30, Answer::NoCustomer))),
+                1,
+            ),
+            (
+                "not found, beside",
+                signal_call(9, 5, Some((30, Answer::NoCustomer))),
+                0,
+            ),
+            ("what is not there", look_call(20, 30, Some("z")), 1),
+        ] {
+            let found = check(&[acknowledged(), call], &there);
+            assert_eq!(found.len(), broken, "{what}: {found:?}");
+        }
+        let early = look_call(0, 5, Some("b"));
+        let later = signal_call(8, 20, Some((30, receipt("b", 2))));
+        assert_eq!(check(&[acknowledged(), early, later], &there).len(), 1);
+    }
+}

@@ -1,0 +1,25 @@
+//! **What was acknowledged is never lost.** An append that was answered is in the list forever.
+
+use crate::simulation::judge::Finals;
+use crate::simulation::record::{Answer, Call, Request};
+
+/// The appends that are missing.
+pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
+    let mut broken = Vec::new();
+    for call in calls {
+        let (Request::Append { list, id }, Some((at, Answer::Appended(position)))) =
+            (call.request, &call.answer)
+        else {
+            continue;
+        };
+        let there = finals.get(&call.group).and_then(|lists| lists.get(&list));
+        if !there.is_some_and(|ids| ids.contains(&id)) {
+            broken.push(format!(
+                "acknowledged is never lost: {id} of list {list} of {} was appended at {position}, as node {} answered at \
+                 {at} µs, and is not there",
+                call.group, call.node
+            ));
+        }
+    }
+    broken
+}

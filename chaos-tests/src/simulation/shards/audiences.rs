@@ -1,0 +1,320 @@
+//! A workspace with audiences, journeys that start on their notices, and a date entry. Clients send signals, merge
+//! customers and edit one of the audiences, and [`crate::invariants::simulation::audiences`] checks the result.
+//!
+//! Each customer is active only briefly, so most periods run out after the customer has been evicted.
+
+mod observe;
+pub mod places;
+
+use super::journey::SOURCE;
+use super::merges::exchange::Exchange;
+use super::replica::{Common, EPOCH};
+use crate::invariants::simulation::audiences::{Condition, Definition, ORDER};
+use crate::simulation::{STEP, World};
+use anyhow::{Result, ensure};
+use sojourn_cluster::sim::Dice;
+use sojourn_engine::catalog::{CatalogState, View};
+use sojourn_engine::linking::route::Router;
+use sojourn_engine::request::Input;
+use sojourn_journey::event::By;
+use sojourn_journey::linking::Settings;
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::time::Time;
+use sojourn_proto::{stored, v1};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The workspace that has audiences.
+pub const WORKSPACE: &str = "audiences";
+/// The linked identifiers, strongest first.
+const NAMES: [&str; 2] = ["crm", "visitor"];
+const LOGIN: &str = "app.login";
+/// Only some revisions of one audience ask about this type.
+const VIEW: &str = "app.view";
+/// A request gives up after this long.
+const DEADLINE: Duration = Duration::from_secs(3);
+/// A new customer appears this often, in microseconds.
+const NEW_CUSTOMER: u64 = 400_000;
+
+const EDITED: Definition = Definition {
+    name: "edited",
+    conditions: &[
+        Condition::PlanIsNot("pro"),
+        Condition::Absent(LOGIN, 8),
+        Condition::Absent(VIEW, 4),
+        Condition::Orders(1, 6),
+        Condition::Spent(10, 3_600),
+    ],
+    settle: 1,
+    per_day: Some(100),
+};
+
+const DEFINITIONS: [Definition; 5] = [
+    Definition {
+        name: "paying",
+        conditions: &[Condition::PlanIsNot("free")],
+        settle: 1,
+        per_day: Some(3),
+    },
+    Definition {
+        name: "dormant",
+        conditions: &[Condition::Absent(LOGIN, 7)],
+        settle: 0,
+        per_day: Some(8),
+    },
+    Definition {
+        name: "regular",
+        conditions: &[Condition::Orders(2, 3_600)],
+        settle: 2,
+        per_day: Some(100),
+    },
+    Definition {
+        name: "unheard",
+        conditions: &[Condition::Absent(ORDER, 6)],
+        settle: 1,
+        per_day: None,
+    },
+    EDITED,
+];
+
+/// Both notices can start it, so that history has each one, if only as a refusal.
+const JOURNEY: &str = "
+journey: NAME
+reentry: { mode: after_exit }
+entry:
+  - { joins: NAME, per_day: PER_DAY }
+  - { leaves: NAME, per_day: PER_DAY }
+exit: [{ leaves: NAME }]
+stages:
+  - stage: told
+    enter: [{ webhook: { to: hook, body: { why: NAME } } }]
+    transitions: [{ to: done, after: 1s }]
+  - { stage: done, end: done }
+";
+
+const RENEWAL: &str = "
+journey: renewal
+reentry: { mode: after_exit }
+entry: [{ date: customer.renews, per_day: 100 }]
+stages: [{ stage: done, end: done }]
+";
+
+fn settings() -> Settings {
+    Settings {
+        names: NAMES.map(str::to_owned).into(),
+        ..Settings::default()
+    }
+}
+
+fn text(definition: &Definition, condition: Condition) -> String {
+    let Definition { name, settle, .. } = definition;
+    format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s\n")
+}
+
+/// Saves a revision, as part of the change that takes the catalog to its next position.
+fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, at: i64) {
+    state.audiences.put(stored::CatalogDraft {
+        workspace: WORKSPACE.to_owned(),
+        journey: definition.name.to_owned(),
+        text: text(definition, condition),
+        revision: state.position + 1,
+        at,
+        ..Default::default()
+    });
+}
+
+/// Adds the workspace to a catalog's first state.
+pub fn set_up(state: &mut CatalogState) {
+    let mut journeys = vec![("renewal", RENEWAL.to_owned())];
+    for definition in &DEFINITIONS {
+        if let [condition] = definition.conditions {
+            put(state, definition, *condition, EPOCH);
+        }
+        journeys.extend(definition.per_day.map(|per_day| {
+            let text = JOURNEY.replace("PER_DAY", &per_day.to_string());
+            (definition.name, text.replace("NAME", definition.name))
+        }));
+    }
+    for (name, text) in journeys {
+        let version = stored::CatalogVersion {
+            version: 1,
+            text,
+            ..Default::default()
+        };
+        let journey = stored::CatalogJourney {
+            workspace: WORKSPACE.to_owned(),
+            journey: name.to_owned(),
+            versions: vec![version],
+            live: 1,
+            live_position: 1,
+            live_at: EPOCH,
+            ..Default::default()
+        };
+        let key = (WORKSPACE.to_owned(), name.to_owned());
+        state.journeys.insert(key, journey);
+    }
+    let identity = stored::CatalogIdentity {
+        workspace: WORKSPACE.to_owned(),
+        settings: Some(v1::IdentitySettings {
+            names: settings().names,
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    state.identities.insert(WORKSPACE.to_owned(), identity);
+}
+
+/// Checks that the first view has the workspace's journeys and audiences.
+///
+/// # Errors
+/// One of them cannot be compiled.
+pub fn check(view: &View) -> Result<()> {
+    let Some(workspace) = view.workspace(WORKSPACE) else {
+        return Ok(());
+    };
+    for journey in workspace.journeys.values() {
+        let is_compiled = journey.live().is_some_and(|live| live.compiled.is_ok());
+        ensure!(is_compiled, "{}", journey.unreadable_message());
+    }
+    let is_complete = workspace.audiences.all().len() == DEFINITIONS.len() - 1;
+    ensure!(is_complete, "an audience of the simulation is not valid");
+    Ok(())
+}
+
+/// The state of the clients.
+pub struct Clients {
+    dice: Dice,
+    signals: Vec<v1::Signal>,
+    merges: u64,
+}
+
+fn identifier(kind: usize, customer: u64) -> Identifier {
+    Identifier {
+        name: NAMES[kind].to_owned(),
+        value: customer.to_string(),
+    }
+}
+
+impl Clients {
+    /// The clients of a seed. They draw their own numbers, so a simulation without them is unaffected.
+    pub fn new(seed: u64) -> Clients {
+        Clients {
+            dice: Dice::new(seed ^ super::OPERATORS.rotate_left(53)),
+            signals: Vec::new(),
+            merges: 0,
+        }
+    }
+
+    /// Usually one of the newest customers.
+    fn customer(&mut self, now: u64) -> u64 {
+        let newest = now / NEW_CUSTOMER;
+        match self.dice.once_in(8) {
+            true => self.dice.below(newest + 1),
+            false => newest.saturating_sub(self.dice.below(3)),
+        }
+    }
+
+    /// A repeated signal, or a new one. Every third customer is also a visitor, and a signal with both identifiers merges them.
+    fn signal(&mut self, customer: u64, now: u64) -> v1::Signal {
+        let sent = self.signals.len() as u64;
+        if sent > 0 && self.dice.once_in(4) {
+            let back = self.dice.below(sent.min(40));
+            return self.signals[(sent - 1 - back) as usize].clone();
+        }
+        let kinds: &[usize] = match self.dice.below(5) {
+            _ if !customer.is_multiple_of(3) => &[0],
+            0 | 1 => &[0],
+            2 | 3 => &[1],
+            _ => &[0, 1],
+        };
+        let identifiers = kinds.iter().map(|kind| {
+            let Identifier { name, value } = identifier(*kind, customer);
+            v1::Identifier { name, value }
+        });
+        let attributes = match self.dice.below(8) {
+            0 => r#"{"plan": "free"}"#.to_owned(),
+            1 => r#"{"plan": "pro"}"#.to_owned(),
+            2 => r#"{"plan": "team"}"#.to_owned(),
+            3 => {
+                let renews = Time(EPOCH + (now + self.dice.below(9_000_000)).cast_signed());
+                format!(r#"{{"renews": "{renews}"}}"#)
+            }
+            _ => String::new(),
+        };
+        let signal = v1::Signal {
+            id: sent.to_string(),
+            source: SOURCE.to_owned(),
+            r#type: [LOGIN, ORDER, VIEW][self.dice.below(3) as usize].to_owned(),
+            identifiers: identifiers.collect(),
+            data: format!(r#"{{"amount": {}}}"#, sent % 11).into(),
+            attributes: attributes.into(),
+            ..v1::Signal::default()
+        };
+        self.signals.push(signal.clone());
+        signal
+    }
+}
+
+impl World {
+    /// Until the faults end, sometimes sends a signal, merges two customers or saves an audience.
+    pub(in crate::simulation) fn audiences_step(&mut self) {
+        let (now, rate) = (self.now, self.plan.audiences * 1_000);
+        let is_on = rate > 0 && now < self.plan.rough * 1_000;
+        let Some(Common {
+            catalog, exchange, ..
+        }) = self.common.as_ref().filter(|_| is_on).cloned()
+        else {
+            return;
+        };
+        let clients = &mut self.segmenting;
+        if clients.dice.below(rate) >= STEP {
+            return;
+        }
+        let Some(node) = self.nodes.get(&(1 + clients.dice.below(self.plan.nodes))) else {
+            return;
+        };
+        let customer = clients.customer(now);
+        match clients.dice.below(50) {
+            0 => {
+                let drawn = clients.dice.below(EDITED.conditions.len() as u64);
+                catalog.change(|state| {
+                    let condition = EDITED.conditions[drawn as usize];
+                    put(state, &EDITED, condition, EPOCH + now.cast_signed());
+                    true
+                });
+                self.count("audience saved");
+            }
+            1 => {
+                clients.merges += 1;
+                let other = customer.saturating_sub(1 + clients.dice.below(12));
+                node.spawn(merge(exchange, (other, customer), clients.merges));
+            }
+            _ => node.spawn(send(exchange, clients.signal(customer, now))),
+        }
+    }
+}
+
+async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
+    let by = By {
+        actor: "operator".to_owned(),
+        reason: "simulation".to_owned(),
+    };
+    let (from, into, id) = (identifier(0, from), identifier(0, into), number.to_string());
+    let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
+    // History shows whether it succeeded.
+    let _ = router.merge(&settings(), (&from, &into), by, &id).await;
+}
+
+async fn send(exchange: Arc<Exchange>, signal: v1::Signal) {
+    let Ok((_, input)) = Input::signal(WORKSPACE, signal) else {
+        return;
+    };
+    let route = match &input {
+        Input::Signal { signal, .. } => settings().route(&signal.identifiers),
+        _ => Ok(None),
+    };
+    let Ok(Some(route)) = route else { return };
+    let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
+    router.send(&settings(), &route, Arc::new(input)).await;
+}

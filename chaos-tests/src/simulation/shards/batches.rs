@@ -1,0 +1,321 @@
+//! An operator who starts, pauses, resumes and cancels batches in the workspace whose customers are being merged. The
+//! engine's real coordinator and runners carry them out, and [`crate::invariants::simulation::batches`] checks the result.
+
+use super::journey::JOURNEY;
+use super::merges::WORKSPACE;
+use super::replica::{Common, EPOCH};
+use crate::invariants::simulation::batches::{self as invariants, Observed};
+use crate::invariants::simulation::merges::History;
+use crate::simulation::{PATIENCE, STEP, World};
+use futures::future::BoxFuture;
+use sojourn_cluster::runtime::Rng;
+use sojourn_cluster::sim::Dice;
+use sojourn_cluster::{GroupId, NodeId};
+use sojourn_engine::batch::coordinator::{self, Cluster, Update};
+use sojourn_engine::batch::owner;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::batches::{Control, has_ended};
+use sojourn_engine::owner::Shard;
+use sojourn_journey::identifier::ExecutionId;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{BatchAnswer, BatchRequest, CatalogBatch, batch_request::Step};
+use sojourn_proto::v1::batch_operation::{self, Operation};
+use sojourn_proto::v1::{self, BatchOutcome, BatchState};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+/// The most batches that are unfinished at once.
+const UNFINISHED: usize = 4;
+/// The pause between two rounds of a coordinator.
+const ROUND: Duration = Duration::from_millis(40);
+
+/// The state of the operator.
+pub struct Operator {
+    dice: Dice,
+    /// The node that runs the latest coordinator, and which of its lives that is.
+    coordinator: Option<(NodeId, Option<u64>)>,
+    /// Counts the coordinators. An earlier one stops only after its current round.
+    generation: Arc<AtomicU64>,
+    /// The executions that were active when each batch was started.
+    active: BTreeMap<u64, BTreeSet<ExecutionId>>,
+}
+
+impl Operator {
+    /// The operator of a seed. It draws its own numbers, so a simulation without it is unaffected.
+    pub fn new(seed: u64) -> Operator {
+        Operator {
+            dice: Dice::new(seed ^ super::OPERATORS.rotate_left(41)),
+            coordinator: None,
+            generation: Arc::default(),
+            active: BTreeMap::new(),
+        }
+    }
+
+    /// Most operations can be applied to an execution again, so that a repetition shows.
+    fn operation(&mut self, live: u32) -> Operation {
+        let move_to = |stage: &str| {
+            Operation::Override(batch_operation::Override {
+                to: stage.to_owned(),
+                run_actions: false,
+            })
+        };
+        match self.dice.below(12) {
+            0 => Operation::Hold(Default::default()),
+            1 => Operation::Resume(Default::default()),
+            2 => Operation::Stop(Default::default()),
+            3 | 4 => Operation::Signal(batch_operation::Signal {
+                r#type: "app.back".to_owned(),
+                data: String::new(),
+            }),
+            5 | 6 if live > 1 => Operation::Migrate(v1::Migration {
+                from_version: live - 1,
+                to_version: live,
+                ..Default::default()
+            }),
+            7 => move_to("called"),
+            _ => move_to("open"),
+        }
+    }
+
+    fn batch(&mut self, number: u64, live: u32) -> CatalogBatch {
+        let operation = Some(self.operation(live));
+        let stage = self.dice.once_in(3).then(|| "late".to_owned());
+        CatalogBatch {
+            number,
+            workspace: WORKSPACE.to_owned(),
+            actor: "operator".to_owned(),
+            reason: "simulation".to_owned(),
+            operation: Some(v1::BatchOperation { operation }),
+            filter: Some(v1::ExecutionFilter {
+                journeys: vec![JOURNEY.to_owned()],
+                stages: stage.into_iter().collect(),
+                ..Default::default()
+            }),
+            rate: [5, 15, 1_000][self.dice.below(3) as usize],
+            state: BatchState::Listing.into(),
+            ..CatalogBatch::default()
+        }
+    }
+}
+
+fn control(common: &Common, number: u64, control: Control) -> bool {
+    common.catalog.change(|state| {
+        let batch = state.batches.get(number);
+        let changed = batch.and_then(|batch| control.apply(batch, Time(EPOCH)).ok().flatten());
+        changed.map(|batch| state.batches.put(batch)).is_some()
+    })
+}
+
+impl World {
+    /// Keeps a coordinator running and, until the faults end, sometimes starts or changes a batch.
+    pub(in crate::simulation) fn batches_step(&mut self) {
+        let is_on = self.plan.batches > 0 && self.plan.merges > 0;
+        let Some(common) = self.common.clone().filter(|_| is_on) else {
+            return;
+        };
+        self.keep_coordinator(&common);
+        let state = common.catalog.state();
+        let unfinished = state.batches.all().filter(|batch| !has_ended(batch));
+        let unfinished: Vec<&CatalogBatch> = unfinished.collect();
+        let is_calm = self.now >= self.plan.rough * 1_000;
+        let dice = &mut self.batching.dice;
+        for batch in &unfinished {
+            let (is_paused, drawn) = (batch.state() == BatchState::Paused, dice.below(3_000));
+            let (change, name) = match drawn {
+                _ if is_paused && (is_calm || drawn < 45) => (Control::Resume(0), "batch resumed"),
+                0 if !is_calm => (Control::Cancel, "batch cancelled"),
+                1..=3 if !is_calm => (Control::Pause, "batch paused"),
+                _ => continue,
+            };
+            if control(&common, batch.number, change) {
+                *self.faults.entry(name).or_default() += 1;
+            }
+        }
+        let is_due = dice.below(self.plan.batches * 1_000) < STEP;
+        if is_due && !is_calm && unfinished.len() < UNFINISHED {
+            let live = common.catalog.live_at(state.position) as u32;
+            let batch = self.batching.batch(state.batches.last() + 1, live);
+            let active = self.active_executions();
+            self.batching.active.insert(batch.number, active);
+            common.catalog.change(|state| {
+                state.batches.put(batch);
+                true
+            });
+            self.count("batch started");
+        }
+    }
+
+    /// Replaces a coordinator whose node has crashed or is paused. A paused one continues later, beside its successor.
+    fn keep_coordinator(&mut self, common: &Common) {
+        let works = |id: NodeId| {
+            let node = self.nodes.get(&id)?;
+            (node.runs() && node.paused_until.is_none()).then_some(node)
+        };
+        let operator = &mut self.batching;
+        if let Some((id, life)) = operator.coordinator
+            && works(id).is_some_and(|node| node.life() == life)
+        {
+            return;
+        }
+        let Some(node) = works(1 + operator.dice.below(self.plan.nodes)) else {
+            return;
+        };
+        operator.coordinator = Some((node.id, node.life()));
+        let own = operator.generation.fetch_add(1, Ordering::Relaxed) + 1;
+        for lists in [true, false] {
+            let (common, generation) = (common.clone(), operator.generation.clone());
+            node.spawn(async move {
+                while generation.load(Ordering::Relaxed) == own {
+                    if lists {
+                        coordinator::make_lists(&common).await;
+                    } else {
+                        coordinator::finish(&common).await;
+                    }
+                    tokio::time::sleep(ROUND).await;
+                }
+            });
+        }
+    }
+
+    fn owned_shards(&self) -> Vec<Arc<Shard>> {
+        let groups = self.groups.iter();
+        groups.filter_map(|g| self.owned_shard(*g)).collect()
+    }
+
+    fn active_executions(&self) -> BTreeSet<ExecutionId> {
+        let mut active = BTreeSet::new();
+        for shard in self.owned_shards() {
+            let state = shard.context.state.lock();
+            let slots = state.buckets.iter();
+            for bucket in slots.filter_map(|(_, slot)| slot.open().ok().flatten()) {
+                let records = bucket.iter().filter(|record| record.workspace == WORKSPACE);
+                let executions = records.flat_map(|record| &record.executions);
+                active.extend(
+                    executions
+                        .filter(|e| !e.is_ended())
+                        .map(|e| e.id(WORKSPACE)),
+                );
+            }
+        }
+        active
+    }
+
+    /// The batches that have not ended.
+    pub(super) fn unfinished_batches(&self, common: &Common) -> Vec<String> {
+        let state = common.catalog.state();
+        let unfinished = state.batches.all().filter(|batch| !has_ended(batch));
+        unfinished
+            .map(|b| format!("batch {} is still {:?} {}", b.number, b.state(), b.note))
+            .collect()
+    }
+
+    /// The broken invariants of batches. Call this once all have ended.
+    pub(super) fn judge_batches(&mut self, history: &History) -> Vec<String> {
+        let Some(common) = self.common.clone() else {
+            return Vec::new();
+        };
+        let (state, mut broken) = (common.catalog.state(), Vec::new());
+        for batch in state.batches.all() {
+            let at = |position| {
+                Some(
+                    common
+                        .catalog
+                        .view(position)?
+                        .batches
+                        .get(batch.number)?
+                        .clone(),
+                )
+            };
+            let records: Vec<Option<CatalogBatch>> = (0..=state.position).map(at).collect();
+            let mut results = Vec::new();
+            for shard in self.owned_shards().iter().filter(|_| batch.total.is_some()) {
+                let list = shard
+                    .context
+                    .state
+                    .lock()
+                    .batches
+                    .get(batch.number)
+                    .cloned();
+                let list = list.unwrap_or_default();
+                let entries = list.entries(0).enumerate();
+                results
+                    .extend(entries.map(|(index, entry)| (entry.execution, list.result(index).0)));
+            }
+            let done = results.iter().filter(|r| r.1 == BatchOutcome::Done).count();
+            *self.faults.entry("changed by a batch").or_default() += done as u64;
+            let observed = Observed {
+                batch: batch.clone(),
+                records,
+                active: self
+                    .batching
+                    .active
+                    .remove(&batch.number)
+                    .unwrap_or_default(),
+                results,
+            };
+            broken.extend(invariants::check(&observed, history));
+        }
+        broken
+    }
+}
+
+impl Cluster for Common {
+    fn shards(&self) -> u16 {
+        self.shards as u16
+    }
+
+    fn now(&self) -> Time {
+        Time(EPOCH)
+    }
+
+    fn catalog(&self) -> Arc<CatalogState> {
+        self.catalog.state()
+    }
+
+    fn ask(
+        &self,
+        request: BatchRequest,
+        _: Duration,
+    ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
+        let group = GroupId(u64::from(request.shard) + 1);
+        // A late copy of a pause would stop the merges for most of a simulation.
+        let may_repeat = !matches!(request.step, Some(Step::Pause(_)));
+        let handle = move |shard: Arc<Shard>| {
+            let request = request.clone();
+            async move {
+                let until = Instant::now() + PATIENCE;
+                shard.group.read_index(until).await.ok()?;
+                Some(owner::answer(&shard, &request, &Semaphore::new(1), until).await)
+            }
+        };
+        Box::pin(async move {
+            // Like a node, repeat a request that got no response.
+            for _ in 0..3 {
+                let until = Instant::now() + PATIENCE;
+                let call = self.exchange.call(group, may_repeat, until, handle.clone());
+                if let Some(answer) = call.await {
+                    return answer;
+                }
+            }
+            Err("no response".to_owned())
+        })
+    }
+
+    fn update<'a>(&'a self, update: Update<'a>) -> BoxFuture<'a, Result<bool, String>> {
+        Box::pin(async move {
+            tokio::time::sleep(Duration::from_millis(Rng.draw() % 20)).await;
+            let has_changed = self.catalog.change(|state| {
+                let batch = update(state);
+                batch.map(|batch| state.batches.put(batch)).is_some()
+            });
+            match !self.calm.load(Ordering::Relaxed) && Rng.draw().is_multiple_of(15) {
+                true => Err("the outcome is unknown".to_owned()),
+                false => Ok(has_changed),
+            }
+        })
+    }
+}

@@ -1,0 +1,214 @@
+//! The network between routers and records. Until the faults end, it loses requests and replies, delivers some requests
+//! again much later, and takes some to nodes that may only believe that they own the shard.
+
+use super::claims::Victim;
+use crate::invariants::simulation::merges::Acknowledged;
+use crate::simulation::PATIENCE;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use sojourn_cluster::GroupId;
+use sojourn_cluster::ring::shard_of;
+use sojourn_cluster::runtime::Rng;
+use sojourn_engine::linking::Records;
+use sojourn_engine::owner::Shard;
+use sojourn_engine::request::{CustomerKey, Input, Reply, Responder};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::mpsc::error::TryRecvError;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+/// The longest usual delay of a request, and that of its late copy, in microseconds.
+const DELAY: u64 = 15_000;
+const LATE_DELAY: u64 = 2_500_000;
+
+type Handler = Arc<dyn Fn(Arc<Shard>) -> BoxFuture<'static, ()> + Send + Sync>;
+
+/// Passes a reply on to its caller if it has arrived or been lost, and returns whether the caller is still waiting.
+type Caller = Box<dyn FnMut() -> bool + Send>;
+
+/// A request on its way to a shard.
+pub struct Request {
+    /// The shard's group.
+    pub group: GroupId,
+    /// Whether it goes to a random node instead of the owner.
+    pub is_stray: bool,
+    /// Handles the request on the node that receives it, and replies.
+    pub handle: Handler,
+    due: u64,
+}
+
+/// What the clients have seen.
+#[derive(Clone, Default)]
+pub struct Books {
+    /// The signals that have a receipt.
+    pub acknowledged: Vec<Acknowledged>,
+    /// How many other requests of each kind succeeded.
+    pub counts: BTreeMap<&'static str, u64>,
+}
+
+/// The requests in transit.
+pub struct Exchange {
+    shards: u16,
+    calm: Arc<AtomicBool>,
+    /// The simulated time, and the requests.
+    transit: Mutex<(u64, Vec<Request>)>,
+    /// In the order of their calls. A node that crashes drops its tasks in an order that the seed does not determine, so
+    /// they must not wake their callers directly.
+    callers: Mutex<Vec<Caller>>,
+    books: Mutex<Books>,
+    crashes: Mutex<Vec<(Victim, &'static str)>>,
+}
+
+fn is_unlucky(calm: &AtomicBool, once_in: u64) -> bool {
+    !calm.load(Ordering::Relaxed) && Rng.draw().is_multiple_of(once_in)
+}
+
+impl Exchange {
+    /// An exchange between this many shards, which is reliable once `calm` is set.
+    pub fn new(shards: u64, calm: Arc<AtomicBool>) -> Exchange {
+        Exchange {
+            shards: u16::try_from(shards).unwrap_or(u16::MAX),
+            calm,
+            transit: Mutex::default(),
+            callers: Mutex::default(),
+            books: Mutex::default(),
+            crashes: Mutex::default(),
+        }
+    }
+
+    /// Advances the time, delivers replies, and returns the requests that have arrived.
+    pub fn take_due(&self, now: u64) -> Vec<Request> {
+        self.callers.lock().retain_mut(|caller| caller());
+        let mut transit = self.transit.lock();
+        let (due, later) = std::mem::take(&mut transit.1)
+            .into_iter()
+            .partition(|request| request.due <= now);
+        *transit = (now, later);
+        due
+    }
+
+    /// Runs `handle` on a shard at most once, and returns its result unless something was lost.
+    pub async fn call_once<T, F>(
+        &self,
+        group: GroupId,
+        handle: impl Fn(Arc<Shard>) -> F + Send + Sync + 'static,
+    ) -> Option<T>
+    where
+        T: Send + 'static,
+        F: Future<Output = Option<T>> + Send + 'static,
+    {
+        self.call(group, false, Instant::now() + PATIENCE, handle)
+            .await
+    }
+
+    /// Like [`Exchange::call_once`], but if `may_repeat` is set, the request may also be lost or delivered twice.
+    pub async fn call<T, F>(
+        &self,
+        group: GroupId,
+        may_repeat: bool,
+        until: Instant,
+        handle: impl Fn(Arc<Shard>) -> F + Send + Sync + 'static,
+    ) -> Option<T>
+    where
+        T: Send + 'static,
+        F: Future<Output = Option<T>> + Send + 'static,
+    {
+        let (replies, mut arrived) = mpsc::unbounded_channel::<Option<T>>();
+        let calm = self.calm.clone();
+        let handle: Handler = Arc::new(move |shard| {
+            let (handled, replies) = (handle(shard), replies.clone());
+            let is_lost = may_repeat && is_unlucky(&calm, 15);
+            // The caller may be gone.
+            Box::pin(handled.map(move |result| drop(replies.send(result.filter(|_| !is_lost)))))
+        });
+        let post = |longest: u64| {
+            let mut transit = self.transit.lock();
+            let request = Request {
+                group,
+                is_stray: is_unlucky(&self.calm, 12),
+                handle: handle.clone(),
+                due: transit.0 + Rng.draw() % longest,
+            };
+            transit.1.push(request);
+        };
+        if may_repeat && is_unlucky(&self.calm, 10) {
+            post(LATE_DELAY);
+        }
+        if !(may_repeat && is_unlucky(&self.calm, 25)) {
+            post(DELAY);
+        }
+        drop(handle);
+        let (tx, reply) = oneshot::channel::<Option<T>>();
+        let mut tx = Some(tx);
+        self.callers.lock().push(Box::new(move || {
+            let result = match arrived.try_recv() {
+                Err(TryRecvError::Empty) => return true,
+                other => other.ok().flatten(),
+            };
+            if let Some(tx) = tx.take() {
+                // The caller may have timed out.
+                drop(tx.send(result));
+            }
+            false
+        }));
+        tokio::time::timeout_at(until, reply).await.ok()?.ok()?
+    }
+
+    /// The group of a record's shard.
+    pub fn group_of(&self, record: &CustomerKey) -> GroupId {
+        GroupId::of_shard(shard_of(record.hash, self.shards))
+    }
+
+    /// Draws whether a fault occurs. None does after the faults have ended.
+    pub fn is_unlucky(&self, once_in: u64) -> bool {
+        is_unlucky(&self.calm, once_in)
+    }
+
+    /// Asks for a crash at the next step, which is counted as `kind`.
+    pub fn request_crash(&self, victim: Victim, kind: &'static str) {
+        self.crashes.lock().push((victim, kind));
+    }
+
+    /// Returns the crashes that were asked for.
+    pub fn take_crashes(&self) -> Vec<(Victim, &'static str)> {
+        std::mem::take(&mut *self.crashes.lock())
+    }
+
+    /// Notes a signal's receipt.
+    pub fn acknowledge(&self, signal: Acknowledged) {
+        self.books.lock().acknowledged.push(signal);
+    }
+
+    /// Counts another request that succeeded.
+    pub fn count(&self, kind: &'static str) {
+        *self.books.lock().counts.entry(kind).or_default() += 1;
+    }
+
+    /// What the clients have seen so far.
+    pub fn books(&self) -> Books {
+        self.books.lock().clone()
+    }
+}
+
+impl Records for Exchange {
+    fn ask(&self, record: CustomerKey, input: Arc<Input>, until: Instant) -> BoxFuture<'_, Reply> {
+        let group = self.group_of(&record);
+        let handle = move |shard: Arc<Shard>| {
+            let (record, input) = (record.clone(), input.clone());
+            async move {
+                let (tx, reply) = oneshot::channel();
+                let customers = &shard.customers;
+                if let Err(undelivered) = customers.submit_inner(record, input, Responder::once(tx))
+                {
+                    undelivered.responder.give(undelivered.reply);
+                }
+                reply.await.ok()
+            }
+        };
+        let reply = self.call(group, true, until.min(Instant::now() + PATIENCE), handle);
+        Box::pin(reply.map(|reply| reply.unwrap_or_else(|| Reply::Unknown("no reply".into()))))
+    }
+}

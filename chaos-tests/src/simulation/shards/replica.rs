@@ -1,0 +1,367 @@
+//! What a node of these worlds has of shards: one history for all of them, a root of its actors, a clock that may be a little
+//! wrong, and replicas that run as the node itself runs them.
+
+use super::audiences::places::Places;
+use super::books::{Books, Customer, Event, Line, ObservedEvent};
+use super::catalog::Catalog;
+use super::journey::WORKSPACE;
+use super::merges::exchange::Exchange;
+use super::outside::Endpoint;
+use crate::simulation::clocks::NodeClock;
+use crate::simulation::record::Record;
+use crate::simulation::seed::Plan;
+use anyhow::{Context, Result};
+use ractor::{Actor, ActorCell};
+use sojourn_cluster::sim::{Intercepted, Interceptor};
+use sojourn_cluster::{Executor, Group, GroupId, Machine, NodeId, Position};
+use sojourn_engine::actors::active_customers::ActiveCustomers;
+use sojourn_engine::actors::node::NodeActor;
+use sojourn_engine::catalog::View;
+use sojourn_engine::clock::Clock;
+use sojourn_engine::history::{Keep, Memory, Store};
+use sojourn_engine::level::ClusterLevel;
+use sojourn_engine::owner::{Parts, Shard};
+use sojourn_engine::request::{CustomerKey, InFlight};
+use sojourn_engine::shard::decision::{Decision, DecisionPart};
+use sojourn_engine::shard::env::ShardEnv;
+use sojourn_engine::shard::machine::ShardMachine;
+use sojourn_engine::shard::read;
+use sojourn_journey::event::EventKind;
+use sojourn_journey::feature::NEWEST_LEVEL;
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::time::Span;
+use sojourn_proto::stored::cause::Cause;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use tokio::sync::{Semaphore, watch};
+use tokio_util::sync::CancellationToken;
+
+/// What the owners' clocks show when a world begins, if they are right.
+pub const EPOCH: i64 = 1_700_000_000_000_000;
+/// Customers without anything that moves leave memory after so long.
+const WINDOW: Span = Span::from_seconds(3);
+/// A replica's state is compared with others' at every entry whose number this divides.
+const HASH_EVERY: u64 = 8;
+
+/// What all nodes of a world share.
+#[derive(Clone)]
+pub struct Common {
+    /// The catalog.
+    pub catalog: Arc<Catalog>,
+    /// What clients, replicas and the endpoint saw.
+    pub books: Arc<Books>,
+    /// Nothing goes wrong any more.
+    pub calm: Arc<AtomicBool>,
+    /// How many shards there are.
+    pub shards: u64,
+    /// How long it is waited for an entry.
+    pub deadline: Duration,
+    /// The network for merges.
+    pub exchange: Arc<Exchange>,
+    /// The places under entry caps.
+    pub places: Arc<Places>,
+}
+
+impl Common {
+    /// The shared state at the start of a simulation.
+    ///
+    /// # Errors
+    /// The journey cannot be compiled.
+    pub fn new(plan: &Plan) -> Result<Common> {
+        let calm = Arc::<AtomicBool>::default();
+        Ok(Common {
+            catalog: Arc::new(Catalog::new(plan.audiences > 0)?),
+            places: Arc::default(),
+            books: Arc::default(),
+            exchange: Arc::new(Exchange::new(plan.shards, calm.clone())),
+            calm,
+            shards: plan.shards,
+            deadline: Duration::from_millis(plan.deadline),
+        })
+    }
+}
+
+/// What a node has of shards, in one of its lives.
+pub struct NodeShards {
+    common: Common,
+    store: Arc<Store>,
+    root: ActorCell,
+    in_flight: Arc<InFlight>,
+    turns: Arc<Semaphore>,
+    executor: Executor,
+    clock: Clock,
+    now: Arc<dyn Fn() -> u64 + Send + Sync>,
+    may_own: watch::Receiver<bool>,
+    catalog: watch::Sender<Arc<View>>,
+    stop: CancellationToken,
+}
+
+impl NodeShards {
+    /// On the disk that the node has; within its runtime.
+    ///
+    /// # Errors
+    /// History or the root of the actors does not open.
+    pub async fn begin(
+        common: Common,
+        memory: Arc<Memory>,
+        executor: Executor,
+        clocks: Arc<NodeClock>,
+        now: Arc<dyn Fn() -> u64 + Send + Sync>,
+    ) -> Result<NodeShards> {
+        let store = Store::in_memory(memory).context("history does not open")?;
+        let (root, _) = Actor::spawn(None, NodeActor, ())
+            .await
+            .context("the root of the actors does not start")?;
+        let world = now.clone();
+        let may_own = clocks.confirmed();
+        let clock = Clock::Given(Arc::new(move || clocks.time(world())));
+        let first = common.catalog.view(1).context("there is no catalog")?;
+        Ok(NodeShards {
+            catalog: watch::channel(first).0,
+            common,
+            store: Arc::new(store),
+            root: root.get_cell(),
+            in_flight: Arc::default(),
+            turns: sojourn_engine::actions::scheduler::turns::at_once(1),
+            executor,
+            clock,
+            now,
+            may_own,
+            stop: CancellationToken::new(),
+        })
+    }
+
+    /// The node has learnt of a catalog; an older one than it knows is nothing new.
+    pub fn learn(&self, view: &Arc<View>) {
+        self.catalog.send_if_modified(|known| {
+            let newer = known.position < view.position;
+            if newer {
+                *known = view.clone();
+            }
+            newer
+        });
+    }
+
+    /// Whether history has refused a write: the process would end.
+    pub fn has_failed(&self) -> bool {
+        self.store.failed().borrow().is_some()
+    }
+
+    /// The machine of a shard.
+    pub fn machine(&self, group: GroupId, record: &Arc<Record>, node: NodeId) -> Arc<Watched> {
+        let keep = Keep {
+            ended: None,
+            window: WINDOW,
+            bytes: u64::MAX,
+        };
+        let env = ShardEnv {
+            clock: self.clock.clone(),
+            executor: self.executor.clone(),
+        };
+        let number = group.shard().map_or(0, |shard| shard.0);
+        Arc::new(Watched {
+            inner: Arc::new(ShardMachine::new(number, self.store.clone(), keep, env)),
+            interceptor: Recorder {
+                node,
+                group,
+                record: record.clone(),
+                books: self.common.books.clone(),
+                now: self.now.clone(),
+            },
+        })
+    }
+
+    /// The replica of an open group, running.
+    pub fn run(&self, machine: &Watched, group: Group) -> RunningShard {
+        let outside = Endpoint {
+            group: group.id(),
+            books: self.common.books.clone(),
+            calm: self.common.calm.clone(),
+            exchange: self.common.exchange.clone(),
+            places: self.common.places.clone(),
+            turns: self.turns.clone(),
+            clock: self.clock.clone(),
+            now: self.now.clone(),
+        };
+        let shard = Shard::new(Parts {
+            machine: machine.inner.clone(),
+            group,
+            customers: Arc::new(ActiveCustomers::new(self.in_flight.clone())),
+            catalog: self.catalog.subscribe(),
+            runner: Arc::new(outside),
+            supervisor: self.root.clone(),
+            // Every other node passivates all the time, so that customers wake and actors are reused during faults.
+            awake: if machine.interceptor.node.is_multiple_of(2) {
+                2
+            } else {
+                1_000
+            },
+            may_own: self.may_own.clone(),
+            level: ClusterLevel::fixed(NEWEST_LEVEL),
+            deadline: self.common.deadline,
+        });
+        let stop = self.stop.child_token();
+        tokio::spawn(shard.clone().run(stop.clone()));
+        RunningShard { shard, stop }
+    }
+
+    /// Forgets the history of a shard.
+    ///
+    /// # Errors
+    /// A text: the disk refused.
+    pub fn forget(&self, group: GroupId) -> Result<(), String> {
+        let Some(shard) = group.shard() else {
+            return Ok(());
+        };
+        self.store
+            .forget_shard(shard.0)
+            .map_err(|error| error.to_string())
+    }
+}
+
+/// A replica that runs.
+#[derive(Clone)]
+pub struct RunningShard {
+    /// It.
+    pub shard: Arc<Shard>,
+    /// Ends it.
+    pub stop: CancellationToken,
+}
+
+/// The key of a customer of a group.
+pub fn key_of(group: GroupId, customer: u64) -> CustomerKey {
+    let key = Identifier {
+        name: "id".to_owned(),
+        value: format!("g{}-{customer}", group.0),
+    };
+    CustomerKey::new(WORKSPACE, key)
+}
+
+/// The number of the customer of a key.
+pub fn customer_of(value: &str) -> u64 {
+    let number = value.rsplit_once('-').map(|(_, number)| number);
+    number.and_then(|n| n.parse().ok()).unwrap_or(u64::MAX)
+}
+
+/// The customer's last decision, as this replica has applied it.
+///
+/// # Errors
+/// A text: they cannot be read.
+pub fn last_of(shard: &Shard, group: GroupId, customer: u64) -> Result<Option<String>, String> {
+    let who = key_of(group, customer);
+    let (bucket, _) = read::bucket(shard, who.hash).map_err(|e| e.to_string())?;
+    let known = bucket.iter().find(|c| c.customer.key == who.key);
+    Ok(known.and_then(|c| c.last).map(|id| id.to_string()))
+}
+
+/// All customers of a shard, as its replica has them in history.
+///
+/// # Errors
+/// A text: something cannot be read.
+pub fn customers_of(
+    shard: &Shard,
+    group: GroupId,
+    customers: u64,
+    common: &Common,
+) -> Result<BTreeMap<u64, Customer>, String> {
+    let mut all = BTreeMap::new();
+    for customer in 0..customers {
+        let who = key_of(group, customer);
+        let records = read::records(shard, who.hash, 0).map_err(|e| e.to_string())?;
+        let mut lines = Vec::with_capacity(records.len());
+        for record in records {
+            let decision = Decision::decode(&record.bytes).map_err(|e| e.to_string())?;
+            lines.push(line_of(
+                &decision,
+                record.index,
+                common.books.applied_at(group, record.index),
+                common.catalog.live_at(decision.catalog),
+            ));
+        }
+        if !lines.is_empty() {
+            all.insert(customer, Customer { lines });
+        }
+    }
+    Ok(all)
+}
+
+fn line_of(decision: &Decision, index: u64, applied: u64, catalog: u64) -> Line {
+    let input = match &decision.cause {
+        Cause::Signal(signal) => signal.id.parse().ok(),
+        Cause::Command(command) => command.id.parse().ok(),
+        _ => None,
+    };
+    Line {
+        index,
+        decision: decision.id.to_string(),
+        previous: decision.previous.map(|id| id.to_string()),
+        input,
+        catalog,
+        at: decision.at.0,
+        applied,
+        events: decision.parts.iter().flat_map(events_of).collect(),
+    }
+}
+
+fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
+    let run = part.run;
+    part.events.iter().map(move |event| Event {
+        run,
+        number: event.number,
+        what: match &event.what {
+            EventKind::TimerArmed(t) => {
+                ObservedEvent::Armed((run, t.visit, t.place.clone(), t.round), t.due.0)
+            }
+            EventKind::TimerFired {
+                visit,
+                place,
+                round,
+            } => ObservedEvent::Fired((run, *visit, place.clone(), *round)),
+            EventKind::Started { version, .. } => ObservedEvent::Started { version: *version },
+            EventKind::Moved { visit, cause, .. } => ObservedEvent::Moved {
+                run,
+                visit: *visit,
+                by_hand: matches!(cause, sojourn_journey::event::Cause::Override(_)),
+            },
+            EventKind::Held { .. } => ObservedEvent::Held,
+            EventKind::Resumed { .. } => ObservedEvent::Resumed,
+            EventKind::SignalWaits(_) => ObservedEvent::Waits,
+            EventKind::SignalTaken => ObservedEvent::Taken,
+            EventKind::Fact { .. } | EventKind::Unmatched { .. } => ObservedEvent::Heard,
+            EventKind::Ended { .. } => ObservedEvent::Ended { run },
+            EventKind::Action(_) => ObservedEvent::Owed((run, event.number)),
+            EventKind::Settled {
+                action, outcome, ..
+            } => {
+                let done = matches!(outcome, sojourn_journey::event::ActionOutcome::Done { .. });
+                ObservedEvent::Settled((run, *action), done)
+            }
+            _ => ObservedEvent::Other,
+        },
+    })
+}
+
+/// A shard's machine, with a record of the entries that it applies.
+pub type Watched = Intercepted<ShardMachine, Recorder>;
+
+/// Records applied entries and state hashes.
+pub struct Recorder {
+    node: NodeId,
+    group: GroupId,
+    record: Arc<Record>,
+    books: Arc<Books>,
+    now: Arc<dyn Fn() -> u64 + Send + Sync>,
+}
+
+impl Interceptor for Recorder {
+    fn after_apply(&self, machine: &dyn Machine, at: Position) {
+        self.books.applied(self.group, at.index, (self.now)());
+        if at.index.is_multiple_of(HASH_EVERY) {
+            let hash = machine.hash();
+            let folded = (hash >> 64) as u64 ^ hash as u64;
+            self.record.applied(self.node, self.group, at, folded);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! Authentication, permissions, workspaces, secrets, TLS and the audit trail.
+
+mod audit;
+mod credentials;
+mod downloads;
+mod exposure;
+mod lifecycle;
+mod login_security;
+mod offboarding;
+pub mod people;
+mod permissions;
+mod proxies;
+mod replay;
+mod restrictions;
+mod sandboxes;
+mod secrets;
+mod single_sign_on;
+pub mod tls;
+mod tokens;
+mod workspaces;

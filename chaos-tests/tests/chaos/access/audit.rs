@@ -1,0 +1,387 @@
+//! The audit trail: what it records, who sees it, what it survives, and how an export is verified.
+
+mod coverage;
+
+use crate::support::guarded::{self, Guarded};
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use futures::StreamExt;
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::invariants::latest;
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::{AuditFilter, AuditRow, ListAuditRequest, WatchAuditRequest};
+use sojourn_client::{Client, Command};
+
+/// All matching rows of a workspace, or of `*`, read in pages of `limit`.
+async fn read(client: &Client, mut request: ListAuditRequest) -> Result<Vec<AuditRow>> {
+    let mut rows = Vec::new();
+    loop {
+        let page = client.audit(request.clone()).await?;
+        rows.extend(page.rows);
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            return Ok(rows);
+        }
+    }
+}
+
+/// The rows whose operation contains this text, newest first.
+async fn rows(client: &Client, workspace: &str, operation: &str) -> Result<Vec<AuditRow>> {
+    let filter = AuditFilter {
+        operation: operation.to_owned(),
+        ..Default::default()
+    };
+    let request = ListAuditRequest {
+        workspace: workspace.to_owned(),
+        filter: Some(filter),
+        ..Default::default()
+    };
+    read(client, request).await
+}
+
+/// Leaves a row in the catalog's chain and one in a shard's for each of `count` new customers.
+async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
+    for number in 0..count {
+        let name = format!("{name}{number}");
+        let who = customer(&name);
+        send(client, signal("l.tick", &who, "first")).await?;
+        let command = Command::new("ann", "the customer called");
+        client.hold(&latest(&who, "load"), &command).await?;
+        client.put_view(&name, "/paths", 0, "ann").await?;
+    }
+    Ok(())
+}
+
+/// The rows that [`operate`] leaves.
+async fn operated(client: &Client) -> Result<Vec<AuditRow>> {
+    let mut all = rows(client, "", "Executions.Hold").await?;
+    all.extend(rows(client, "", "Views.Put").await?);
+    Ok(all)
+}
+
+/// Exports everything, which fails to verify if any chain has a gap or a broken link.
+async fn export_verifies(server: &Server) -> Result<String> {
+    let file = server.scratch().join("audit.jsonl").display().to_string();
+    let cli = server.commands();
+    cli.ends(0, &["audit", "export", "--all", "-o", &file])
+        .await?;
+    let report = cli.json(&["audit", "verify", "--online", &file]).await?;
+    let chains = report["chains"].as_array().context("no chains")?;
+    ensure!(chains.iter().all(|chain| chain["first"] == 1), "{report}");
+    Ok(file)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    operate(&client, "first", 4).await?;
+    let before = operated(&client).await?;
+    ensure!(before.len() == 8, "{before:#?}");
+    server.crash().await?;
+    ensure!(operated(&client).await? == before);
+
+    // The second backup is incremental.
+    let place = server.scratch().join("backups").display().to_string();
+    let backup = ["backup", "now", "--to", &place];
+    server.commands().json(&backup).await?;
+    operate(&client, "second", 4).await?;
+    let made = server.commands().json(&backup).await?;
+    ensure!(made["full"] == false, "{made}");
+    let before = operated(&client).await?;
+    ensure!(before.len() == 16);
+    server.kill()?;
+
+    let (mut copy, _) = restored(&place, Setup::default()).await?;
+    has_hashes_of(&copy, &made).await?;
+    ensure!(operated(&copy.client()?).await? == before);
+    copy.commands()
+        .ends(0, &["cluster", "begin-restored"])
+        .await?;
+    // The chains also continue after the state has been rebuilt from the history.
+    copy.kill()?;
+    std::fs::remove_dir_all(copy.data().join("checkpoints"))?;
+    copy.again().await?;
+    operate(&copy.client()?, "third", 2).await?;
+    let before = operated(&copy.client()?).await?;
+
+    // A restored cluster has no early log, so the new node gets those rows in snapshots.
+    let mut cluster = Cluster::grow(copy, 2, Setup::default()).await?;
+    ensure!(cluster.verify().await?.equal);
+    cluster.drain(0).await?;
+    cluster.remove(0).await?;
+    cluster.gone(0).await?;
+    ensure!(operated(&cluster.node(1).client()?).await? == before);
+    for operation in [
+        "Backups.Finish",
+        "Setup.BeginRestored",
+        "System.AddNode",
+        "Cluster.Apply",
+    ] {
+        let found = rows(&cluster.node(1).client()?, "*", operation).await?;
+        ensure!(!found.is_empty(), "no row for {operation}");
+    }
+    export_verifies(cluster.node(1)).await.map(drop)
+}
+
+/// Makes the trailer fit the lines before it again, as a careful forger would.
+fn resealed(mut lines: Vec<String>) -> Vec<String> {
+    lines.pop();
+    let sha256 = Sha256::digest(lines.join("\n") + "\n");
+    let sha256: String = sha256.iter().map(|byte| format!("{byte:02x}")).collect();
+    let trailer =
+        serde_json::json!({ "type": "trailer", "rows": lines.len() - 1, "sha256": sha256 });
+    lines.push(trailer.to_string());
+    lines
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> Result<()> {
+    let setup = Setup::default().env("SOJOURN_LOG", "warn,sojourn::audit=info");
+    let server = Server::start(setup).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, JOURNEY).await?;
+    operate(&client, "customer", 3).await?;
+    let file = export_verifies(&server).await?;
+    let lines_of = |file: &str| -> Result<Vec<String>> {
+        Ok(std::fs::read_to_string(file)?
+            .lines()
+            .map(str::to_owned)
+            .collect())
+    };
+    let view = |lines: &[String]| {
+        lines
+            .iter()
+            .position(|l| l.contains("\"customer1\""))
+            .context("no row")
+    };
+    let verify = async |lines: Vec<String>, code: i32, flags: &[&str]| -> Result<String> {
+        std::fs::write(&file, lines.join("\n") + "\n")?;
+        cli.ends(code, &[&["audit", "verify", file.as_str()], flags].concat())
+            .await
+    };
+    let lines = lines_of(&file)?;
+    let at = view(&lines)?;
+    let edited = |from: &str, to: &str| {
+        let mut lines = lines.clone();
+        lines[at] = lines[at].replace(from, to);
+        lines
+    };
+    let without = |mut lines: Vec<String>, at: usize| {
+        lines.remove(at);
+        lines
+    };
+    says(&verify(resealed(lines.clone()), 0, &[]).await?, "is intact")?;
+    for (lines, problem) in [
+        (resealed(edited("customer1", "customer9")), "was changed"),
+        (edited(r#""actor":"""#, r#""actor":"bob""#), "checksum"),
+        (resealed(without(lines.clone(), at)), "is missing"),
+        (without(lines.clone(), lines.len() - 2), "were exported"),
+        (without(lines.clone(), lines.len() - 1), "no trailer"),
+    ] {
+        says(&verify(lines, 1, &[]).await?, problem)?;
+    }
+
+    // The chains of a workspace's export have gaps, so only the cluster can expose a resealed one.
+    cli.ends(0, &["audit", "export", "-o", &file]).await?;
+    let own = lines_of(&file)?;
+    let shortened = without(own.clone(), view(&own)?);
+    says(&verify(own, 0, &["--online"]).await?, "matches the cluster")?;
+    says(&verify(shortened.clone(), 1, &[]).await?, "were exported")?;
+    says(
+        &verify(resealed(shortened), 1, &["--online"]).await?,
+        "not in the file",
+    )?;
+
+    for row in operated(&client).await? {
+        until("the row is logged", WHOLE, async || {
+            Ok(server.stderr().contains(&row.hash).then_some(()))
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn audit_pages_and_watches_return_each_row_once_and_in_order() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    operate(&client, "early", 9).await?;
+    let filter = Some(AuditFilter {
+        operation: "executions".to_owned(),
+        ..Default::default()
+    });
+    let newest_first = rows(&client, "", "executions").await?;
+    ensure!(newest_first.len() == 9 && newest_first.is_sorted_by_key(|row| -row.at));
+    for (limit, oldest_first) in [(1, false), (2, true), (4, false)] {
+        let request = ListAuditRequest {
+            filter: filter.clone(),
+            limit,
+            oldest_first,
+            ..Default::default()
+        };
+        let mut paged = read(&client, request).await?;
+        if oldest_first {
+            paged.reverse();
+        }
+        ensure!(paged == newest_first, "pages of {limit}");
+    }
+    let of_one = ["audit", "list", "--customer", "id=early3"];
+    let of_one = server.commands().json(&of_one).await?;
+    ensure!(of_one.as_array().map(Vec::len) == Some(1), "{of_one}");
+    ensure!(of_one[0]["hash"] == newest_first[5].hash, "{of_one}");
+
+    // A watch that is interrupted after every response misses nothing.
+    let mut request = WatchAuditRequest {
+        filter,
+        ..Default::default()
+    };
+    let mut watched = Vec::new();
+    for round in 0..2 {
+        let mut watch = Box::pin(client.watch_audit(request.clone()).await?);
+        watch.next().await.context("no first response")??;
+        operate(&client, &format!("during{round}"), 1).await?;
+        let response = tokio::time::timeout(WHOLE, watch.next()).await?;
+        let response = response.context("the watch ended")??;
+        watched.extend(response.rows);
+        request.resume_token = response.resume_token;
+        drop(watch);
+        operate(&client, &format!("between{round}"), 1).await?;
+    }
+    watched.reverse();
+    let all = rows(&client, "", "executions").await?;
+    ensure!(
+        watched.len() >= 2 && all[..4].ends_with(&watched),
+        "{watched:#?}"
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_and_reads()
+-> Result<()> {
+    let mut guarded = Guarded::start().await?;
+    guarded.workspace("acme").await?;
+    let admin = guarded.token("acme", "admin").await?;
+    let viewer = guarded.token("acme", "viewer").await?;
+    let (root, acme) = (
+        guarded.admin()?,
+        guarded.client(&admin)?.with_workspace("acme"),
+    );
+    for client in [&root, &acme] {
+        publish(client, JOURNEY).await?;
+        operate(client, client.workspace(), 1).await?;
+    }
+    let run = async |token: &str, code: i32, line: &str| {
+        let args: Vec<_> = line.split(' ').chain(["--workspace", "acme"]).collect();
+        guarded.ends(token, code, &args).await
+    };
+    run(&viewer, 0, "customer show id=acme0").await?;
+    ensure!(rows(&acme, "", "Customers.Get").await?.is_empty());
+    run(&guarded.root, 0, "workspace update acme --audit-reads true").await?;
+    for _ in 0..3 {
+        run(&viewer, 0, "customer show id=acme0").await?;
+        run(&viewer, 1, "audit list").await?;
+    }
+    run(&admin, 1, "audit list --all").await?;
+    ensure!(rows(&acme, "default", "").await.is_err());
+
+    let own = rows(&acme, "", "").await?;
+    ensure!(own.iter().all(|row| row.workspace == "acme"), "{own:#?}");
+    let find = |operation: &str, outcome: &str| {
+        let mut matching = own
+            .iter()
+            .filter(|row| row.operation == operation && row.outcome == outcome);
+        matching
+            .next_back()
+            .with_context(|| format!("no {operation} {outcome} in {own:#?}"))
+    };
+    let (hold, read) = (find("Executions.Hold", "ok")?, find("Customers.Get", "ok")?);
+    ensure!(
+        hold.actor.starts_with("admin")
+            && hold.via == "token"
+            && admin.starts_with(&hold.credential)
+    );
+    ensure!(
+        hold.address.starts_with("127.") && hold.customer.len() == 32,
+        "{hold:?}"
+    );
+    ensure!(
+        read.actor.starts_with("viewer") && read.count == 3 && read.customer == hold.customer,
+        "{read:?}"
+    );
+    ensure!(
+        find("Audit.List", "denied")?.count == 3
+            && find("Audit.List", "ok")?.principal == hold.principal
+    );
+
+    // A revoked token's attempt is cluster-wide, and a node that stops appends what it has collected.
+    let id = &viewer[..16];
+    run(&admin, 0, &format!("token revoke {id}")).await?;
+    run(&viewer, 1, "view list").await?;
+    guarded.cluster.stop(0).await?;
+    guarded.cluster.again(0).await?;
+    let refused = [
+        "audit",
+        "list",
+        "--all",
+        "--outcome",
+        "unauthenticated",
+        "--json",
+    ];
+    let refused = guarded::ends(&guarded.cluster.commands(), &guarded.root, 0, &refused).await?;
+    let refused: Vec<Value> = serde_json::from_str(&refused)?;
+    ensure!(
+        refused.iter().any(|row| row["credential"] == id),
+        "{refused:#?}"
+    );
+    let all = rows(&root, "*", "").await?;
+    ensure!(all.iter().any(|row| row.operation == "Access.Enable"));
+    for workspace in ["", "default", "acme"] {
+        ensure!(all.iter().any(|row| row.workspace == workspace));
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_actor_filter_never_picks_another_workspaces_account() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    let root = guarded.admin()?;
+    for workspace in ["acme", "globex"] {
+        guarded.workspace(workspace).await?;
+        let token = guarded::new_token(&root.with_workspace(workspace), "shop", "admin").await?;
+        let shop = guarded.client(&token)?.with_workspace(workspace);
+        shop.put_view("mine", "/paths", 0, "").await?;
+    }
+    let by_actor = async |workspace: &str, actor: &str| {
+        let filter = AuditFilter {
+            actor: actor.to_owned(),
+            ..Default::default()
+        };
+        let request = ListAuditRequest {
+            workspace: workspace.to_owned(),
+            filter: Some(filter),
+            ..Default::default()
+        };
+        read(&root, request).await
+    };
+    let found = by_actor("globex", "Shop").await?;
+    ensure!(
+        found.len() == 1 && found[0].operation == "Views.Put",
+        "{found:#?}"
+    );
+    ensure!(!by_actor("globex", "root").await?.is_empty());
+    says(
+        &format!("{:?}", by_actor("default", "shop").await),
+        "no person or service account has this name",
+    )?;
+    let choice = format!("{} (in globex)", found[0].principal);
+    says(&format!("{:?}", by_actor("*", "shop").await), &choice)
+}

@@ -1,0 +1,298 @@
+//! Access control over a cluster's life: turning it on, revoking across nodes, outages, backups and upgrades.
+
+use crate::support::guarded::{Guarded, connect, ends, new_token};
+use crate::support::load::{all_there_once, load, more, there_once};
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use bytes::Bytes;
+use flate2::read::GzDecoder;
+use prost::Message;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::{Addresses, Server, Setup};
+use sojourn_chaos_tests::raw;
+use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Client, TokenLifetime, wire};
+use std::path::Path;
+use std::time::Duration;
+use tonic::transport::Endpoint;
+use tonic::{Code, Request, Status, Streaming};
+
+const WATCH: &str = "/sojourn.v1.Executions/Watch";
+
+async fn watch(server: &Server, token: &str) -> Result<Streaming<Bytes>> {
+    let channel = Endpoint::from_shared(server.url())?.connect().await?;
+    let request = wire::WatchRequest::default().encode_to_vec();
+    Ok(raw::call_as(channel, WATCH, token, request.into()).await?)
+}
+
+/// Reads a stream until it fails.
+async fn failure<T>(mut stream: Streaming<T>) -> Result<Status> {
+    loop {
+        match tokio::time::timeout(WHOLE, stream.message()).await? {
+            Ok(message) => ensure!(message.is_some(), "the stream ended without an error"),
+            Err(status) => return Ok(status),
+        }
+    }
+}
+
+fn socket(server: &Server) -> Cli {
+    Cli::of(format!("unix:{}/admin.sock", server.data().display()))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
+    let mut server = Server::new(Setup::default())?;
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/57cc7a0/data.tar.gz");
+    tar::Archive::new(GzDecoder::new(std::fs::File::open(kept)?)).unpack(server.data())?;
+    server.again().await?;
+    let (open, cli, ann) = (server.client()?, server.commands(), customer("ann"));
+    send(&open, signal("a.b", &ann, "before")).await?;
+    let create = ["account", "create", "early", "--profile", "sender"];
+    says(&cli.ends(1, &create).await?, "upgrade --finish")?;
+    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    send(&open, signal("a.b", &ann, "after")).await?;
+
+    let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
+    let sender = new_token(&open, "shop", "sender").await?;
+    // An open cluster already enforces the tokens that it is given.
+    says(
+        &ends(&cli, &sender, 1, &["journey", "list"]).await?,
+        "journeys.read",
+    )?;
+    let unknown = cli.ends(0, &["token", "new", "--offline"]).await?;
+    says(
+        &ends(&cli, unknown.trim(), 1, &["journey", "list"]).await?,
+        "revoked",
+    )?;
+
+    let anonymous = watch(&server, "").await?;
+    let report = cli.json(&["access", "enable", "--dry-run"]).await?;
+    ensure!(
+        report["guarded"] == false && report["administrators"][0] == "root",
+        "{report}"
+    );
+    let callers = report["anonymous_callers"]
+        .as_array()
+        .context("no callers")?;
+    ensure!(
+        callers.iter().any(|c| c["workspace"] == "default"
+            && c["program"] == "source story"
+            && c["address"] != ""),
+        "{report}"
+    );
+    cli.ends(0, &["access", "enable"]).await?;
+    ensure!(failure(anonymous).await?.code() == Code::Unauthenticated);
+
+    server.crash().await?;
+    says(
+        &cli.ends(1, &["journey", "list"]).await?,
+        "requires credentials",
+    )?;
+    says(
+        &ends(&cli, &root, 0, &["journey", "list"]).await?,
+        "aufnahme",
+    )?;
+    let shop = connect(&server.url(), &sender)?;
+    send(&shop, signal("a.b", &ann, "guarded")).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let file = folder.path().join("token");
+    let token = Cli::of("http://127.0.0.1:1");
+    let token = token.ends(0, &["token", "new", "--offline"]).await?;
+    std::fs::write(&file, &token)?;
+    let setup = Setup::default().env("SOJOURN_ACCESS__ENABLED", "true").env(
+        "SOJOURN_ACCESS__FIRST_TOKEN_FILE",
+        &file.display().to_string(),
+    );
+    let mut server = Server::start(setup).await?;
+    says(
+        &server.commands().ends(1, &["whoami"]).await?,
+        "requires credentials",
+    )?;
+    let first = connect(&server.url(), token.trim())?;
+    let me = first.who_am_i().await?;
+    let left = me.expires_at.context("it never expires")? - crate::support::now();
+    ensure!(
+        me.guarded && (23..24).contains(&(left / 3_600_000_000)),
+        "{me:?}"
+    );
+    // A restart does not bring a revoked first token back.
+    first
+        .with_workspace("*")
+        .revoke_token(&me.credential, "test")
+        .await?;
+    server.crash().await?;
+    says(
+        &ends(&server.commands(), token.trim(), 1, &["whoami"]).await?,
+        "revoked",
+    )?;
+
+    let addresses = Addresses::fixed()?;
+    let mut waiting = Server::new(Setup {
+        addresses: Some(addresses),
+        join: vec![addresses.peer.to_string()],
+        ..Setup::default()
+    })?;
+    waiting.launch()?;
+    until("it waits", WHOLE, async || {
+        let probe = waiting.http("/ready/node").await.ok();
+        Ok(probe.filter(|(_, text)| text.contains("cluster init")))
+    })
+    .await?;
+    let cli = waiting.commands();
+    ensure!(cli.json(&["cluster", "init", "--secure"]).await?["guarded"] == true);
+    waiting.ready().await?;
+    says(
+        &cli.ends(1, &["journey", "list"]).await?,
+        "requires credentials",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()> {
+    let mut guarded = Guarded::start_with(3, Setup::default()).await?;
+    let admin = guarded.admin()?;
+    publish(&admin, JOURNEY).await?;
+    let old = new_token(&admin, "shop", "admin").await?;
+    let file = guarded.server().scratch().join("token");
+    std::fs::write(&file, &old)?;
+    let builder = Client::builder(guarded.cluster.seeds()).deadline(Duration::from_secs(30));
+    let shop = builder.token_file(&file).connect().await?;
+
+    let rotating = load(shop.clone(), "rotating");
+    more(&rotating, 20).await?;
+    let hour = Duration::from_secs(3_600);
+    let rotated = admin.rotate_token(&old[..16], hour, TokenLifetime::Default, "test");
+    let new = rotated.await?.secret;
+    std::fs::write(file.with_extension("new"), &new)?;
+    std::fs::rename(file.with_extension("new"), &file)?;
+    more(&rotating, 10).await?;
+    admin.revoke_token(&old[..16], "test").await?;
+    more(&rotating, 20).await?;
+    all_there_once(&admin, "rotating", &rotating.finish().await?).await?;
+
+    let mut watches = Vec::new();
+    let mut workers = Vec::new();
+    for place in 0..3 {
+        let node = guarded.cluster.node(place);
+        // The actor is set once, whichever node forwards the request.
+        let name = format!("via-{place}");
+        let view = connect(&node.url(), &new)?
+            .put_view(&name, "/paths", 0, "ann")
+            .await?;
+        ensure!(view.view.is_some_and(|view| view.actor == "shop for ann"));
+        watches.push(watch(node, &new).await?);
+        let subscribe = wire::work_request::What::Subscribe(wire::Subscribe {
+            names: vec!["score".into()],
+            ..Default::default()
+        });
+        let first = tokio_stream::once(wire::WorkRequest {
+            what: Some(subscribe),
+        });
+        let mut request = Request::new(futures::StreamExt::chain(first, tokio_stream::pending()));
+        request
+            .metadata_mut()
+            .insert("authorization", format!("Bearer {new}").parse()?);
+        let mut service = wire::workers_client::WorkersClient::connect(node.url()).await?;
+        workers.push(service.work(request).await?.into_inner());
+    }
+    let revoking = load(shop, "revoking");
+    more(&revoking, 20).await?;
+    let revoked = admin.revoke_token(&new[..16], "test").await?;
+    ensure!(
+        revoked.revoked && revoked.unconfirmed_nodes.is_empty(),
+        "{revoked:?}"
+    );
+    // Every node refuses the token by the time that the response arrives.
+    for place in 0..3 {
+        ensure!(watch(guarded.cluster.node(place), &new).await.is_err());
+    }
+    for (watch, worker) in watches.into_iter().zip(workers) {
+        ensure!(failure(watch).await?.code() == Code::Unauthenticated);
+        ensure!(failure(worker).await?.code() == Code::Unauthenticated);
+    }
+    until("signals are refused", WHOLE, async || {
+        Ok(revoking.look(|books| books.failed.first().cloned()))
+    })
+    .await?;
+    there_once(&admin, "revoking", &revoking.finish().await?).await?;
+
+    let spare = guarded.token("default", "sender").await?;
+    guarded.cluster.kill(2)?;
+    let revoked = guarded.admin()?.revoke_token(&spare[..16], "test").await?;
+    ensure!(
+        revoked.unconfirmed_nodes == [guarded.cluster.id(2)],
+        "{revoked:?}"
+    );
+
+    // Without a majority, tokens and the socket still work, but nothing can be changed.
+    guarded.cluster.kill(1)?;
+    let (server, root) = (guarded.server(), guarded.root.as_str());
+    says(
+        &guarded.ends(root, 0, &["whoami"]).await?,
+        "service account root",
+    )?;
+    says(&guarded.ends(&spare, 1, &["whoami"]).await?, "revoked")?;
+    says(
+        &socket(server).ends(0, &["whoami"]).await?,
+        "local administrator",
+    )?;
+    let hurried = guarded.admin()?.with_deadline(Duration::from_secs(2));
+    ensure!(new_token(&hurried, "late", "sender").await.is_err());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_keeps_accounts_and_tokens_unless_it_is_told_not_to() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let place = folder.path().display().to_string();
+    let setup = Setup::default()
+        .env("SOJOURN_BACKUP__TO", &place)
+        .env("SOJOURN_BACKUP__EVERY_SECONDS", "1");
+    let guarded = Guarded::start_with(1, setup).await?;
+    let (admin, guarded_at) = (guarded.admin()?, crate::support::now());
+    let backup = until("a scheduled backup is made", WHOLE, async || {
+        let last = admin.cluster_status().await?.last_backup;
+        Ok(last.filter(|backup| backup.at > guarded_at + 1_000_000))
+    })
+    .await?;
+    let root = guarded.root.clone();
+    drop(guarded);
+
+    let (copy, _) = restored(&place, Setup::default()).await?;
+    says(
+        &copy.commands().ends(1, &["whoami"]).await?,
+        "requires credentials",
+    )?;
+    ends(&copy.commands(), &root, 0, &["cluster", "begin-restored"]).await?;
+
+    let mut copy = Server::new(Setup::default())?;
+    let data = copy.data().display().to_string();
+    let restore = [
+        "restore",
+        &place,
+        "--at",
+        &backup.id,
+        "--data",
+        &data,
+        "--no-access",
+    ];
+    copy.commands().ends(0, &restore).await?;
+    copy.launch()?;
+    copy.listening().await?;
+    let status = copy.commands().json(&["access", "status"]).await?;
+    ensure!(
+        status["guarded"] == false && status["accounts"] == 0,
+        "{status}"
+    );
+    says(
+        &ends(&copy.commands(), &root, 1, &["whoami"]).await?,
+        "revoked",
+    )
+}

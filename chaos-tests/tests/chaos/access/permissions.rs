@@ -1,0 +1,301 @@
+//! Calls every RPC and route without credentials, without its permission, from another workspace, and correctly.
+
+use crate::support::guarded::{Guarded, http};
+use crate::support::says;
+use anyhow::{Context, Result, bail, ensure};
+use bytes::Bytes;
+use prost::Message;
+use prost_types::field_descriptor_proto::Label;
+use prost_types::{DescriptorProto, FileDescriptorSet};
+use sojourn_chaos_tests::raw;
+use sojourn_engine::access::Permission;
+use sojourn_proto::v1;
+use std::collections::{BTreeMap, HashMap};
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Code, Status};
+use tonic_types::StatusExt;
+
+/// The text of every feature's `register.rs`, and of the file with the runtime's own HTTP routes.
+static REGISTRATIONS: LazyLock<String> = LazyLock::new(|| {
+    let node = sojourn_chaos_tests::binary::workspace().join("node");
+    let inside = |dir: PathBuf| std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let features = inside(node.clone()).flat_map(|member| inside(member.path().join("src")));
+    let files = features.map(|feature| feature.path().join("register.rs"));
+    let files = files.chain([node.join("runtime/src/http.rs")]);
+    files.flat_map(std::fs::read_to_string).collect()
+});
+
+/// The RPCs that need no credentials. Adding one must be a deliberate decision, so the list is repeated here.
+const PUBLIC: &[&str] = &[
+    "People/GetLoginOptions",
+    "People/Login",
+    "People/BeginLogin",
+    "People/FinishLogin",
+    "People/GetInvitation",
+    "People/AcceptInvitation",
+    "Logins/RequestReset",
+    "Logins/GenerateKey",
+];
+
+/// The reasons that the access check gives, as opposed to a handler.
+const REFUSALS: [&str; 4] = [
+    "no_credentials",
+    "permission_denied",
+    "no_workspace",
+    "nodes_only",
+];
+
+struct Rpc {
+    path: String,
+    /// The rule's name in the table.
+    rule: String,
+    /// A request that has nothing but the workspace `acme`, if it has that field.
+    request: Bytes,
+}
+
+impl Rpc {
+    fn permission(&self) -> Option<Permission> {
+        let mut all = Permission::ALL.iter().copied();
+        all.find(|permission| format!("{permission:?}") == self.rule)
+    }
+}
+
+/// The rule of each row, by the service's name in lower case and the method's name.
+fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
+    let (mut service, mut rules) = ("", HashMap::new());
+    for line in REGISTRATIONS.lines().map(str::trim) {
+        let Some((left, right)) = line.split_once(" => ") else {
+            continue;
+        };
+        if left.starts_with("rpcs!(") {
+            service = right.trim_end_matches(" {");
+        } else if let Some(rule) = right.trim_end_matches(';').split(", ").nth(2) {
+            rules.insert((service, left), rule);
+        }
+    }
+    rules
+}
+
+/// Encodes a message in which only the workspace is set, however deeply that field is nested.
+fn in_acme(
+    messages: &HashMap<String, &DescriptorProto>,
+    name: &str,
+    depth: u32,
+) -> Option<Vec<u8>> {
+    let fields = messages.get(name).filter(|_| depth < 4)?.field.iter();
+    let mut fields = fields.filter(|field| field.label() != Label::Repeated);
+    let own = fields.clone().find(|field| field.name() == "workspace");
+    let (field, value) = match own {
+        Some(field) => (field, b"acme".to_vec()),
+        None => fields.find_map(|f| Some((f, in_acme(messages, f.type_name(), depth + 1)?)))?,
+    };
+    let mut encoded = Vec::new();
+    prost::encoding::bytes::encode(field.number() as u32, &value, &mut encoded);
+    Some(encoded)
+}
+
+/// Every RPC in the public schemas.
+fn rpcs() -> Result<Vec<Rpc>> {
+    let set = FileDescriptorSet::decode(sojourn_proto::DESCRIPTORS)?;
+    let files = || set.file.iter().filter(|f| f.package() == "sojourn.v1");
+    let messages = files().flat_map(|file| &file.message_type);
+    let messages = messages.map(|m| (format!(".sojourn.v1.{}", m.name()), m));
+    let (messages, rules) = (messages.collect::<HashMap<_, _>>(), rules());
+    let mut rpcs = Vec::new();
+    for service in files().flat_map(|file| &file.service) {
+        for method in service.method.iter().filter(|_| service.name() != "Echo") {
+            let path = format!("/sojourn.v1.{}/{}", service.name(), method.name());
+            let module = service.name().to_lowercase();
+            let mut row = rules
+                .iter()
+                .filter(|(key, _)| key.0 == module && key.1 == method.name());
+            let (_, rule) = row.next().with_context(|| format!("{path} has no row"))?;
+            let request = in_acme(&messages, method.input_type(), 0).unwrap_or_default();
+            rpcs.push(Rpc {
+                path,
+                rule: rule.to_string(),
+                request: request.into(),
+            });
+        }
+    }
+    // This permission removes the workspace that the others use.
+    rpcs.sort_by_key(|rpc| rpc.permission() == Some(Permission::WorkspaceDelete));
+    Ok(rpcs)
+}
+
+fn reason(status: &Status) -> String {
+    let info = status.get_details_error_info();
+    info.map(|info| info.reason).unwrap_or_default()
+}
+
+/// Makes a call, and returns the code and reason with which the access check refused it, if it did.
+async fn refusal(channel: &Channel, rpc: &Rpc, token: &str) -> Result<Option<(Code, String)>> {
+    let (code, why) = match raw::call_as(channel.clone(), &rpc.path, token, rpc.request.clone())
+        .await
+    {
+        Err(status) => (status.code(), reason(&status)),
+        // This stream reports on each signal separately.
+        Ok(mut acks) if rpc.path == "/sojourn.v1.Signals/Stream" => {
+            let response = v1::StreamResponse::decode(acks.message().await?.context("no ack")?)?;
+            let result = response.acks.into_iter().find_map(|ack| ack.result?.result);
+            let Some(v1::item_result::Result::Error(error)) = result else {
+                bail!("an empty signal was accepted");
+            };
+            (Code::from_i32(error.code), error.cause)
+        }
+        Ok(_) => return Ok(None),
+    };
+    ensure!(code != Code::Unimplemented, "{} is not served", rpc.path);
+    Ok(REFUSALS.contains(&why.as_str()).then_some((code, why)))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_row_holds() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    guarded.workspace("acme").await?;
+    guarded.workspace("other").await?;
+    let outsider = guarded.token("other", "super_admin").await?;
+    let member = guarded.token("acme", "worker").await?;
+    let mut tokens = BTreeMap::new();
+    for permission in Permission::ALL {
+        let place = if permission.is_cluster_wide() {
+            "*"
+        } else {
+            "acme"
+        };
+        let others = Permission::ALL.iter().filter(|other| *other != permission);
+        let others: Vec<_> = others.map(|other| other.name()).collect();
+        let with = guarded.token_with(place, &[permission.name()]).await?;
+        let without = guarded.token_with("*", &others).await?;
+        tokens.insert(permission.name(), (with, without));
+    }
+    let grpc = Endpoint::from_shared(guarded.server().url())?
+        .connect()
+        .await?;
+    let web = Endpoint::from_shared(format!("http://{}", guarded.server().http_address()))?;
+    let web = web.connect().await?;
+
+    let unknown = || Some((Code::Unauthenticated, "no_credentials"));
+    let denied = |reason: &'static str| Some((Code::PermissionDenied, reason));
+    let (rpcs, mut failures) = (rpcs()?, Vec::new());
+    for rpc in &rpcs {
+        let name = rpc.path.trim_start_matches("/sojourn.v1.");
+        ensure!(
+            PUBLIC.contains(&name) == (rpc.rule == "Public"),
+            "update PUBLIC for {name}"
+        );
+        let mut cases = match (rpc.rule.as_str(), rpc.permission()) {
+            ("Public", _) => vec![("no credentials", &grpc, "", None)],
+            ("AnyIdentity", _) => {
+                let elsewhere = denied("no_workspace").filter(|_| !rpc.request.is_empty());
+                vec![
+                    ("any identity", &grpc, member.as_str(), None),
+                    ("another workspace", &grpc, outsider.as_str(), elsewhere),
+                ]
+            }
+            ("NodesOnly", _) => vec![(
+                "a client",
+                &grpc,
+                guarded.root.as_str(),
+                denied("nodes_only"),
+            )],
+            (_, Some(permission)) => {
+                let (with, without) = &tokens[permission.name()];
+                let elsewhere = match permission.is_cluster_wide() {
+                    true => denied("permission_denied"),
+                    false => denied("no_workspace"),
+                };
+                vec![
+                    (
+                        "all other permissions",
+                        &grpc,
+                        without.as_str(),
+                        denied("permission_denied"),
+                    ),
+                    ("another workspace", &grpc, outsider.as_str(), elsewhere),
+                    ("its permission", &grpc, with.as_str(), None),
+                ]
+            }
+            (other, None) => bail!("{name} has the unknown rule {other:?}"),
+        };
+        if rpc.rule != "Public" {
+            cases.push(("no credentials", &grpc, "", unknown()));
+            cases.push(("no credentials on the HTTP port", &web, "", unknown()));
+        }
+        for (case, channel, token, expected) in cases {
+            let found = refusal(channel, rpc, token).await?;
+            if found.as_ref().map(|(code, why)| (*code, why.as_str())) != expected {
+                failures.push(format!(
+                    "{name} with {case}: expected {expected:?}, found {found:?}"
+                ));
+            }
+        }
+    }
+    ensure!(failures.is_empty(), "{}", failures.join("\n"));
+    ensure!(rpcs.len() > 100, "only {} RPCs were called", rpcs.len());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_route_holds() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    guarded.workspace("acme").await?;
+    let server = guarded.server();
+    let outsider = guarded.token("default", "super_admin").await?;
+    let event =
+        r#"{"specversion":"1.0","id":"1","source":"shop","type":"a.b","customer":"id=ann"}"#;
+    let headers = [
+        ("content-type", "application/cloudevents+json"),
+        ("sojourn-workspace", "acme"),
+    ];
+    let routes = [
+        ("GET /metrics", "*", Permission::MetricsRead, ""),
+        ("POST /events", "acme", Permission::SignalsSend, event),
+    ];
+    let guarded_routes = REGISTRATIONS.lines().filter(|line| {
+        line.contains("(\"/") && line.contains("Rule::") && !line.contains("Rule::Public")
+    });
+    ensure!(
+        guarded_routes.count() == routes.len(),
+        "add the new route here"
+    );
+    for (request, place, permission, body) in routes {
+        let others = Permission::ALL.iter().filter(|other| **other != permission);
+        let others: Vec<_> = others.map(|other| other.name()).collect();
+        let without = guarded.token_with("*", &others).await?;
+        let with = guarded.token_with(place, &[permission.name()]).await?;
+        for (token, expected) in [
+            ("", 401),
+            (without.as_str(), 403),
+            (outsider.as_str(), 403),
+            (with.as_str(), 200),
+        ] {
+            let (status, text) = http(server, request, token, &headers, body).await?;
+            ensure!(status == expected, "{request}: expected {expected}: {text}");
+            if status == 401 {
+                says(&text, "www-authenticate: Bearer")?;
+            }
+        }
+    }
+    for path in ["/health", "/ready", "/ready/node"] {
+        ensure!(server.http(path).await?.0 == 200, "{path}");
+    }
+    // These check a secret in the URL instead.
+    let (status, text) = http(server, "POST /hooks/sjw_unknown", "", &[], "{}").await?;
+    ensure!(status == 404, "{text}");
+    let (status, text) = http(server, "GET /mail/u/unknown", "", &[], "").await?;
+    ensure!(![401, 403].contains(&status), "{text}");
+
+    let grpc = Endpoint::from_shared(server.url())?.connect().await?;
+    let health = "/grpc.health.v1.Health/Check";
+    raw::call_as(grpc.clone(), health, "", Bytes::new()).await?;
+    for version in ["v1", "v1alpha"] {
+        let path = format!("/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo");
+        let anonymous = raw::call_as(grpc.clone(), &path, "", Bytes::new()).await;
+        ensure!(anonymous.is_err_and(|status| status.code() == Code::Unauthenticated));
+        raw::call_as(grpc.clone(), &path, &outsider, Bytes::new()).await?;
+    }
+    Ok(())
+}

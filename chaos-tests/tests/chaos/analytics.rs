@@ -1,0 +1,15 @@
+//! Path Finder, dashboards, experiments and exports.
+
+mod dashboards;
+mod days;
+mod event_files;
+mod event_logs;
+mod experiments;
+mod exports;
+mod exports_under_load;
+mod goals;
+mod path_cache;
+mod path_reports;
+mod paths;
+mod shop;
+mod weeks;

@@ -1,0 +1,330 @@
+//! Cards that use the properties of events, on a shop that is small enough to work out every number by hand.
+
+use super::rows;
+use crate::support::mailing::Shop;
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+use sojourn_client::Client;
+use sojourn_client::wire::{
+    CardCell, CardResult, DashboardSelection, PathReportRequest, RunDashboardRequest,
+    RunDashboardResponse,
+};
+
+/// By default, it merges repeats and ends a path after 30 quiet days.
+const PATHS: &str = "
+paths: store
+goal: paid
+stages: [{ stage: visit, on: store.visit }, { stage: paid, on: store.paid }]
+variables: { amount: signal.data.amount, currency: signal.data.currency }
+";
+
+const ORDER: &str = "
+journey: parcel
+entry: [{ on: store.visit }]
+stages:
+  - { stage: open, transitions: [{ to: bought, on: store.paid }, { to: closed, on: store.left }] }
+  - { stage: bought, end: converted }
+  - { stage: closed, end: lost }
+";
+
+const STORE: &str = "
+dashboard: store
+filters: [{ title: Country, by: customer.country }, { title: Source, by: event.source }]
+cards:
+  - { title: Currencies, type: bar, paths: store, metric: sum, variable: amount, activities: paid, by: vars.currency }
+  - title: Large orders per buyer
+    type: line
+    paths: store
+    by: month
+    where: { event.currency: EUR }
+    formula: large / buyers
+    terms:
+      large: { metric: sum, variable: event.amount, activities: paid, where: { event.amount: { min: 30 } } }
+      buyers: { metric: customers, activities: paid }
+  - { title: Buyers, type: line, paths: store, metric: customers, activities: paid, by: month }
+  - { title: Norway, type: number, paths: store, metric: customers, where: { customer.country: NO }, wide: yes }
+  - { title: Sources, type: funnel, paths: store, steps: [visit, { is: paid, where: { event.amount: { min: 100 } } }], split: event.source }
+  - { title: Currency paid, type: funnel, paths: store, steps: [visit, paid], split: event.currency, split_at: 2 }
+  - { title: Again, type: cohort, paths: store, by: month, periods: 2, start: paid, return: paid }
+  - { title: Paths, type: cohort, paths: store, by: month, periods: 1, of: paths }
+  - { title: Credit, type: attribution, paths: store, channel: event.source, variable: event.amount, period: 2021-02-01..2021-02-28 }
+  - { title: Speed, type: time_to_convert, paths: store, steps: [visit, paid], period: 2021-03-01..2021-03-31, compare: previous }
+  - { title: Stages, type: funnel, stages_of: parcel, steps: [open, bought] }
+  - { title: Lost, type: number, stages_of: parcel, metric: drop_offs, activities: [open, closed] }
+  - { title: Rate, type: number, paths: store, metric: conversion }
+  - title: Revenue per buyer
+    type: bar
+    paths: store
+    by: vars.currency
+    formula: paid / buyers
+    terms: { paid: { metric: sum, variable: amount, activities: paid }, buyers: { metric: customers, activities: paid } }
+";
+
+async fn fill(client: &Client) -> Result<()> {
+    client.publish_paths(PATHS, "", "test").await?;
+    publish(client, ORDER).await?;
+    let paid = |amount: Value, currency: &str| json!({ "amount": amount, "currency": currency });
+    let from = |source: &str| json!({ "source": source });
+    let events = [
+        ("ada", "visit", "01-10T10:00", from("ads")),
+        ("ada", "paid", "01-10T10:20", paid(json!(16_000), "JPY")),
+        ("ada", "paid", "02-01T10:00", paid(json!(20), "EUR")),
+        ("ada", "visit", "03-20T10:00", from("mail")),
+        ("ada", "paid", "03-20T12:00", paid(json!(40), "EUR")),
+        ("ben", "visit", "01-30T10:00", from("search")),
+        ("ben", "paid", "02-02T10:00", paid(json!(150), "EUR")),
+        ("ben", "paid", "02-03T10:00", paid(Value::Null, "EUR")),
+        ("ben", "paid", "02-04T10:00", paid(json!("1,250.00"), "EUR")),
+        ("cat", "visit", "02-10T10:00", from("ads")),
+        ("dov", "visit", "04-02T10:00", from("ads")),
+        ("dov", "left", "04-03T10:00", json!({})),
+    ];
+    for (who, kind, time, data) in events {
+        let country = if who == "ada" { "NO" } else { "NL" };
+        let (kind, id) = (format!("store.{kind}"), format!("{who}{time}"));
+        let event = signal(&kind, &customer(who), &id).data(&data)?;
+        let event = event.attributes(&json!({ "country": country }))?;
+        send(client, event.time(format!("2021-{time}Z").parse()?)).await?;
+    }
+    Ok(())
+}
+
+/// Runs a dashboard, and checks that each of its numbers opens as many paths as it says.
+async fn run(
+    client: &Client,
+    text: &str,
+    filters: &[(&str, &str)],
+) -> Result<RunDashboardResponse> {
+    let filters = filters.iter().map(|(title, value)| DashboardSelection {
+        title: (*title).to_owned(),
+        values: vec![(*value).to_owned()],
+    });
+    let request = RunDashboardRequest {
+        text: text.to_owned(),
+        filters: filters.collect(),
+        ..Default::default()
+    };
+    let result = client.run_dashboard(request).await?;
+    for card in &result.cards {
+        ensure!(card.error.is_empty(), "{}: {}", card.title, card.error);
+        let (requests, counts): (Vec<_>, Vec<_>) = links(card)?.into_iter().unzip();
+        for (requests, counts) in requests.chunks(50).zip(counts.chunks(50)) {
+            let results = client.path_reports(requests.to_vec()).await?;
+            for ((result, request), count) in results.into_iter().zip(requests).zip(counts) {
+                let report = result.response.context(result.error)?.report;
+                let total = serde_json::from_str::<Value>(&report)?["total"].as_u64();
+                let matches = total > Some(0) && (count.is_none() || total == *count);
+                ensure!(matches, "{total:?} for {count:?}: {}", request.config);
+            }
+        }
+    }
+    Ok(result)
+}
+
+/// The request for each list of records on a card, and the number of paths that the card expects in it.
+fn links(card: &CardResult) -> Result<Vec<(PathReportRequest, Option<u64>)>> {
+    let mut source = PathReportRequest::default();
+    match (card.r#type.as_str(), card.title.as_str()) {
+        ("emails", _) | (_, "Sent") => source.messages = true,
+        (_, "Stages" | "Lost") => source.journey = "parcel".to_owned(),
+        _ => source.definition = "store".to_owned(),
+    }
+    let mut cells: Vec<(&CardCell, &String)> = Vec::new();
+    for cell in card.rows.iter().flat_map(|row| &row.cells) {
+        cells.push((cell, &card.config));
+        cells.extend(cell.terms.iter().zip(card.terms.iter().map(|t| &t.config)));
+        let earlier = card.comparison.as_ref().map(|one| &one.config);
+        cells.extend(cell.previous.as_deref().zip(earlier));
+    }
+    let mut links = Vec::new();
+    for (cell, shared) in cells {
+        for records in cell.records.iter().chain(&cell.base) {
+            let own = Some(&records.config).filter(|config| !config.is_empty());
+            let mut config: Value = serde_json::from_str(own.unwrap_or(shared))?;
+            let mut filter = config["filter"].as_array().cloned().unwrap_or_default();
+            filter.push(serde_json::from_str(&records.condition)?);
+            config["filter"] = filter.into();
+            let request = PathReportRequest {
+                report: "cases".to_owned(),
+                config: config.to_string(),
+                ..source.clone()
+            };
+            links.push((request, records.count));
+        }
+    }
+    Ok(links)
+}
+
+pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
+    let client = &shop.client;
+    fill(client).await?;
+    let result = run(client, STORE, &[]).await?;
+    let cards = &result.cards;
+    let expected: [&[&str]; 14] = [
+        &["EUR: 210", "JPY: 16,000", "All: 16,210"],
+        &["2021-02: 75", "2021-03: 40", "All: 95"],
+        &["2021-01: 1", "2021-02: 2", "2021-03: 1", "All: 2"],
+        &["All: 1"],
+        &[
+            "ads: 3, 1, 33.3%, 2",
+            "mail: 1, 0, 0%, 1",
+            "search: 1, 1, 100%, 0",
+            "All: 5, 2, 40%, 3",
+        ],
+        &[
+            "Not set: 2, 0, 0%, 2",
+            "EUR: 2, 2, 100%, 0",
+            "JPY: 1, 1, 100%, 0",
+            "All: 5, 3, 60%, 2",
+        ],
+        &[
+            "2021-01: 1, 0%, 100%, 100%",
+            "2021-02: 1, 100%, 0%, 0%",
+            "Average: 2, 50%, 50%, 100%",
+        ],
+        &[
+            "2021-01: 2, 100%, 100%",
+            "2021-02: 1, 100%, 0%",
+            "2021-03: 1, 100%, 0%",
+            "2021-04: 1, 100%, ",
+            "Average: 5, 100%, 66.7%",
+        ],
+        &["search: 1, 150", "No channel: 1, 20", "All: 2, 170"],
+        &["1 h to 3 h: 1, 100%, 100%, ", "All: 1, 100%, , 2 h"],
+        &["open: 5, 100%, 1, 1, ", "bought: 3, 60%, , , "],
+        &["All: 1"],
+        &["All: 60%"],
+        &["EUR: 105", "JPY: 16,000", "All: 8,105"],
+    ];
+    for (card, expected) in cards.iter().zip(expected) {
+        let mut found = rows(card);
+        // Stages are timed by the server's clock.
+        if card.title == "Stages" {
+            let median = card.rows[1].cells[4].text.len();
+            let length = found[1].len() - median;
+            found[1].truncate(length);
+        }
+        assert_eq!(found, expected, "{}", card.title);
+    }
+    let warnings = cards[0].warnings.join("\n");
+    says(&warnings, "1 event has no value")?;
+    says(
+        &warnings,
+        "1 event has a value of \"amount\" that is not a number",
+    )?;
+    says(&cards[0].notes.concat(), "each event adds its own amount")?;
+    says(&cards[3].notes.concat(), "present value")?;
+    assert_eq!(cards[4].columns[1].label, "paid (amount at least 100)");
+    assert_eq!(cards[8].scope, "converted 2021-02-01 to 2021-02-28");
+    assert_eq!(cards[9].rows[1].cells[0].change_text, "+1");
+    assert_eq!(cards[10].columns[2].label, "In progress");
+    assert_eq!(result.filters[0].values, ["NL", "NO"]);
+    assert_eq!(result.filters[1].values, ["", "ads", "mail", "search"]);
+
+    let dutch = run(client, STORE, &[("Country", "NL")]).await?;
+    assert_eq!(dutch.filters[0].values, ["NL", "NO"]);
+    assert_eq!(rows(&dutch.cards[0]), ["EUR: 150", "All: 150"]);
+    // The card's own `where` still holds.
+    assert_eq!(rows(&dutch.cards[3]), ["All: 0"]);
+    let two = [("Source", "mail"), ("Source", "search")];
+    let cards = run(client, STORE, &two).await?.cards;
+    assert_eq!(rows(&cards[4])[2], "All: 2, 1, 50%, 1");
+    says(&cards[0].warnings.concat(), "the filter Source needs")?;
+    says(&cards[12].warnings.concat(), "only paths with an event")?;
+    says(&cards[7].notes.concat(), "the selected event.source")?;
+    let cards = run(client, STORE, &[("Country", "nl")]).await?.cards;
+    says(&cards[0].warnings.concat(), "does not occur")?;
+
+    client.put_dashboard(STORE, None, "test").await?;
+    let printed = shop.run(&["dashboard", "run", "store", "--filter", "Country=NO"]);
+    says(&printed.await?, "16,060")?;
+    let unknown = ["dashboard", "run", "store", "--filter", "Plan=pro"];
+    let printed = shop.server.commands().ends(1, &unknown).await?;
+    says(&printed, "use one of Country, Source")?;
+    let to = "store@example.org";
+    shop.run(&[
+        "dashboard",
+        "send",
+        "store",
+        "--to",
+        to,
+        "--filter",
+        "Country=NO",
+    ])
+    .await?;
+    let body = shop
+        .relay
+        .got()
+        .last()
+        .context("no email")?
+        .part("text/plain");
+    for words in [
+        "Country: NO",
+        "16,060",
+        "Average",
+        "1 h to 3 h",
+        "present value",
+    ] {
+        says(&body, words)?;
+    }
+    emails_get_the_revenue_that_followed(shop).await
+}
+
+const NEWS: &str = r#"
+journey: letter
+entry: [{ on: letter.wanted }]
+stages:
+  - { stage: sent, enter: [{ email: { to: "{{ customer.email }}", subject: News, text: x } }], transitions: [{ to: done, on: letter.read }] }
+  - { stage: done, end: done }
+"#;
+
+const EMAILS: &str = "
+dashboard: emails
+period: 2d
+compare: previous
+cards:
+  - { title: Messages, type: emails, activities: store.paid, variable: event.amount, window: 1h, unit: { suffix: EUR } }
+  - { title: Journeys, type: emails, by: journey }
+  - { title: Days, type: emails, by: day, activities: store.paid, variable: event.amount }
+  - { title: Sent, type: number, messages: true, metric: events, activities: email.sent, period_of: events }
+";
+
+async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
+    let client = &shop.client;
+    publish(client, NEWS).await?;
+    shop.relay.refuse("lost", "550 5.1.1 no such user");
+    for who in ["eda", "fin", "gil", "lost"] {
+        shop.start("letter.wanted", who).await?;
+        shop.settled(who, "letter").await?;
+    }
+    // Only Eda's second and third orders follow an email that was sent.
+    let now = Timestamp::now();
+    let earlier = now - SignedDuration::from_hours(1);
+    for (who, time, amount) in [
+        ("eda", earlier, 1),
+        ("eda", now, 20),
+        ("eda", now, 300),
+        ("lost", now, 4_000),
+    ] {
+        let paid = signal("store.paid", &customer(who), &format!("order-{amount}"));
+        send(client, paid.time(time).data(&json!({ "amount": amount }))?).await?;
+    }
+    let cards = run(client, EMAILS, &[]).await?.cards;
+    let numbers = "3, 0%, 0%, 25%, 0%";
+    assert_eq!(
+        rows(&cards[0])[0],
+        format!("letter: News: {numbers}, 2, 320 EUR")
+    );
+    assert_eq!(cards[0].rows[0].cells[0].change_text, "+3");
+    assert_eq!(rows(&cards[1])[0], format!("letter: {numbers}"));
+    assert_eq!(rows(&cards[2])[2], format!("All: {numbers}, 2, 320"));
+    assert_eq!(rows(&cards[3]), ["All: 3"]);
+    let warnings = &cards[0].warnings;
+    ensure!(
+        warnings.len() == 1 && warnings[0].contains("`email.tracking`"),
+        "{warnings:?}"
+    );
+    Ok(())
+}

@@ -1,0 +1,91 @@
+//! The timing of goals in commands and exports, across an upgrade and a restore.
+
+use crate::analytics::exports::read_all;
+use crate::compatibility::upgrade::start_on_kept;
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::restore::restored;
+use sojourn_client::Client;
+use sojourn_client::wire::{ExportSelection, ExportTable};
+
+const JOURNEY: &str = "journey: invoice
+goal: { stage: paid, within: 7d }
+entry: [{ on: invoice.sent }]
+stages:
+  - { stage: open, transitions: [{ to: paid, on: invoice.paid }] }
+  - { stage: paid, end: converted }
+";
+
+/// Pays an invoice that was sent this many days ago.
+async fn pay(client: &Client, who: &str, days: i64) -> Result<()> {
+    let then = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24 * days);
+    let step = |kind: &str| signal(kind, &customer(who), &format!("{kind}-{who}"));
+    send(client, step("invoice.sent").time(then)).await?;
+    send(client, step("invoice.paid")).await.map(drop)
+}
+
+async fn run(cli: &Cli, line: &str) -> Result<String> {
+    cli.ends(0, &line.split(' ').collect::<Vec<_>>()).await
+}
+
+async fn check_outputs(cli: &Cli) -> Result<()> {
+    let list = run(cli, "execution list --journey invoice").await?;
+    let export = run(cli, "export executions --journey invoice --json").await?;
+    let rows = export.lines().flat_map(serde_json::from_str::<Value>);
+    let rows: Vec<Value> = rows.collect();
+    for (who, flag, words, in_time) in [
+        ("prompt", "goal", "(in time)", json!(true)),
+        ("tardy", "goal-late", "(late)", json!(false)),
+        ("former", "goal-timing-unknown", "timeline", Value::Null),
+    ] {
+        let line = list.lines().find(|line| line.contains(who));
+        let last = line.and_then(|line| line.split_whitespace().last());
+        ensure!(last == Some(flag), "{who}: {list}");
+
+        let show = format!("execution show --customer id={who} --journey invoice");
+        says(&run(cli, &show).await?, words)?;
+        let shown = cli.json(&show.split(' ').collect::<Vec<_>>()).await?;
+        let is_right = |e: &Value| e["goal_at"].is_string() && e["goal_in_time"] == in_time;
+        ensure!(is_right(&shown), "{shown}");
+        let row = rows.iter().find(|row| row["customer"] == who);
+        ensure!(row.is_some_and(is_right), "{who}: {export}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_late_goal_differs_from_one_in_time_and_from_one_before_the_upgrade() -> Result<()> {
+    let mut server = start_on_kept("586e3ea5").await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, JOURNEY).await?;
+    pay(&client, "former", 8).await?;
+    let selection = ExportSelection {
+        table: ExportTable::Executions.into(),
+        journeys: vec!["invoice".to_owned()],
+        ..Default::default()
+    };
+    let export = client.start_export(selection, None).await?;
+    ensure!(export.columns.iter().all(|c| c.name != "goal_in_time"));
+
+    run(&cli, "cluster upgrade --finish").await?;
+    // An export keeps the columns that it started with.
+    let rows = read_all(&client, export.cursor, 10).await?;
+    ensure!(
+        rows.len() == 1 && rows[0].values.len() == export.columns.len(),
+        "{rows:?}"
+    );
+    pay(&client, "prompt", 6).await?;
+    pay(&client, "tardy", 8).await?;
+    check_outputs(&cli).await?;
+
+    let place = server.scratch().join("backups").display().to_string();
+    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    server.kill()?;
+    let (copy, _) = restored(&place, Setup::default()).await?;
+    run(&copy.commands(), "cluster begin-restored").await?;
+    copy.ready().await?;
+    check_outputs(&copy.commands()).await
+}

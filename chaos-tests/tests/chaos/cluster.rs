@@ -1,0 +1,16 @@
+//! Failover, membership, ownership and clocks on several nodes.
+
+mod bounded_work;
+mod chaos;
+mod clocks;
+mod commands;
+pub mod handovers;
+pub mod health;
+mod identity;
+mod loan;
+mod moves;
+mod ownership;
+mod partitions;
+mod paused;
+mod restarts;
+mod scaling;

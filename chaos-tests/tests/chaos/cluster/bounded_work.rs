@@ -1,0 +1,127 @@
+//! Bursts of requests share the catalog's log entries, and nodes purge in turn.
+
+use crate::privacy::erasure::{erase, until_receipt};
+use crate::support::{customer, publish, signal, skipped};
+use anyhow::{Result, ensure};
+use futures::future::try_join_all;
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::faults::Library;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Client, Fate, Outcome};
+use sojourn_proto::v1;
+use std::time::Duration;
+
+const OFFER: &str = "
+journey: offer
+entry: [{ on: offer.made, at_most: 400 }]
+stages: [{ stage: open, transitions: [{ to: done, on: order.paid }] }, { stage: done, end: done }]
+";
+const PLACES: usize = 400;
+const OPT_OUTS: usize = 300;
+
+/// Returns whether the customer got a place.
+async fn enter(client: &Client, n: usize) -> Result<bool> {
+    let made = signal("offer.made", &customer(&format!("c{n}")), "made");
+    until("the signal has a receipt", WHOLE, async || {
+        Ok(match client.send(made.clone()).await? {
+            Outcome::Done(receipt) => {
+                Some(matches!(receipt.parts[0].fate, Some(Fate::Started { .. })))
+            }
+            Outcome::Refused(_) | Outcome::Unknown(_) => None,
+        })
+    })
+    .await
+}
+
+/// Returns the number of entries that were new.
+async fn opt_out(client: &Client, n: usize) -> Result<usize> {
+    let entry = v1::Suppression {
+        address: format!("c{n}@example.org"),
+        reason: v1::SuppressionReason::Unsubscribed.into(),
+        ..Default::default()
+    };
+    until("the opt-out is stored", WHOLE, async || {
+        let response = client.add_suppressions(vec![entry.clone()], "test").await;
+        Ok(response.ok().map(|response| response.added as usize))
+    })
+    .await
+}
+
+/// The start and end of each node's latest purge, in order.
+fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
+    let mut purges = Vec::new();
+    for place in cluster.running() {
+        let log = cluster.node(place).stderr();
+        let time = |words: &str| {
+            let line = log.lines().rfind(|line| line.contains(words))?;
+            Some(
+                line.split([' ', '"'])
+                    .find(|word| word.ends_with('Z'))?
+                    .to_owned(),
+            )
+        };
+        purges.push((time("started purging")?, time("stopped purging")?));
+    }
+    purges.sort();
+    Some(purges)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
+    let Ok(library) = Library::build() else {
+        skipped("bounded work", "the fault library cannot be built");
+        return Ok(());
+    };
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..Setup::default()
+    };
+    let setup = setup.env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
+    let cluster = Cluster::start(3, setup).await?;
+    let (client, cli) = (cluster.client()?, cluster.commands());
+    let syncs_take =
+        |delay| (0..3).try_for_each(|place| cluster.node(place).faults()?.sync_takes(delay));
+    publish(&client, OFFER).await?;
+
+    syncs_take(Duration::from_millis(50))?;
+    let entries = try_join_all((0..PLACES + 50).map(|n| enter(&client, n)));
+    // The first addresses are sent twice.
+    let addresses = (0..40).map(|n| n / 2).chain(20..OPT_OUTS);
+    let opt_outs = try_join_all(addresses.map(|n| opt_out(&client, n)));
+    let (entered, added) = tokio::try_join!(entries, opt_outs)?;
+    syncs_take(Duration::ZERO)?;
+    ensure!(entered.iter().filter(|entered| **entered).count() == PLACES);
+    ensure!(added.iter().sum::<usize>() <= OPT_OUTS, "{added:?}");
+    ensure!(client.suppressions(Default::default()).await?.total == OPT_OUTS as u64);
+
+    // The catalog's position is the log index of the latest publication.
+    let before = cluster.view().await?.catalog_position;
+    publish(&client, &OFFER.replace("400", "401")).await?;
+    let entries = until("the publication is visible", WHOLE, async || {
+        let position = cluster.view().await?.catalog_position;
+        Ok((position > before).then(|| position - before))
+    })
+    .await?;
+    ensure!(
+        entries < OPT_OUTS as u64,
+        "the burst took {entries} log entries"
+    );
+    cluster.verify().await?;
+
+    // A node that is too busy to respond is ignored, so a single overlap is not a failure.
+    let mut overlaps = Vec::new();
+    for n in (0..entered.len()).filter(|n| entered[*n]).take(3) {
+        let id = erase(&cli, &format!("id=c{n}")).await?;
+        until_receipt(&cli, &id, |receipt| receipt["state"] == "complete").await?;
+        let purges = until("the purges are logged", WHOLE, async || {
+            Ok(purges(&cluster))
+        })
+        .await?;
+        if purges.is_sorted_by(|earlier, later| earlier.1 <= later.0) {
+            return Ok(());
+        }
+        overlaps.push(purges);
+    }
+    anyhow::bail!("nodes purged at the same time: {overlaps:?}")
+}

@@ -1,0 +1,55 @@
+//! Rough times for three nodes, by the program that does it for hours (`src/bin/chaos`): every promise is held
+//! against what the clients recorded. Its seed is fixed, `SOJOURN_SEED` sets another one.
+
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::chaos::clients::Load;
+use sojourn_chaos_tests::chaos::plan::Kind;
+use sojourn_chaos_tests::chaos::{Plan, report, run};
+use sojourn_chaos_tests::scale::scaled;
+use std::time::Duration;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rough_times_break_no_promise() -> Result<()> {
+    let seed = std::env::var("SOJOURN_SEED").ok();
+    let seed = seed.map_or(Ok(4), |seed| seed.parse())?;
+    let plan = Plan {
+        seed,
+        rough: Duration::from_secs(scaled(40) as u64),
+        nodes: 3,
+        shards: 4,
+        clients: 3,
+        load: Load {
+            rate: 20.0,
+            workers: 8,
+            customers: 4,
+        },
+        // those that are over soon, and do not ask for a cluster that is whole in a time that depends on the machine
+        kinds: vec![
+            Kind::Kill,
+            Kind::Standstill,
+            Kind::Apart,
+            Kind::OneWay,
+            Kind::ClockStep,
+            Kind::Transfer,
+            Kind::Publish,
+            Kind::SyncFails,
+            Kind::Firewall,
+            Kind::DiskStalls,
+        ],
+        strict: false,
+        verbose: true,
+    };
+    let outcome = run(&plan).await?;
+    let report = report::markdown(&plan, &outcome, "this work tree");
+    ensure!(outcome.worst().is_none(), "{report}");
+    // a time in which nothing happens proves nothing
+    let acknowledged = outcome.history.attempts.iter();
+    let acknowledged = acknowledged
+        .filter(|a| a.answer.recorded().is_some())
+        .count();
+    ensure!(
+        outcome.injected.len() >= 3 && acknowledged >= 100,
+        "{report}"
+    );
+    Ok(())
+}

@@ -1,0 +1,134 @@
+//! `cluster status`, its exit code, `/ready` and the metrics say the same, and what they advise heals.
+
+use crate::support::load::{all_there_once, load, more};
+use crate::support::{publish, says};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use std::time::Duration;
+
+/// Waits until all four say so: the level, from 0 for well, and the kinds of problems.
+pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
+    let mut text = String::new();
+    let agree = until("all agree", WHOLE, async || {
+        let (_, metrics) = node.http("/metrics").await?;
+        let counted = metrics.lines().filter(|line| !line.ends_with(" 0"));
+        let found: Vec<&str> = counted
+            .filter_map(|line| {
+                line.strip_prefix("sojourn_problems{kind=\"")?
+                    .split('"')
+                    .next()
+            })
+            .collect();
+        text = format!("{found:?}");
+        if found != kinds || !metrics.contains(&format!("\nsojourn_health {level}\n")) {
+            return Ok(None);
+        }
+        let status = node.run(["cluster", "status"]).await?;
+        text = String::from_utf8(status.stdout)?;
+        let (code, ready) = node.http("/ready").await?;
+        let is_ready = (code == 200) == (level < 2) && ready.contains("degraded") == (level == 1);
+        Ok((is_ready
+            && status.status.code() == Some(i32::from(level > 0))
+            && text.contains("all well") == (level == 0))
+            .then_some(()))
+    });
+    agree
+        .await
+        .with_context(|| format!("expected {kinds:?}: {text}"))?;
+    Ok(text)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<()> {
+    let mut cluster = Cluster::start(
+        1,
+        Setup::default().env("SOJOURN_CLUSTER__REBALANCE", "false"),
+    )
+    .await?;
+    reports(cluster.node(0), 0, &[]).await?;
+    cluster.add().await?;
+    cluster.add().await?;
+    until("all are active", WHOLE, async || {
+        Ok(reports(cluster.node(0), 1, &["under_replicated"])
+            .await?
+            .contains("1 of 3")
+            .then_some(()))
+    })
+    .await?;
+    cluster.done(&cluster.apply(Vec::new()).await?).await?;
+    reports(cluster.node(0), 0, &[]).await?;
+    // all is well only when the catalog, too, can lose any node
+    ensure!(cluster.status(0).await?.catalog_voters.len() == 3);
+    let all = sojourn_client::Client::connect(cluster.seeds()).await?;
+    cluster.kill(1)?;
+    reports(cluster.node(0), 1, &["node_away", "under_replicated"]).await?;
+    cluster.kill(2)?;
+    reports(
+        cluster.node(0),
+        2,
+        &[
+            "no_owner",
+            "no_catalog_owner",
+            "node_away",
+            "under_replicated",
+        ],
+    )
+    .await?;
+    crate::cluster::ownership::probe(cluster.node(0), 503, "cannot reach a majority").await?;
+    let unread = crate::support::execution(
+        &all.with_deadline(Duration::from_secs(3)),
+        &crate::support::customer("ann"),
+        "load",
+    )
+    .await;
+    says(
+        &format!("{unread:?}"),
+        "has no owner: nodes 2 and 3 are unreachable",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<()> {
+    let mut cluster = Cluster::start(3, Setup::default()).await?;
+    let client = cluster.client()?;
+    publish(&client, JOURNEY).await?;
+    let shorten = async |cluster: &mut Cluster, place| {
+        cluster.kill(place)?;
+        cluster
+            .node_mut(place)
+            .set_env("SOJOURN_LIMITS__DISK_FREE_MIN", &i64::MAX.to_string());
+        cluster.begin_again(place)
+    };
+    shorten(&mut cluster, 1).await?;
+    reports(cluster.node(0), 1, &["disk_short"]).await?;
+    // whether it is given one or wins an election
+    drop(client.cluster_transfer(0, cluster.id(1), "story").await);
+    let loading = load(client.clone(), "short");
+    more(&loading, 48).await?;
+    all_there_once(&client, "short", &loading.finish().await?).await?;
+    cluster.owns_nothing(1).await?;
+    shorten(&mut cluster, 2).await?;
+    reports(cluster.node(0), 2, &["no_room", "disk_short"]).await?;
+    until("signals are refused", WHOLE, async || {
+        let signal = sojourn_client::Signal::new("l.tick").customer("id", "ann");
+        let sent = client
+            .with_deadline(Duration::from_secs(1))
+            .send(signal)
+            .await;
+        Ok(sent
+            .err()
+            .filter(|error| error.cause() == "overloaded_disk")
+            .map(drop))
+    })
+    .await?;
+    crate::cluster::ownership::probe(cluster.node(1), 503, "nearly full").await?;
+    shorten(&mut cluster, 0).await?;
+    // Reads still work, so a load balancer must be left with nodes to send them to.
+    for place in 0..3 {
+        crate::cluster::ownership::probe(cluster.node(place), 200, "").await?;
+    }
+    Ok(())
+}

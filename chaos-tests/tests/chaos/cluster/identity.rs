@@ -1,0 +1,191 @@
+//! One cluster, one process for each node: beginning, lost disks, copies of folders, other addresses.
+
+use crate::support::load::{all_there_once, load, more};
+use crate::support::{publish, says};
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::mishaps::copy_folder;
+use sojourn_chaos_tests::process::{Addresses, Server, Setup};
+use sojourn_chaos_tests::wait::until;
+
+fn small() -> Setup {
+    Setup {
+        shards: 2,
+        ..Setup::default()
+    }
+}
+
+async fn waiting(addresses: Addresses, all: &[Addresses]) -> Result<Server> {
+    let join = all.iter().map(|other| other.peer.to_string()).collect();
+    let mut server = Server::new(Setup {
+        addresses: Some(addresses),
+        join,
+        ..small()
+    })?;
+    server.launch()?;
+    until("it waits", WHOLE, async || {
+        Ok(server
+            .http("/ready/node")
+            .await
+            .ok()
+            .filter(|(code, text)| *code == 503 && text.contains("cluster init")))
+    })
+    .await?;
+    Ok(server)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_with_one_start_line_wait_for_init_and_begin_one_cluster() -> Result<()> {
+    let all = [
+        Addresses::fixed()?,
+        Addresses::fixed()?,
+        Addresses::fixed()?,
+    ];
+    let (a, b) = (waiting(all[0], &all).await?, waiting(all[1], &all).await?);
+    let mut setup = sojourn_client::wire::setup_client::SetupClient::connect(a.url()).await?;
+    let (_, why) = crate::support::load::refused(
+        setup
+            .init(sojourn_client::wire::InitRequest::default())
+            .await,
+    )?;
+    says(&why, &format!("{} is not responding", all[2].peer))?;
+    let c = waiting(all[2], &all).await?;
+    let (one, other) = (a.client()?, b.client()?);
+    match tokio::join!(one.cluster_init(), other.cluster_init()) {
+        (Ok(one), Ok(other)) => anyhow::bail!("two clusters: {one:?}, {other:?}"),
+        // each has seen the other begin
+        (Err(_), Err(_)) => drop(c.commands().ends(0, &["cluster", "init"]).await?),
+        _ => {}
+    }
+    for node in [&a, &b, &c] {
+        node.ready().await?;
+    }
+    ensure!(one.cluster_status().await?.cluster == other.cluster_status().await?.cluster);
+    says(
+        &c.commands().ends(1, &["cluster", "init"]).await?,
+        "already exists",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts() -> Result<()> {
+    let mut cluster = Cluster::start(2, small()).await?;
+    let advice = format!("--join {}", cluster.node(1).addresses().peer);
+    cluster.kill(0)?;
+    cluster.node_mut(0).lose_disk(Vec::new())?;
+    cluster.node_mut(0).is_refused(&advice).await?;
+    // while the others are down it cannot know, and learns it when one comes
+    cluster.kill(1)?;
+    cluster.node_mut(0).lose_disk(Vec::new())?;
+    cluster.again(0).await?;
+    cluster.begin_again(1)?;
+    cluster
+        .node_mut(0)
+        .is_refused("created a second cluster")
+        .await?;
+    ensure!(cluster.lives(1), "{}", cluster.stderr());
+    cluster.kill(1)?;
+    cluster
+        .node_mut(0)
+        .is_refused("created a second cluster")
+        .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_of_its_own_does_not_join_and_its_copy_does_not_run_beside_it() -> Result<()> {
+    let (living, mut mistaken) = (Server::start(small()).await?, Server::start(small()).await?);
+    mistaken.stop().await?;
+    let (own, mut copy) = (mistaken.addresses(), mistaken.copy()?);
+    mistaken.relocate(own, vec![living.addresses().peer.to_string()]);
+    mistaken.is_refused("cannot join cluster").await?;
+    mistaken.relocate(own, Vec::new());
+    mistaken.again().await?;
+    copy.is_refused(&format!("node 1 is already running at {}", own.peer))
+        .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copies_are_refused_beside_the_living_and_where_they_do_not_fit_together() -> Result<()> {
+    let mut cluster = Cluster::start(3, small()).await?;
+    let client = cluster.client()?;
+    publish(&client, JOURNEY).await?;
+    let loading = load(client.clone(), "copies");
+    let mut copies = Vec::new();
+    for place in [2, 0, 1] {
+        cluster.stop(place).await?;
+        copies.push((place, cluster.node(place).copy()?));
+        cluster.again(place).await?;
+        cluster.whole(3).await?;
+    }
+    for (place, copy) in &mut copies {
+        copy.is_refused(&format!(
+            "is already running at {}",
+            cluster.node(*place).addresses().peer
+        ))
+        .await?;
+    }
+    more(&loading, 10).await?;
+    all_there_once(&client, "copies", &loading.finish().await?).await?;
+    for (place, copy) in &copies {
+        cluster.kill(*place)?;
+        copy_folder(&copy.data(), &cluster.node(*place).data())?;
+    }
+    for place in 0..3 {
+        cluster.begin_again(place)?;
+    }
+    for place in [2, 0] {
+        cluster.node_mut(place).is_refused("older copy").await?;
+    }
+    ensure!(cluster.node(1).http("/ready").await?.0 == 503);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_find_together_after_all_addresses_have_changed() -> Result<()> {
+    let mut cluster = Cluster::start(3, small()).await?;
+    publish(&cluster.client()?, JOURNEY).await?;
+    let loading = load(cluster.client()?, "moved");
+    more(&loading, 24).await?;
+    let books = loading.finish().await?;
+    let new = [
+        Addresses::fixed()?,
+        Addresses::fixed()?,
+        Addresses::fixed()?,
+    ];
+    for (place, addresses) in new.iter().enumerate() {
+        cluster.kill(place)?;
+        // one address is all that they are given
+        cluster
+            .node_mut(place)
+            .relocate(*addresses, vec![new[2].peer.to_string()]);
+    }
+    for place in 0..3 {
+        cluster.begin_again(place)?;
+    }
+    until("clients learn the new addresses", WHOLE, async || {
+        let nodes = cluster.whole(3).await?.nodes;
+        let is_new = |grpc: &str| {
+            new.iter()
+                .any(|addresses| addresses.grpc.to_string() == grpc)
+        };
+        Ok(nodes
+            .iter()
+            .flat_map(|node| &node.info)
+            .all(|info| is_new(&info.grpc))
+            .then_some(()))
+    })
+    .await?;
+    all_there_once(&cluster.client()?, "moved", &books).await
+}
+
+/// The node listens for a cluster first, and for longer than a client waits before it asks whether the node is still there.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_right_after_the_start_is_answered() -> Result<()> {
+    let all = [Addresses::fixed()?];
+    let node = waiting(all[0], &all).await?;
+    let begun = node.client()?.cluster_init().await?;
+    node.ready().await?;
+    ensure!(node.client()?.cluster_status().await?.cluster == begun.cluster);
+    Ok(())
+}

@@ -1,0 +1,209 @@
+//! Ownership and readiness follow a node's ability to serve.
+
+use crate::support::{publish, says};
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::faults::Library;
+use sojourn_chaos_tests::http::post;
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use std::time::Duration;
+
+/// Enough customers to cover every shard.
+const CUSTOMERS: usize = 24;
+
+/// Waits until `/ready/node` returns this status and text.
+pub async fn probe(node: &Server, status: u16, text: &str) -> Result<()> {
+    let mut last = None;
+    let waited = until("the probe agrees", WHOLE, async || {
+        last = node.http("/ready/node").await.ok();
+        let agrees = last
+            .as_ref()
+            .is_some_and(|(code, body)| *code == status && body.contains(text));
+        Ok(agrees.then_some(()))
+    });
+    waited
+        .await
+        .with_context(|| format!("expected {status} {text:?}, got {last:?}"))
+}
+
+/// Waits until every running node reports a problem of this kind that names the node at `about`.
+async fn all_report(cluster: &Cluster, kind: &str, about: usize) -> Result<()> {
+    let name = format!("node {}", cluster.id(about));
+    for place in cluster.running() {
+        let mut problems = Vec::new();
+        let waited = until(kind, WHOLE, async || {
+            problems = cluster.status(place).await.unwrap_or_default().problems;
+            let is_named = problems
+                .iter()
+                .any(|one| one.kind == kind && one.text.contains(&name));
+            Ok(is_named.then_some(()))
+        });
+        waited
+            .await
+            .with_context(|| format!("place {place} reports {problems:?}"))?;
+    }
+    Ok(())
+}
+
+/// Waits until each of these nodes accepts signals for all shards. It uses the JSON API, because the SDK would bypass
+/// forwarding by calling the owners.
+async fn accept_signals(cluster: &Cluster, places: &[usize], phase: &str) -> Result<()> {
+    for place in places {
+        let signals: Vec<Value> = (0..CUSTOMERS)
+            .map(|n| {
+                json!({
+                    "id": format!("{phase}-{place}-{n}"), "source": "test", "type": "l.tick",
+                    "identifiers": [{"name": "id", "value": format!("customer-{n}")}],
+                })
+            })
+            .collect();
+        let body = json!({ "signals": signals }).to_string();
+        let address = cluster.node(*place).http_address();
+        let url = format!("http://{address}/api/v1/signals/send-batch?timeout=2");
+        let mut last = String::new();
+        let waited = until("all signals are accepted", WHOLE, async || {
+            last = post(&url, &[("content-type", "application/json")], &body)
+                .await?
+                .body;
+            Ok((last.matches("\"receipt\"").count() == CUSTOMERS).then_some(()))
+        });
+        waited
+            .await
+            .with_context(|| format!("{phase}, place {place}: {last}"))?;
+    }
+    Ok(())
+}
+
+/// Waits until `observer` sees other nodes than `victim` own the catalog and all shards.
+async fn taken_over(cluster: &Cluster, victim: usize, observer: usize) -> Result<()> {
+    let mut status = sojourn_client::wire::ClusterStatus::default();
+    let waited = until("the others have taken over", WHOLE, async || {
+        status = cluster.status(observer).await.unwrap_or_default();
+        let mut owners = status
+            .shards
+            .iter()
+            .map(|shard| shard.owner)
+            .chain([status.catalog_owner]);
+        Ok(owners
+            .all(|owner| owner != 0 && owner != cluster.id(victim))
+            .then_some(()))
+    });
+    waited
+        .await
+        .with_context(|| format!("{status:?}{}", cluster.stderr()))
+}
+
+/// The places of three nodes, starting with the catalog's owner.
+async fn catalog_owner_first(cluster: &Cluster) -> Result<[usize; 3]> {
+    let owner = until("the catalog has three voters", WHOLE, async || {
+        let status = cluster.view().await?;
+        Ok(cluster
+            .place_of(status.catalog_owner)
+            .ok()
+            .filter(|_| status.catalog_voters.len() == 3))
+    })
+    .await?;
+    Ok([0, 1, 2].map(|n| (owner + n) % 3))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
+    let cluster = Cluster::with_links(3, Setup::default()).await?;
+    let (links, [a, b, c]) = (cluster.links()?, catalog_owner_first(&cluster).await?);
+
+    links.part(&[a], &[b]);
+    all_report(&cluster, "link_down", a).await?;
+    // The new version has to reach the catalog's replica on both sides.
+    until("a journey is published", WHOLE, async || {
+        Ok(publish(&cluster.node(b).client()?, JOURNEY).await.ok())
+    })
+    .await?;
+    accept_signals(&cluster, &[a, b, c], "detour").await?;
+
+    for (phase, blocked, reason) in [
+        ("inbound", [(b, a), (c, a)], "cut off"),
+        ("outbound", [(a, b), (a, c)], "cannot reach a majority"),
+    ] {
+        links.heal();
+        links.block(blocked);
+        probe(cluster.node(a), 503, reason).await?;
+        all_report(&cluster, "node_cut_off", a).await?;
+        taken_over(&cluster, a, b).await?;
+        accept_signals(&cluster, &[b, c], phase).await?;
+    }
+
+    links.heal();
+    probe(cluster.node(a), 200, "").await?;
+    crate::cluster::health::reports(cluster.node(a), 0, &[]).await?;
+    cluster.verify().await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its_replicas()
+-> Result<()> {
+    let library = Library::build()?;
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..Setup::default()
+            .env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0")
+            .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "0")
+    };
+    let mut cluster = Cluster::start(3, setup).await?;
+    let [a, b, c] = catalog_owner_first(&cluster).await?;
+    publish(&cluster.client()?, JOURNEY).await?;
+
+    cluster.faults(a)?.sync_takes(Duration::MAX)?;
+    all_report(&cluster, "disk_stalled", a).await?;
+    probe(cluster.node(a), 503, "stalled").await?;
+    taken_over(&cluster, a, a).await?;
+    accept_signals(&cluster, &[a, b, c], "stalled").await?;
+    let (_, metrics) = cluster.node(a).http("/metrics").await?;
+    let stalled = metrics
+        .lines()
+        .find_map(|line| line.strip_prefix("sojourn_disk_stalled_seconds "));
+    ensure!(stalled.is_some_and(|seconds| seconds != "0"), "{stalled:?}");
+
+    let lost = cluster.id(a);
+    cluster.kill(a)?;
+    cluster.faults(a)?.sync_takes(Duration::ZERO)?;
+    cluster.lose_disk(a)?;
+    cluster.again(a).await?;
+    let earlier = [lost, cluster.id(b), cluster.id(c)];
+    until("a rebalance has given it replicas", WHOLE, async || {
+        let status = cluster.status(a).await.unwrap_or_default();
+        let mut holders = status.shards.iter().flat_map(|shard| &shard.layout);
+        let has_ended = status.change.as_ref().is_some_and(|one| one.ended_at != 0);
+        Ok((has_ended && holders.any(|node| !earlier.contains(node))).then_some(()))
+    })
+    .await?;
+    probe(cluster.node(a), 503, "still has replicas").await?;
+    cluster
+        .apply(vec![sojourn_chaos_tests::cluster::remove(lost)])
+        .await?;
+    probe(cluster.node(a), 200, "").await?;
+    // A rolling update would stop the next node now.
+    cluster.kill(b)?;
+    taken_over(&cluster, b, a).await?;
+    accept_signals(&cluster, &[a], "replaced").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_exits_when_its_disk_stays_stalled() -> Result<()> {
+    let library = Library::build()?;
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..Setup::default().env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4")
+    };
+    let mut cluster = Cluster::start(1, setup).await?;
+    cluster.faults(0)?.sync_takes(Duration::MAX)?;
+    let client = cluster.client()?;
+    let ended = tokio::select! {
+        ended = cluster.ended(0) => ended?,
+        Ok(_) = publish(&client, JOURNEY) => anyhow::bail!("a write was acknowledged without a sync"),
+    };
+    ensure!(ended.code() == Some(1), "{ended}");
+    says(&cluster.last_error(0, 0).await?, "has stalled")
+}

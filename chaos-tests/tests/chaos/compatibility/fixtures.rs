@@ -1,0 +1,343 @@
+//! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node was killed, with a
+//! checkpoint and a later log, and a backup of it. They are never edited; [`what_this_version_writes_is_read`] adds one.
+
+mod scenarios;
+mod steps;
+
+use crate::support::{customer, publish, send, signal};
+use anyhow::{Context, Result, ensure};
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restored;
+use sojourn_client::Client;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+const JOURNEY: &str = r#"
+journey: aufnahme
+variables:
+  plan: { type: text, from: signal.data.plan }
+instance_key: signal.data.number
+entry: [{ on: k.start }]
+stages:
+  - stage: one
+    enter: [{ log: { text: "hello, {{ customer.id }}" } }]
+    transitions:
+      - { to: two, on: k.up, when: 'signal.data.n > 1' }
+      - { to: late, after: 3650d }
+  - stage: two
+    transitions:
+      - { to: three, all: [k.a, k.b], within: 3650d }
+  - { stage: three, end: done }
+  - { stage: late, end: lost }
+"#;
+
+/// Whose stories are kept: one waits in a stage, one is held with a signal waiting, one has ended, one has two instances
+/// and a pattern that saw its first signal.
+const WHO: [&str; 4] = ["waits", "größe", "ended", "two"];
+
+fn folder() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures")
+}
+
+/// All their timelines, without what time changes.
+async fn timelines(server: &Server) -> Result<serde_json::Value> {
+    let mut all = serde_json::Map::new();
+    for who in WHO {
+        let key = format!("id={who}");
+        let args = ["execution", "timeline", "--customer", &key, "--json"];
+        let output = server.run(args).await?;
+        ensure!(output.status.success(), "{output:?}");
+        let lines = String::from_utf8(output.stdout)?;
+        let entries: Result<Vec<serde_json::Value>, _> =
+            lines.lines().map(serde_json::from_str).collect();
+        all.insert(who.to_owned(), entries?.into());
+    }
+    Ok(all.into())
+}
+
+/// Commands whose answers programs read.
+const COMMANDS: [&[&str]; 8] = [
+    &["journey", "list"],
+    &["journey", "show", "aufnahme"],
+    &["journey", "report", "aufnahme"],
+    &["execution", "list", "--journey", "aufnahme"],
+    &[
+        "execution",
+        "show",
+        "--customer",
+        "id=waits",
+        "--journey",
+        "aufnahme",
+    ],
+    &[
+        "execution",
+        "why",
+        "--customer",
+        "id=waits",
+        "--journey",
+        "aufnahme",
+    ],
+    &["signal", "unmatched", "--journey", "aufnahme"],
+    &["cluster", "status"],
+];
+
+/// What differs from one start to the next; of these only the kind of value is compared.
+const PASSING: [&str; 17] = [
+    "age_ms",
+    "applied",
+    "at",
+    "catalog_position",
+    "clock_offset_us",
+    "cluster",
+    "disk_free",
+    "grpc",
+    "http",
+    "index",
+    "joined_at",
+    "last",
+    "name",
+    "peer",
+    "position",
+    "term",
+    "unreachable_since",
+];
+
+/// The answers of [`COMMANDS`], by command.
+async fn answers(server: &Server) -> Result<serde_json::Value> {
+    let mut all = serde_json::Map::new();
+    for command in COMMANDS {
+        let output = server
+            .run(command.iter().copied().chain(["--json"]))
+            .await?;
+        ensure!(output.status.success(), "{command:?}: {output:?}");
+        let lines = String::from_utf8(output.stdout)?;
+        // one value, or one a line
+        let values: Result<Vec<serde_json::Value>, _> = serde_json::Deserializer::from_str(&lines)
+            .into_iter()
+            .collect();
+        all.insert(command.join(" "), values?.into());
+    }
+    Ok(all.into())
+}
+
+/// What is missing or different in `now`: there may be more in it than there was, but not less.
+fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
+    use serde_json::Value as V;
+    let key = place.rsplit('/').next().unwrap_or_default();
+    // These describe the running release, not the data.
+    let is_release =
+        place.ends_with("/nodes/version") || matches!(key, "max_feature_level" | "upgrade_pending");
+    let passing = PASSING.contains(&key) || is_release;
+    match (then, now) {
+        (V::Object(then), V::Object(now)) => {
+            let of = |(key, then)| {
+                let place = format!("{place}/{key}");
+                match now.get(key) {
+                    Some(now) => missing(&place, then, now),
+                    None => vec![format!("{place} is gone")],
+                }
+            };
+            then.iter().flat_map(of).collect()
+        }
+        (V::Array(then), V::Array(now)) if then.len() == now.len() => {
+            let both = then.iter().zip(now);
+            both.flat_map(|(then, now)| missing(place, then, now))
+                .collect()
+        }
+        (V::Number(_), V::Number(_)) | (V::String(_), V::String(_)) if passing => Vec::new(),
+        (V::Bool(_), V::Bool(_)) if is_release => Vec::new(),
+        _ if then == now => Vec::new(),
+        _ => vec![format!("{place} was {then} and is {now}")],
+    }
+}
+
+/// The names and labels of all metrics, without the values of labels that depend on the node.
+async fn metrics(server: &Server) -> Result<Vec<String>> {
+    let (_, text) = server.http("/metrics").await?;
+    let mut names: Vec<String> = text
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| Some(line.rsplit_once(' ')?.0))
+        .map(|name| {
+            let labels = name.split('"').enumerate();
+            let kept = labels.map(|(n, part)| {
+                // the number of a shard, a bound; or what has been counted since the start
+                let varies = part.parse::<f64>().is_ok()
+                    || name.contains("{fate=")
+                    || name.starts_with("sojourn_request")
+                    || name.contains("{version=");
+                if n % 2 == 1 && varies { "" } else { part }
+            });
+            kept.collect::<Vec<_>>().join("\"")
+        })
+        .collect();
+    names.sort();
+    names.dedup();
+    Ok(names)
+}
+
+/// Who sends what, under which id, with which data.
+type Sent = (&'static str, &'static str, &'static str, &'static str);
+
+/// Before the checkpoint.
+const FIRST: [Sent; 7] = [
+    ("waits", "k.start", "1", r#"{"number": "1", "plan": "pro"}"#),
+    ("größe", "k.start", "1", r#"{"number": "ü"}"#),
+    ("ended", "k.start", "1", r#"{"number": "1"}"#),
+    ("ended", "k.up", "2", r#"{"number": "1", "n": 2}"#),
+    ("ended", "k.b", "3", r#"{"number": "1"}"#),
+    ("ended", "k.a", "4", r#"{"number": "1"}"#),
+    ("two", "k.start", "1", r#"{"number": "1"}"#),
+];
+
+/// Behind it, in the log only.
+const SECOND: [Sent; 6] = [
+    ("größe", "k.up", "5", r#"{"number": "ü", "n": 2}"#),
+    ("two", "k.start", "5", r#"{"number": "2"}"#),
+    ("two", "k.up", "6", r#"{"number": "1", "n": 7}"#),
+    ("two", "k.a", "7", r#"{"number": "1"}"#),
+    ("waits", "k.up", "5", r#"{"number": "1", "n": 1}"#),
+    ("waits", "k.nobody", "6", "{}"),
+];
+
+async fn send_all(client: &Client, all: &[Sent]) -> Result<Vec<&'static str>> {
+    let mut words = Vec::new();
+    for (who, kind, id, carried) in all {
+        let carried: serde_json::Value = serde_json::from_str(carried)?;
+        let sent = signal(kind, &customer(who), id).data(&carried)?;
+        words.push(send(client, sent).await?.word());
+    }
+    Ok(words)
+}
+
+/// Holds the one that is held, or lets it go on.
+async fn by_hand(server: &Server, command: &str) -> Result<()> {
+    let whose = ["--customer", "id=größe", "--journey", "aufnahme"];
+    let which = ["--instance", "ü", "--reason", "to be kept"];
+    let words = ["execution", command].into_iter().chain(whose).chain(which);
+    let output = server.run(words).await?;
+    ensure!(output.status.success(), "{output:?}");
+    Ok(())
+}
+
+/// Starts this version on what is kept in a folder.
+async fn read(place: &Path) -> Result<()> {
+    let mut server = Server::new(Setup::default())?;
+    let data = GzDecoder::new(File::open(place.join("data.tar.gz"))?);
+    tar::Archive::new(data).unpack(server.data())?;
+    server.again().await?;
+    let then: serde_json::Value =
+        serde_json::from_reader(File::open(place.join("timelines.json"))?)?;
+    let now = timelines(&server).await?;
+    ensure!(now == then, "{now}");
+    if let Ok(backup) = File::open(place.join("backup.tar.gz")) {
+        let from = server.scratch().join("backups");
+        tar::Archive::new(GzDecoder::new(backup)).unpack(&from)?;
+        let (new, _) = restored(&from.display().to_string(), Setup::default()).await?;
+        new.commands()
+            .ends(0, &["cluster", "begin-restored"])
+            .await?;
+        let now = timelines(&new).await?;
+        ensure!(now == then, "restored: {now}");
+    }
+    // programs read the same answers and metrics; the oldest folder has none
+    if let Ok(then) = File::open(place.join("answers.json")) {
+        let then: serde_json::Value = serde_json::from_reader(then)?;
+        let gone = missing("", &then, &answers(&server).await?);
+        ensure!(gone.is_empty(), "{gone:#?}");
+    }
+    // what was acknowledged then is a duplicate when it is sent again
+    let client = server.client()?;
+    for all in [&FIRST[..], &SECOND[..]] {
+        let words = send_all(&client, all).await?;
+        ensure!(words.iter().all(|w| *w == "duplicate"), "{words:?}");
+    }
+    // and all go on
+    let on = send_all(&client, &[("two", "k.b", "8", r#"{"number": "1"}"#)]).await?;
+    ensure!(on == ["moved"], "{on:?}");
+    by_hand(&server, "resume").await?;
+    if place.join("metrics.txt").exists() {
+        let then = std::fs::read_to_string(place.join("metrics.txt"))?;
+        let now = metrics(&server).await?;
+        let gone: Vec<&str> = then
+            .lines()
+            .filter(|line| !now.iter().any(|n| n == line))
+            .collect();
+        ensure!(gone.is_empty(), "metrics that are gone: {gone:#?}");
+    }
+    server.crash().await
+}
+
+/// Keeps in a folder what this version writes.
+async fn keep(place: &Path) -> Result<()> {
+    std::fs::create_dir_all(place)?;
+    let mut server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    send_all(&client, &FIRST).await?;
+    by_hand(&server, "hold").await?;
+    // a checkpoint, and then a log behind it
+    server.stop().await?;
+    server.again().await?;
+    send_all(&client, &SECOND).await?;
+    let timelines = timelines(&server).await?;
+    let answers = answers(&server).await?;
+    serde_json::to_writer_pretty(File::create(place.join("answers.json"))?, &answers)?;
+    std::fs::write(
+        place.join("metrics.txt"),
+        metrics(&server).await?.join("\n"),
+    )?;
+    server.kill()?;
+    serde_json::to_writer_pretty(File::create(place.join("timelines.json"))?, &timelines)?;
+    // A killed node leaves its socket behind, which an archive cannot hold.
+    std::fs::remove_file(server.data().join("admin.sock"))?;
+    pack(&server.data(), &place.join("data.tar.gz"))?;
+    server.again().await?;
+    let backups = server.scratch().join("backups");
+    server
+        .commands()
+        .ends(
+            0,
+            &["backup", "now", "--to", &backups.display().to_string()],
+        )
+        .await?;
+    // A running node keeps replacing the files of its consent log.
+    server.stop().await?;
+    pack(&backups, &place.join("backup.tar.gz"))
+}
+
+fn pack(folder: &Path, file: &Path) -> Result<()> {
+    let mut archive = tar::Builder::new(GzEncoder::new(File::create(file)?, Compression::best()));
+    archive.append_dir_all(".", folder)?;
+    archive.into_inner()?.finish()?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_earlier_versions_wrote_is_read() -> Result<()> {
+    let mut kept = 0;
+    for entry in std::fs::read_dir(folder())? {
+        let place = entry?.path();
+        kept += 1;
+        read(&place)
+            .await
+            .with_context(|| place.display().to_string())?;
+    }
+    ensure!(kept > 0, "nothing is kept in {}", folder().display());
+    Ok(())
+}
+
+/// With `SOJOURN_KEEP=name` the folder stays, for later versions.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_this_version_writes_is_read() -> Result<()> {
+    let scratch = tempfile::tempdir()?;
+    let place = match std::env::var("SOJOURN_KEEP") {
+        Ok(name) => folder().join(name),
+        Err(_) => scratch.path().to_owned(),
+    };
+    keep(&place).await?;
+    read(&place).await
+}

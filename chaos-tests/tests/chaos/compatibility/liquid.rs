@@ -1,0 +1,80 @@
+//! Journeys from before Liquid keep their parser until they are published again, and formats follow the workspace.
+
+use crate::support::mailing::{Shop, eventually, with_relay};
+use crate::support::{publish, says};
+use anyhow::{Context, Result, ensure};
+use flate2::read::GzDecoder;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+
+/// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the subjects below.
+const EARLIER: &[u8] = include_bytes!("liquid/earlier.tar.gz");
+const OFFER: &str = "Hi{% if customer.pro %} PRO50{% endif %}";
+const BROKEN: &str = "{% wave %} *|FNAME|*";
+
+async fn sends(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> {
+    shop.start(kind, who).await?;
+    let subjects = || shop.subjects(&format!("{who}@example.org"));
+    eventually("the email arrives", || !subjects().is_empty()).await?;
+    ensure!(subjects()[0] == subject, "{who}: {:?}", subjects());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tags_run_once_an_earlier_journey_is_published_again() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let mut server = Server::new(with_relay(Setup::default(), &relay.url()))?;
+    tar::Archive::new(GzDecoder::new(EARLIER)).unpack(server.data())?;
+    server.again().await?;
+    let client = server.client()?;
+    let mut shop = Shop {
+        server,
+        relay,
+        client,
+    };
+    sends(&shop, "web.left", "ann", BROKEN).await?;
+    let offer = shop.client.journey("offer", None).await?;
+    ensure!(offer.literal_tags);
+    let refused = shop.client.publish(&offer.text, "test").await.err();
+    says(
+        &refused.context("a refusal")?.to_string(),
+        "feature level 9",
+    )?;
+    let other = |subject| {
+        offer
+            .text
+            .replace("offer", "other")
+            .replace("web.joined", "web.booked")
+            .replace(OFFER, subject)
+    };
+    let without_tags = other("{{ customer.email }}");
+    publish(&shop.client, &without_tags).await?;
+
+    until("the upgrade is finished", WHOLE, async || {
+        let finished = shop.server.run(["cluster", "upgrade", "--finish"]).await?;
+        Ok(finished.status.success().then_some(()))
+    })
+    .await?;
+    sends(&shop, "web.joined", "bo", OFFER).await?;
+    ensure!(shop.client.publish(&without_tags, "test").await?.unchanged);
+    publish(&shop.client, &offer.text).await?;
+    let again = shop.client.publish(&offer.text, "test").await?;
+    ensure!(again.unchanged && again.version == 2, "{again:?}");
+
+    shop.server.kill()?;
+    shop.server.again().await?;
+    shop.client = shop.server.client()?;
+    sends(&shop, "web.joined", "cy", "Hi").await?;
+    ensure!(shop.client.journey("offer", Some(1)).await?.literal_tags);
+    ensure!(!shop.client.journey("offer", None).await?.literal_tags);
+
+    publish(&shop.client, &other("{{ 0 | date: '%B %R' }}")).await?;
+    sends(&shop, "web.booked", "di", "January 00:00").await?;
+    let update = "workspace update default --time-zone Europe/Berlin --locale de";
+    shop.run(&Vec::from_iter(update.split(' '))).await?;
+    // Publishing waits until every shard has caught up with the catalog.
+    publish(&shop.client, &offer.text.replace(OFFER, "Hello")).await?;
+    sends(&shop, "web.booked", "ed", "Januar 01:00").await
+}

@@ -1,0 +1,332 @@
+//! The feature level, with data folders of earlier releases. The trial `loan --only upgrade` runs their binaries too.
+
+use crate::support::says;
+use anyhow::{Context, Result, ensure};
+use flate2::read::GzDecoder;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::http;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::wait::until;
+use sojourn_proto::cluster::identity_client::IdentityClient;
+use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
+use std::path::Path;
+use std::time::Duration;
+use tonic::transport::server::TcpIncoming;
+use tonic::{Code, Request, Response, Status};
+
+/// The only `FORMAT` file that the released binaries accept.
+const UNMARKED: &str = "sojourn 1\n";
+const MARKED: &str = "sojourn 1 level 9\n";
+const CHECK: &[&str] = &["cluster", "upgrade", "--check"];
+const FINISH: &[&str] = &["cluster", "upgrade", "--finish"];
+const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email";
+/// `only_in_stage` needs level 8: the previous release would ignore it and send the email anyway.
+const LEVEL_8_JOURNEY: &str = "journey: reminder
+entry: [{ on: shop.cart }]
+stages:
+  - stage: open
+    enter: [{ email: { subject: Your cart, text: It is waiting., only_in_stage: true } }]
+    transitions: [{ to: done, on: shop.paid }]
+  - { stage: done, end: paid }
+";
+
+/// Starts this version on a folder from `chaos-tests/fixtures`.
+pub async fn start_on_kept(name: &str) -> Result<Server> {
+    start_on_kept_with(name, Setup::default()).await
+}
+
+pub async fn start_on_kept_with(name: &str, setup: Setup) -> Result<Server> {
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("fixtures")
+        .join(name);
+    let mut server = Server::new(setup)?;
+    let data = GzDecoder::new(std::fs::File::open(kept.join("data.tar.gz"))?);
+    tar::Archive::new(data).unpack(server.data())?;
+    server.again().await?;
+    Ok(server)
+}
+
+fn format_of(server: &Server) -> Result<String> {
+    Ok(std::fs::read_to_string(server.data().join("FORMAT"))?)
+}
+
+/// Checks the level that a node reports, and whether its folder locks out the released binaries.
+async fn is_at_level(server: &Server, level: u32) -> Result<()> {
+    let status = server.commands().json(&["cluster", "status"]).await?;
+    let pending = level < 9;
+    ensure!(
+        status["feature_level"] == level && status["upgrade_pending"] == pending,
+        "{status}"
+    );
+    let (_, metrics) = server.http("/metrics").await?;
+    says(&metrics, &format!("\nsojourn_feature_level {level}\n"))?;
+    let pending_metric = format!("\nsojourn_upgrade_pending {}\n", u8::from(pending));
+    says(&metrics, &pending_metric)?;
+    let format = format_of(server)?;
+    ensure!(
+        format == if pending { UNMARKED } else { MARKED },
+        "{format}"
+    );
+    Ok(())
+}
+
+/// Runs a command until it succeeds. Elections may delay it, but the feature level must never refuse it.
+async fn succeeds(cli: &Cli, command: &str) -> Result<()> {
+    until(command, WHOLE, async || {
+        let output = cli.run(command.split(' ')).await?;
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        ensure!(!stderr.contains("feature level"), "{command}: {stderr}");
+        Ok(output.status.success().then_some(()))
+    })
+    .await
+}
+
+/// Kills the third node and restarts the other two, running `while_stopped` on the folder of each.
+async fn restart_without_the_third(
+    cluster: &mut Cluster,
+    while_stopped: impl Fn(&Path) -> std::io::Result<()>,
+) -> Result<()> {
+    cluster.kill(2)?;
+    for place in [0, 1] {
+        cluster.stop(place).await?;
+        while_stopped(&cluster.node(place).data())?;
+        cluster.again(place).await?;
+    }
+    Ok(())
+}
+
+/// Backs a cluster up, and checks the level in the manifest and the level of the restored cluster.
+async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let place = folder.path().display().to_string();
+    let cli = cluster.commands();
+    let backup = cli.json(&["backup", "now", "--to", &place]).await?;
+    let id = backup["id"].as_str().context("the backup has no id")?;
+    let manifest = std::fs::read(folder.path().join(id).join("manifest.json"))?;
+    let manifest: serde_json::Value = serde_json::from_slice(&manifest)?;
+    ensure!(manifest["level"] == level, "{}", manifest["level"]);
+    let (server, summary) = restored(&place, Setup::default()).await?;
+    ensure!(summary["feature_level"] == level, "{summary}");
+    is_at_level(&server, level).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() -> Result<()> {
+    let mut cluster = Cluster::start(3, Setup::default()).await?;
+    let cli = cluster.node(0).commands();
+    says(&cli.ends(0, &["--version"]).await?, " (feature level 9)")?;
+    is_at_level(cluster.node(2), 9).await?;
+    says(&cli.ends(0, FINISH).await?, "already at feature level 9")?;
+    succeeds(&cli, PUT_HOOK).await?;
+    restart_without_the_third(&mut cluster, |_| Ok(())).await?;
+    succeeds(&cli, "hook renew shop --now").await?;
+    is_at_level(cluster.node(0), 9).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() -> Result<()> {
+    let mut cluster = Cluster::grow(start_on_kept("57cc7a0").await?, 3, Setup::default()).await?;
+    let cli = cluster.node(1).commands();
+    succeeds(&cli, PUT_HOOK).await?;
+    let status = cli.ends(0, &["cluster", "status"]).await?;
+    says(&status, "sojourn cluster upgrade --finish")?;
+    let journey = cluster.node(1).scratch().join("reminder.yaml");
+    std::fs::write(&journey, LEVEL_8_JOURNEY)?;
+    let journey = journey.display().to_string();
+    let level_8_commands = [
+        ["journey", "publish", &journey],
+        ["suppression", "add", "ann@example.org"],
+    ];
+    for command in &level_8_commands {
+        let refusal = cli.ends(1, command).await?;
+        says(&refusal, "feature level 8 is required")?;
+        says(&refusal, "sojourn cluster upgrade --finish")?;
+    }
+    let level_9_commands = [
+        "execution daily",
+        "execution list --batch 1",
+        "execution count --batch 1",
+    ];
+    for command in level_9_commands {
+        let refusal = cli.ends(1, &Vec::from_iter(command.split(' '))).await?;
+        says(&refusal, "feature level 9 is required")?;
+    }
+    // The server checks too, for callers without the SDK.
+    let api = cluster.node(1).http_address();
+    let body = r#"{"filter": {"batches": [1]}}"#;
+    for method in ["list", "count"] {
+        let url = format!("http://{api}/api/v1/executions/{method}");
+        let refusal = http::post(&url, &[], body).await?;
+        says(&refusal.body, "feature level 9 is required")?;
+    }
+    backup_keeps_level(&cluster, 7).await?;
+
+    // The level 7 release leaves no `level` file, so this is how the first start after it goes.
+    restart_without_the_third(&mut cluster, |data| {
+        std::fs::remove_file(data.join("level"))
+    })
+    .await?;
+    succeeds(&cli, "hook renew shop --now").await?;
+    says(&cli.ends(1, CHECK).await?, "cannot reach node 3")?;
+    says(&cli.ends(1, FINISH).await?, "node 3 is unreachable")?;
+    cluster.again(2).await?;
+    cluster.whole(3).await?;
+    for place in 0..3 {
+        is_at_level(cluster.node(place), 7).await?;
+    }
+
+    until("the upgrade can be finished", WHOLE, async || {
+        Ok((cli.json(CHECK).await?["can_finish"] == true).then_some(()))
+    })
+    .await?;
+    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
+    for place in 0..3 {
+        ensure!(format_of(cluster.node(place))? == MARKED, "place {place}");
+    }
+    for command in &level_8_commands {
+        cli.ends(0, command).await?;
+    }
+    for command in level_9_commands {
+        succeeds(&cli, command).await?;
+    }
+    backup_keeps_level(&cluster, 9).await?;
+
+    // The catalog has the level, even if every node loses its own record of it.
+    restart_without_the_third(&mut cluster, |data| {
+        std::fs::remove_file(data.join("level"))
+    })
+    .await?;
+    for place in [0, 1] {
+        is_at_level(cluster.node(place), 9).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_out() -> Result<()> {
+    let server = start_on_kept("format-1").await?;
+    let cli = server.commands();
+    succeeds(&cli, PUT_HOOK).await?;
+    ensure!(format_of(&server)? == "sojourn 1 level 7\n");
+    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
+    is_at_level(&server, 9).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    server.stop().await?;
+    std::fs::write(server.data().join("FORMAT"), "sojourn 1 level 10\n")?;
+    server.is_refused("it is at feature level 10").await
+}
+
+/// The status service of a node that runs the level 7 release.
+struct OldNodeStatus;
+
+impl tonic::server::UnaryService<wire::StatusRequest> for OldNodeStatus {
+    type Response = wire::StatusResponse;
+    type Future = futures::future::BoxFuture<'static, Result<Response<Self::Response>, Status>>;
+
+    fn call(&mut self, _: Request<wire::StatusRequest>) -> Self::Future {
+        Box::pin(async {
+            // the caller asks again at once
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            Ok(Response::new(wire::StatusResponse {
+                node: 2,
+                clock: crate::support::now(),
+                events: 7,
+                program: "0.1.0+7".into(),
+                ..Default::default()
+            }))
+        })
+    }
+}
+
+/// The request with which the level 7 release joins.
+fn old_join(peer: &str) -> wire::JoinRequest {
+    wire::JoinRequest {
+        peer: peer.to_owned(),
+        grpc: peer.to_owned(),
+        format: 1,
+        token: vec![7; 16].into(),
+        ..Default::default()
+    }
+}
+
+fn peer_url(server: &Server) -> String {
+    format!("http://{}", server.addresses().peer)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release() -> Result<()> {
+    let server = start_on_kept("57cc7a0").await?;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?.to_string();
+    let status = axum::routing::post(async |request: axum::extract::Request| {
+        let mut grpc = tonic::server::Grpc::new(tonic_prost::ProstCodec::default());
+        grpc.unary(OldNodeStatus, request).await
+    });
+    let routes = axum::Router::new().route("/sojourn.cluster.v1.Nodes/Status", status);
+    let old_node = tonic::transport::Server::builder().add_routes(routes.into());
+    tokio::spawn(old_node.serve_with_incoming(TcpIncoming::from(listener)));
+    let mut nodes = NodesClient::connect(peer_url(&server)).await?;
+    ensure!(nodes.join(old_join(&address)).await?.into_inner().level == 7);
+
+    let cli = server.commands();
+    until("the old node is named", WHOLE, async || {
+        let refusal = cli.ends(1, FINISH).await?;
+        Ok(refusal
+            .contains("node 2 runs an earlier version")
+            .then_some(()))
+    })
+    .await?;
+    let report = cli.json(CHECK).await?;
+    ensure!(
+        report["nodes_to_upgrade"] == serde_json::json!([2]) && report["can_finish"] == false,
+        "{report}"
+    );
+    ensure!(format_of(&server)? == UNMARKED);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
+    const REFUSAL: &str = "the cluster is at feature level 9";
+    let server = Server::start(Setup::default()).await?;
+    let cluster = server.client()?.cluster_status().await?.cluster;
+    // held by this test, so that no other process can be contacted there
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?.to_string();
+
+    let mut nodes = NodesClient::connect(peer_url(&server)).await?;
+    let status = wire::StatusRequest {
+        cluster: cluster.clone(),
+        from: 2,
+        ..Default::default()
+    };
+    let joined = nodes.join(old_join(&address)).await.err();
+    for refusal in [joined, nodes.status(status).await.err()] {
+        // the code on which the released binaries exit
+        let refusal = refusal.context("the request was accepted")?;
+        ensure!(refusal.code() == Code::FailedPrecondition, "{refusal}");
+        says(refusal.message(), REFUSAL)?;
+    }
+    let introduction = wire::Introduction {
+        cluster,
+        node: 2,
+        starts: vec![wire::Start {
+            number: 1,
+            id: 1,
+            beats: 0,
+            peer: address,
+        }],
+        ..Default::default()
+    };
+    let mut identity = IdentityClient::connect(peer_url(&server)).await?;
+    let answer = identity.introduce(introduction).await?.into_inner();
+    says(&answer.refusal, REFUSAL)?;
+    ensure!(server.client()?.cluster_status().await?.nodes.len() == 1);
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! Messages and tasks that are pending at feature level 8 are neither lost nor repeated by the upgrade.
+
+use crate::actions::task_outcomes::tasks;
+use crate::compatibility::upgrade::start_on_kept_with;
+use crate::support::mailing::{eventually, with_relay};
+use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+
+/// A customer who submits again gets a second task with the same `await` name.
+const REVIEW: &str = r#"
+journey: review
+entry: [{ on: loan.submitted }]
+stages:
+  - stage: checking
+    enter:
+      - task: { to: clerks, title: Check, outcomes: [ok], await: check }
+      - email: { to: "{{ customer.email }}", subject: Received, text: x }
+      - email: { to: "{{ customer.email }}", subject: Next steps, text: x }
+    transitions:
+      - { to: approved, when: action.check.status == "done" }
+      - { to: changed, on: loan.changed }
+  - stage: changed
+    enter: [{ task: { to: clerks, title: Check again, outcomes: [ok], await: check } }]
+    transitions: [{ to: approved, when: action.check.status == "done" }]
+  - { stage: approved, end: converted }
+"#;
+const PEOPLE: [&str; 4] = ["ann", "bo", "cy", "di"];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_messages_and_open_tasks_survive_the_upgrade_from_level_8() -> Result<()> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = || with_relay(Setup::default(), &relay.url());
+    let first = start_on_kept_with("586e3ea5", setup()).await?;
+    let mut cluster = Cluster::grow(first, 3, setup()).await?;
+    let (client, cli) = (cluster.client()?, cluster.commands());
+    ensure!(cli.json(&["cluster", "status"]).await?["feature_level"] == 8);
+    publish(&client, REVIEW).await?;
+    let quiet = crate::messaging::sending::quiet_now("email")?;
+    client.put_contact_policy(&quiet, "test").await?;
+    for name in PEOPLE {
+        let (who, address) = (customer(name), format!("{name}@example.org"));
+        let submitted = signal("loan.submitted", &who, name);
+        send(&client, submitted.attributes(&json!({ "email": address }))?).await?;
+        until_execution(&client, &who, "review", "waits for the morning", |e| {
+            e.owed.iter().any(|action| action.next.is_some())
+        })
+        .await?;
+    }
+    send(&client, signal("loan.changed", &customer("di"), "again")).await?;
+    let before = tasks(&cli, "clerks", 5).await?;
+
+    until("the upgrade is finished", WHOLE, async || {
+        let finished = cli.run(["cluster", "upgrade", "--finish"]).await?;
+        Ok(finished.status.success().then_some(()))
+    })
+    .await?;
+    cluster.kill(0)?;
+    cluster.again(0).await?;
+    cluster.whole(3).await?;
+    ensure!(tasks(&cli, "clerks", 5).await? == before);
+    ensure!(relay.got().is_empty(), "{:?}", relay.got());
+
+    // A retry by hand saves waiting for the morning.
+    client.put_contact_policy("quiet: []", "test").await?;
+    for name in PEOPLE {
+        let run = execution(&client, &customer(name), "review").await?;
+        let waiting = run.owed.iter().find(|action| action.next.is_some());
+        let number = waiting.context("a waiting message")?.number.to_string();
+        let retry = ["execution", "retry", &run.id, &number, "--reason", "test"];
+        cli.ends(0, &retry).await?;
+    }
+    eventually("the messages arrive", || relay.got().len() >= 8).await?;
+
+    for task in &before {
+        let id = task["id"].as_str().context("an ID")?;
+        let said = cli
+            .ends(0, &["task", "complete", id, "--outcome", "ok"])
+            .await?;
+        let is_outdated = task["outdated"] == true;
+        says(
+            &said,
+            if is_outdated {
+                "decides nothing"
+            } else {
+                "approved"
+            },
+        )?;
+    }
+    ensure!(before.iter().filter(|t| t["outdated"] == true).count() == 1);
+    for name in PEOPLE {
+        until_execution(&client, &customer(name), "review", "is settled", |e| {
+            e.stage == "approved" && e.owed.is_empty()
+        })
+        .await?;
+        let mail = relay.got().into_iter();
+        let mail = mail.filter(|mail| mail.to == format!("{name}@example.org"));
+        let subjects: Vec<String> = mail.map(|mail| mail.header("Subject")).collect();
+        ensure!(
+            subjects == ["Received", "Next steps"],
+            "{name}: {subjects:?}"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,184 @@
+//! A hook acknowledges a request only when all of its opt-outs are stored.
+
+use super::{covered, is_unsubscribed, run};
+use crate::consent::vendors::Covers;
+use crate::support::senders::{post, put_hook};
+use crate::support::{execution, publish, says, send};
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::faults::{Library, micros};
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Identifier, Signal};
+use std::time::Duration;
+
+const DOCUMENT: &str = r#"
+each: body
+type: '"crm.changed"'
+id: item.event
+customer: { crm_id: item.id }
+attributes: { plan: item.plan }
+suppress:
+  - channel: email
+    address: item.to
+    reason: [item.why, 'size(item.list.map(x, item.list)) > 0 ? "unsubscribed" : null']
+  - { channel: phone, address: item.phone, reason: item.sms }
+answer: { body: Thanks }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_search_or_an_exceeded_limit_is_not_acknowledged() -> Result<()> {
+    // Every search runs out of time before its first page.
+    let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0");
+    let mut server = Server::start(setup).await?;
+    let file = server.scratch().join("hook.yaml");
+    std::fs::write(&file, DOCUMENT)?;
+    let flags = format!("crm --file {}", file.display());
+    let url = put_hook(&server.commands(), &flags).await?;
+    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    for name in ["ann", "bo"] {
+        let joined = Signal::new("crm.joined").source("test");
+        let joined = joined.customer("email", format!("{name}@example.org"));
+        let joined = joined.customer("crm_id", name);
+        send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
+    }
+
+    // A sender that never retries loses neither the opt-out nor the other event. A phone number does not replace the
+    // search for the email address.
+    let batch = json!([
+        { "event": 1, "id": "ann", "why": "unsubscribed", "sms": "unsubscribed", "phone": "+15005550199" },
+        { "event": 2, "id": "cy", "plan": "platinum" },
+    ]);
+    let response = post(&url, &[], &batch).await?.with_status(503)?;
+    says(&response.head, "retry-after")?;
+    says(&response.body, "has not finished")?;
+    says(&run(&server, "customer show crm_id=cy").await?, "platinum")?;
+    until("the address is listed", patience, async || {
+        let found = covered(&client, "ann@example.org", "+15005550100").await?;
+        Ok((found == [Covers::Email]).then_some(()))
+    })
+    .await?;
+
+    // A crash clears the backlog. The retries start the search again, and one of them succeeds.
+    let batch = json!([{ "event": 3, "id": "bo", "why": "unsubscribed" }]);
+    post(&url, &[], &batch).await?.with_status(503)?;
+    server.crash().await?;
+    post(&url, &[], &batch).await?.with_status(503)?;
+    until("a retry succeeds", patience, async || {
+        Ok((post(&url, &[], &batch).await?.status == 200).then_some(()))
+    })
+    .await?;
+    let client = server.client()?;
+    ensure!(covered(&client, "bo@example.org", "+15005550100").await? == [Covers::Email]);
+    ensure!(is_unsubscribed(&client, "email", "bo@example.org").await?);
+
+    // One event's rule exceeds its budget. The other event's opt-out is still recorded.
+    let batch = json!([
+        { "event": 4, "id": "di", "list": vec![0; 2_000] },
+        { "event": 5, "id": "ed", "to": "ed@example.org", "why": "unsubscribed" },
+        { "id": "flo" },
+    ]);
+    let response = post(&url, &[], &batch).await?.with_status(413)?;
+    let why = "suppress.reason: the expression is too expensive";
+    says(&response.body, why)?;
+    says(&response.body, "not sent, because it has no ID")?;
+    ensure!(covered(&client, "ed@example.org", "+15005550100").await? == [Covers::Email]);
+    says(&run(&server, "hook events crm").await?, "suppress.reason")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_opt_out_is_not_mistaken_for_a_retry() -> Result<()> {
+    const UNIDENTIFIED: &str = r#"
+type: '"crm.changed"'
+customer: { crm_id: body.id }
+attributes: { unsubscribed: body.off }
+suppress: [{ channel: phone, reason: body.sms }]
+"#;
+    let library = Library::build()?;
+    let setup = Setup {
+        faults: Some(library.path()),
+        ..Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0")
+    };
+    let server = Server::start(setup).await?;
+    let (client, patience) = (server.client()?, Duration::from_secs(30));
+    let mut urls = Vec::new();
+    for (name, document) in [("crm", DOCUMENT), ("sms", UNIDENTIFIED)] {
+        let file = server.scratch().join("hook.yaml");
+        std::fs::write(&file, document)?;
+        let flags = format!("{name} --file {}", file.display());
+        urls.push(put_hook(&server.commands(), &flags).await?);
+    }
+    let deliver = async |url: &str, body: &Value| {
+        until("the hook acknowledges", patience, async || {
+            Ok((post(url, &[], body).await?.status == 200).then_some(()))
+        })
+        .await
+    };
+    let resubscribe = async |name: &str, value: &str| {
+        until("the customer has opted out", patience, async || {
+            Ok(is_unsubscribed(&client, name, value).await?.then_some(()))
+        })
+        .await?;
+        let consent = Signal::new("email.subscribed").source("test");
+        send(&client, consent.customer(name, value)).await?;
+        ensure!(!is_unsubscribed(&client, name, value).await?);
+        Ok(())
+    };
+
+    // The sender uses the contact's ID for every event, and does not retry the first.
+    let joined = Signal::new("crm.joined").source("test");
+    let joined = joined.customer("email", "ann@example.org");
+    let joined = joined.customer("crm_id", "ann");
+    send(&client, joined.attributes(&json!({ "plan": "free" }))?).await?;
+    let event =
+        |plan| json!([{ "event": "ann", "id": "ann", "why": "unsubscribed", "plan": plan }]);
+    post(&urls[0], &[], &event("free"))
+        .await?
+        .with_status(503)?;
+    resubscribe("email", "ann@example.org").await?;
+    deliver(&urls[0], &event("pro")).await?;
+    ensure!(is_unsubscribed(&client, "email", "ann@example.org").await?);
+
+    // The same body arrives again much later, and its search is slow again.
+    let event = json!({ "id": "bo", "off": true, "sms": "unsubscribed" });
+    deliver(&urls[1], &event).await?;
+    resubscribe("crm_id", "bo").await?;
+    server.faults()?.clock(micros(Duration::from_secs(3_600)))?;
+    deliver(&urls[1], &event).await?;
+    ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_retry_of_an_opt_out_without_an_id_starts_no_second_run() -> Result<()> {
+    const HOOK: &str = r#"
+type: '"email.unsubscribed"'
+customer: { crm_id: body.id }
+suppress: [{ channel: phone, reason: body.sms }]
+"#;
+    const JOURNEY: &str = "
+journey: bye
+entry: [{ on: email.unsubscribed }]
+stages: [{ stage: done, end: done }]
+";
+    let setup = Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0");
+    let server = Server::start(setup).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    let file = server.scratch().join("hook.yaml");
+    std::fs::write(&file, HOOK)?;
+    let flags = format!("sms --file {}", file.display());
+    let url = put_hook(&server.commands(), &flags).await?;
+
+    let event = json!({ "id": "bo", "sms": "unsubscribed" });
+    post(&url, &[], &event).await?.with_status(503)?;
+    let patience = Duration::from_secs(30);
+    until("the hook acknowledges", patience, async || {
+        Ok((post(&url, &[], &event).await?.status == 200).then_some(()))
+    })
+    .await?;
+    let latest = execution(&client, &Identifier::new("crm_id", "bo"), "bye").await?;
+    ensure!(latest.run == 1, "{latest:?}");
+    ensure!(is_unsubscribed(&client, "crm_id", "bo").await?);
+    Ok(())
+}

@@ -1,0 +1,280 @@
+//! Crosses every way of opting out with every channel and every later event.
+
+mod outlets;
+mod phones;
+
+use crate::consent::vendors::{self, Covers, VendorOptOut, Vendors};
+use crate::support::mailing::OFFER;
+use crate::support::{publish, send};
+use anyhow::{Context, Result, ensure};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use outlets::{EMAIL_RECEIPT, EMAILS, Outlets, Person, TEXT_RECEIPT, TEXTS, channels};
+use serde_json::json;
+use sojourn_chaos_tests::http;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Command, EraseOptions, Identifier, Signal};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How many people are handled at once.
+const AT_ONCE: usize = 8;
+
+#[derive(Debug)]
+enum Way {
+    /// The control: this person must get every message.
+    NoOptOut,
+    Link,
+    Signal,
+    Attribute,
+    SignalFile,
+    HistoryFile,
+    EmailFile,
+    PhoneFile,
+    Bounce,
+    Unsubscribe,
+    BlockPhone,
+    Vendor(VendorOptOut),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Later {
+    Nothing,
+    Merge,
+    Unlink,
+    Reimport,
+    Erasure,
+}
+
+impl Way {
+    fn name(&self) -> String {
+        match self {
+            Way::Vendor(row) => row.name.clone(),
+            own => format!("{own:?}"),
+        }
+    }
+
+    /// The channels that the opt-out must close.
+    fn closes(&self) -> Vec<&'static str> {
+        let all_email = [&EMAILS[..], &[EMAIL_RECEIPT]].concat();
+        match self {
+            Way::NoOptOut => Vec::new(),
+            Way::Link
+            | Way::Signal
+            | Way::Attribute
+            | Way::SignalFile
+            | Way::HistoryFile
+            | Way::Unsubscribe => [&EMAILS[..], &TEXTS].concat(),
+            Way::EmailFile => EMAILS.into(),
+            Way::PhoneFile => TEXTS.into(),
+            Way::Bounce => all_email,
+            Way::BlockPhone => [&TEXTS[..], &[TEXT_RECEIPT]].concat(),
+            Way::Vendor(row) => match row.covers {
+                Covers::Email => EMAILS.into(),
+                Covers::AllEmail => all_email,
+                Covers::Phone => TEXTS.into(),
+            },
+        }
+    }
+
+    /// A vendor's email opt-out can also unsubscribe the customer, which the presets' own tests check.
+    fn may_close(&self, channel: &str) -> bool {
+        matches!(self, Way::Vendor(row) if row.covers == Covers::Email) && TEXTS.contains(&channel)
+    }
+
+    async fn opt_out(&self, outlets: &Outlets, vendors: &Vendors, person: Person) -> Result<()> {
+        let (shop, name, email) = (&outlets.shop, person.name(), person.email());
+        let file = |text: String| outlets.file(&format!("{name}.csv"), &text);
+        let import = "--customer id=id --type-const crm.listed --no-resume";
+        let command = match self {
+            Way::NoOptOut => return Ok(()),
+            Way::Link => {
+                shop.offer(&name, &email).await?;
+                let mail = shop.relay.got().into_iter().find(|mail| mail.to == email);
+                let link = mail.context("no email")?.header("List-Unsubscribe");
+                let url = link.trim_matches(['<', '>']);
+                ensure!(
+                    http::post(url, &[], "List-Unsubscribe=One-Click")
+                        .await?
+                        .status
+                        == 200
+                );
+                return Ok(());
+            }
+            Way::Signal => {
+                return shop
+                    .tell("email.unsubscribed", &name, json!({}))
+                    .await
+                    .map(drop);
+            }
+            Way::Attribute => {
+                return shop
+                    .tell("crm.synced", &name, json!({ "Unsubscribed": "Yes" }))
+                    .await
+                    .map(drop);
+            }
+            Way::Bounce => {
+                shop.relay.refuse(&name, "550 5.1.1 no such user");
+                return shop.offer(&name, &email).await.map(drop);
+            }
+            Way::Vendor(row) => return vendors.deliver(row, &email, &person.phone()).await,
+            Way::SignalFile => {
+                let file = file(format!("id;Email Opt Out\n{name};TRUE\n"))?;
+                format!("signal import {file} {import}")
+            }
+            Way::HistoryFile => {
+                let file = file(format!(
+                    "id,at,Marketing status\n{name},2024-05-01T10:00:00Z,UNSUBSCRIBED\n"
+                ))?;
+                format!("signal import {file} {import} --time at --history")
+            }
+            Way::EmailFile => {
+                let file = file(format!(
+                    "Email,Accepts Email Marketing\n{},no\n",
+                    email.to_uppercase()
+                ))?;
+                format!("suppression import {file}")
+            }
+            Way::PhoneFile => {
+                let file = file(format!("Mobile\n{}\n", person.national_phone()))?;
+                format!("suppression import {file}")
+            }
+            Way::Unsubscribe => format!("customer unsubscribe id={name}"),
+            Way::BlockPhone => format!("suppression add {} --reason manual", &person.phone()[1..]),
+        };
+        outlets.run(&command).await.map(drop)
+    }
+}
+
+impl Later {
+    async fn happen(self, outlets: &Outlets, person: Person) -> Result<()> {
+        let (client, command) = (&outlets.shop.client, Command::new("test", "a ticket"));
+        match self {
+            // All rows are imported again from one file.
+            Later::Nothing | Later::Reimport => {}
+            Later::Merge => {
+                // The other record's consent is newer, but was not given for these addresses.
+                let other = Identifier::new("id", format!("other-{}", person.name()));
+                let consent = Signal::new("email.subscribed").source("shop");
+                send(client, consent.customer(&other.name, &other.value)).await?;
+                client.merge(&person.id(), &other, &command).await?;
+            }
+            Later::Unlink => drop(client.unlink(&person.mailbox(), &command).await?),
+            Later::Erasure => {
+                client
+                    .erase_customer(&person.id(), &command, EraseOptions::default())
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+type Cell<'a> = (Person, &'a Way, Later);
+
+async fn for_each<'a, T>(
+    cells: &[Cell<'a>],
+    step: impl AsyncFn(Cell<'a>) -> Result<T>,
+) -> Result<Vec<T>> {
+    let steps = stream::iter(cells).map(async |&(person, way, later)| {
+        let done = step((person, way, later)).await;
+        done.with_context(|| format!("{}, then {later:?}", way.name()))
+    });
+    steps.buffer_unordered(AT_ONCE).try_collect().await
+}
+
+/// Contacts everybody, and describes each cell whose messages are not the expected ones.
+async fn wrong_cells(outlets: &Outlets, cells: &[Cell<'_>], when: &str) -> Result<Vec<String>> {
+    let found = for_each(cells, async |(person, way, later)| {
+        let arrived = outlets.contact(person, when).await?;
+        let open: BTreeSet<_> = channels().filter(|c| !way.closes().contains(c)).collect();
+        let unwanted = &arrived - &open;
+        let missing: Vec<_> = open
+            .difference(&arrived)
+            .filter(|c| !way.may_close(c))
+            .collect();
+        let is_wrong = !unwanted.is_empty() || !missing.is_empty();
+        Ok(is_wrong.then(|| {
+            format!(
+                "{}, {later:?}, {when}: unwanted {unwanted:?}, missing {missing:?}",
+                way.name()
+            )
+        }))
+    });
+    Ok(found.await?.into_iter().flatten().collect())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_opt_out_is_lost_on_any_channel_after_any_later_event() -> Result<()> {
+    let mut ways = vec![
+        Way::NoOptOut,
+        Way::Link,
+        Way::Signal,
+        Way::Attribute,
+        Way::SignalFile,
+        Way::HistoryFile,
+        Way::EmailFile,
+        Way::PhoneFile,
+        Way::Bounce,
+        Way::Unsubscribe,
+        Way::BlockPhone,
+    ];
+    ways.extend(vendors::table()?.into_iter().map(Way::Vendor));
+    let events = [
+        Later::Nothing,
+        Later::Merge,
+        Later::Unlink,
+        Later::Reimport,
+        Later::Erasure,
+    ];
+    let pairs = ways.iter().flat_map(|way| events.map(|later| (way, later)));
+    let cells: Vec<Cell<'_>> = (pairs.enumerate())
+        .map(|(n, (way, later))| (Person(n), way, later))
+        .collect();
+
+    let mut outlets = Outlets::open().await?;
+    let vendors = Vendors::connect(&outlets.shop.server, "default").await?;
+    let client = &outlets.shop.client;
+    publish(client, OFFER).await?;
+    for_each(&cells, async |(person, ..)| {
+        send(client, person.signal("shop.joined")?).await
+    })
+    .await?;
+    let folder = tempfile::tempdir()?;
+    let backups = folder.path().display().to_string();
+    outlets.run(&format!("backup now --to {backups}")).await?;
+
+    for_each(&cells, async |(person, way, later)| {
+        way.opt_out(&outlets, &vendors, person).await?;
+        later.happen(&outlets, person).await
+    })
+    .await?;
+    outlets.shop.relay.accept_all();
+    let mut stale = String::from("id,email,unsubscribed\n");
+    for (person, ..) in cells.iter().filter(|cell| cell.2 == Later::Reimport) {
+        stale += &format!("{},{},false\n", person.name(), person.email());
+    }
+    let stale = outlets.file("stale.csv", &stale)?;
+    let mapping = "--customer id=id --type-const crm.listed --attributes email,unsubscribed";
+    outlets
+        .run(&format!("signal import {stale} {mapping} --no-resume"))
+        .await?;
+    outlets.run(&format!("suppression import {stale}")).await?;
+    let mut wrong = wrong_cells(&outlets, &cells, "live").await?;
+
+    // The only backup is older than every opt-out and every later event.
+    until(
+        "the consent log is complete",
+        Duration::from_secs(60),
+        async || {
+            let (_, metrics) = outlets.shop.server.http("/metrics").await?;
+            Ok(metrics
+                .contains("sojourn_consent_log_behind 0")
+                .then_some(()))
+        },
+    )
+    .await?;
+    outlets.restore(&backups).await?;
+    wrong.extend(wrong_cells(&outlets, &cells, "restored").await?);
+    ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
+    Ok(())
+}

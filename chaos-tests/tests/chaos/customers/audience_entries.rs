@@ -1,0 +1,152 @@
+//! Entries that no signal causes: `joins` under `per_day`, and dates.
+
+use crate::journeys::batches::words;
+use crate::support::{customer, execution, now, publish, says, send, signal};
+use anyhow::{Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Client;
+use std::ops::Range;
+
+const WELCOME: &str = "
+journey: welcome
+entry: [{ joins: pro, per_day: 3 }]
+stages:
+  - { stage: joined, transitions: [{ to: done, on: app.done }] }
+  - { stage: done, end: done }
+";
+
+const ANNIVERSARY: &str = "
+journey: anniversary
+reentry: { mode: concurrent }
+entry: [{ date: customer.since, every: year, per_day: 100 }]
+stages: [{ stage: greeted, end: greeted }]
+";
+
+async fn started(client: &Client, journey: &str) -> Result<u64> {
+    Ok(client.report(journey, None).await?.started)
+}
+
+/// Has these customers join `pro`, and waits until their notices have been processed.
+async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
+    let (client, cli) = (server.client()?, server.commands());
+    for number in customers.clone() {
+        let upgrade = signal("app.upgraded", &customer(&format!("c{number}")), "upgrade");
+        send(&client, upgrade.attributes(&json!({ "plan": "pro" }))?).await?;
+    }
+    for number in customers {
+        let (who, id) = (customer(&format!("c{number}")), format!("id=c{number}"));
+        let why = [
+            "execution",
+            "why",
+            "--journey",
+            "welcome",
+            "--customer",
+            &id,
+        ];
+        until(
+            "the join starts the journey or is refused",
+            WHOLE,
+            async || {
+                let has_started = execution(&client, &who, "welcome").await.is_ok();
+                let text = cli.ends(1, &why).await.unwrap_or_default();
+                Ok((has_started || text.contains("is full for today")).then_some(()))
+            },
+        )
+        .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
+    // The count starts again at midnight, so the test must not span it.
+    let until_midnight = 86_400 - (now() / 1_000_000) % 86_400;
+    if until_midnight < 120 {
+        tokio::time::sleep(std::time::Duration::from_secs(until_midnight as u64 + 1)).await;
+    }
+    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let client = server.client()?;
+    let pro = "{ audience: pro, when: customer.plan == 'pro', settle: 1s }";
+    client.put_audience(pro, None, "test").await?;
+    let typo = publish(&client, &WELCOME.replace("joins: pro", "joins: por")).await;
+    says(&format!("{typo:?}"), "there is no audience `por`")?;
+    publish(&client, WELCOME).await?;
+
+    join(&server, 0..5).await?;
+    ensure!(started(&client, "welcome").await? == 3);
+    server.crash().await?;
+    join(&server, 5..7).await?;
+    ensure!(started(&client, "welcome").await? == 3);
+
+    // Those who were refused are not tried again.
+    publish(&client, &WELCOME.replace("per_day: 3", "per_day: 9")).await?;
+    join(&server, 7..8).await?;
+    execution(&client, &customer("c7"), "welcome").await?;
+    ensure!(started(&client, "welcome").await? == 4);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_date_fires_once_across_kills() -> Result<()> {
+    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let client = server.client()?;
+    // Gives a customer an anniversary this many seconds from now. Four years ago, today's date existed too.
+    let set = async |who: &str, id: &str, seconds: i64| {
+        let due = jiff::Timestamp::from_microsecond(now() + seconds * 1_000_000)?;
+        let due = due.to_zoned(jiff::tz::TimeZone::UTC);
+        let since = due.checked_sub(jiff::Span::new().years(4))?.timestamp();
+        let update = signal("crm.updated", &customer(who), id);
+        send(
+            &client,
+            update.attributes(&json!({ "since": since.to_string() }))?,
+        )
+        .await
+    };
+    let greeted = async |who: &str| {
+        until("the date starts the journey", WHOLE, async || {
+            Ok(execution(&client, &customer(who), "anniversary").await.ok())
+        })
+        .await
+    };
+    // The sweep arms these two, and a signal arms the third.
+    set("past", "first", -60).await?;
+    set("swept", "first", 15).await?;
+    publish(&client, ANNIVERSARY).await?;
+    set("live", "first", 8).await?;
+    server.crash().await?;
+    greeted("swept").await?;
+    greeted("live").await?;
+
+    server.crash().await?;
+    set("live", "edit", 4).await?;
+    set("last", "first", 6).await?;
+    greeted("last").await?;
+    let count = started(&client, "anniversary").await?;
+    ensure!(count == 3, "{count} executions started");
+
+    // An ambiguous date is never guessed. `why` names it, with or without an earlier execution, and validating warns of it.
+    let cli = server.commands();
+    let warnings = async || anyhow::Ok(client.validate(ANNIVERSARY).await?.problems);
+    ensure!(warnings().await?.iter().all(|w| w.path != "entry[0].date"));
+    for (who, code) in [("new", 1), ("live", 0)] {
+        let update = signal("crm.imported", &customer(who), "ambiguous");
+        let update = update.attributes(&json!({ "since": "05/06/1990" }))?;
+        send(&client, update).await?;
+        let why = format!("execution why --journey anniversary --customer id={who}");
+        says(
+            &cli.ends(code, &words(&why)).await?,
+            "cannot use `customer.since`: `05/06/1990` is not a valid date; store dates as 1990-05-17",
+        )?;
+    }
+    let warning = until("validating warns", WHOLE, async || {
+        let mut all = warnings().await?.into_iter();
+        Ok(all.find(|w| w.path == "entry[0].date"))
+    });
+    let warning = warning.await?;
+    ensure!(warning.warning && warning.line == 4, "{warning:?}");
+    says(&warning.message, "a recent `crm.imported` signal")?;
+    Ok(())
+}

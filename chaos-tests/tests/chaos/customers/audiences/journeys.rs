@@ -1,0 +1,217 @@
+//! Which changes of membership start a journey, and which do not.
+
+use super::{EVERYONE, PRO, days_ago, event, has_members, put, set_plan, why};
+use crate::customers::merges::{self, link_identifiers};
+use crate::journeys::batches::{count, words};
+use crate::support::{publish, says, send};
+use anyhow::{Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{History, wire};
+use std::time::Duration;
+
+/// A journey that an audience's new members enter, any number of times.
+fn greeting(audience: &str, per_day: u32) -> String {
+    format!(
+        "journey: greeting
+reentry: {{ mode: after_exit }}
+entry: [{{ joins: {audience}, per_day: {per_day} }}]
+stages:
+  - {{ stage: greeted, transitions: [{{ to: done, on: app.thanked }}] }}
+  - {{ stage: done, end: done }}
+"
+    )
+}
+
+/// Waits until the journey has had at least this many executions, and checks that it has had no more.
+async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
+    let found = until("the journey has started", WHOLE, async || {
+        let found = count(cli, "--journey greeting").await?.as_u64();
+        Ok(found.filter(|found| *found >= expected))
+    });
+    let found = found.await?;
+    ensure!(found == expected, "{found} executions, not {expected}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Result<()> {
+    let setup = Setup::default().many_checkpoints();
+    let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    ensure!(put(&server, "dormant", "!happened(app.login, 30s)").await? == 0);
+    publish(&client, &greeting("dormant", 10)).await?;
+    send(&client, event("app.login", "ann")).await?;
+    until("the eviction", Duration::from_secs(25), async || {
+        let in_memory = client.find_customers("ann", 0).await?.customers;
+        Ok(in_memory.is_empty().then_some(()))
+    })
+    .await?;
+    let before = why(&cli, "dormant", "id=ann").await?;
+    ensure!(before["member"] == false, "{before}");
+    ensure!(before["membership"]["changes_at"].is_string(), "{before}");
+    has_greeted(&cli, 0).await?;
+
+    server.crash().await?;
+    has_greeted(&cli, 1).await?;
+    has_members(&cli, "dormant", &["id=ann"]).await?;
+    send(&client, event("app.thanked", "ann")).await?;
+    server.crash().await?;
+    let after = why(&cli, "dormant", "id=ann").await?;
+    says(&after["summary"].to_string(), "Journeys heard of the join.")?;
+    let timeline = words("execution timeline --customer id=ann");
+    let timeline = cli.ends(0, &timeline).await?;
+    let notices = timeline.matches("signal customer.dormant.joined").count();
+    ensure!(notices == 1, "{timeline}");
+    has_greeted(&cli, 1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, EVERYONE).await?;
+    set_plan(&client, "ann", "pro").await?;
+    set_plan(&client, "bob", "team").await?;
+    ensure!(put(&server, "paying", PRO).await? == 1);
+    publish(&client, &greeting("paying", 10)).await?;
+    let wider = "customer.plan in [\"pro\", \"team\"] || happened(shop.paid, 30d)";
+    ensure!(put(&server, "paying", wider).await? == 2);
+    let imported = event("shop.paid", "cem").time(days_ago(3)?);
+    send(&client, imported.history(History::Last)).await?;
+    send(&client, event("shop.paid", "dee").time(days_ago(2)?)).await?;
+    // This live join comes last, so any earlier notice would have been processed by the time that it is.
+    send(&client, event("shop.paid", "eve")).await?;
+    let all = ["id=ann", "id=bob", "id=cem", "id=dee", "id=eve"];
+    has_members(&cli, "paying", &all).await?;
+    has_greeted(&cli, 1).await?;
+    ensure!(count(&cli, "--journey greeting --customer id=eve").await? == 1);
+    for (who, cause) in all
+        .iter()
+        .zip(["definition", "definition", "past", "past", "live"])
+    {
+        let membership = &why(&cli, "paying", who).await?["membership"];
+        let is_expected = membership["cause"] == cause && membership["settling"] == false;
+        ensure!(is_expected, "{who}: {membership}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_beyond_per_day_are_refused_explained_and_raise_an_alert() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    put(&server, "pro", PRO).await?;
+    publish(&client, &greeting("pro", 2)).await?;
+    cli.ends(0, &words("alert delay --fire 0s")).await?;
+    set_plan(&client, "ann", "pro").await?;
+    set_plan(&client, "bob", "pro").await?;
+    has_greeted(&cli, 2).await?;
+    ensure!(client.alerts(true).await?.is_empty());
+    set_plan(&client, "cem", "pro").await?;
+    let alert = until("the alert", WHOLE, async || {
+        Ok(client.alerts(false).await?.pop())
+    });
+    let alert = alert.await?;
+    ensure!(alert.kind() == wire::AlertKind::Ceiling, "{alert:?}");
+    ensure!(alert.subject == "greeting" && alert.count == 2, "{alert:?}");
+    let refusal = until("the refusal", WHOLE, async || {
+        let why = why(&cli, "pro", "id=cem").await?;
+        Ok(why["refused_entry"].as_str().map(str::to_owned))
+    });
+    says(&refusal.await?, "journey greeting refused entry")?;
+    has_greeted(&cli, 2).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    put(&server, "pro", PRO).await?;
+    publish(&client, &greeting("pro", 10)).await?;
+    set_plan(&client, "ann", "pro").await?;
+    has_greeted(&cli, 1).await?;
+    cli.ends(0, &words("workspace create rehearsal --sandbox"))
+        .await?;
+    let copy = words("journey copy greeting --to rehearsal");
+    ensure!(cli.json(&copy).await?["missing_audiences"] == json!(["pro"]));
+
+    let delete = words("audience delete pro");
+    says(&cli.ends(1, &delete).await?, "is used by greeting")?;
+    let by_signal = greeting("pro", 10).replace("joins: pro", "on: app.invited");
+    publish(&client, &by_signal).await?;
+    says(&cli.ends(1, &delete).await?, "earlier version of greeting")?;
+    send(&client, event("app.thanked", "ann")).await?;
+    cli.ends(0, &delete).await?;
+    ensure!(cli.json(&words("customer show id=ann")).await?["audiences"] == json!([]));
+    // A new audience of the same name inherits no one.
+    ensure!(put(&server, "pro", "customer.plan == \"team\"").await? == 0);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    let when = "customer.plan == \"pro\" || !happened(app.login, 10s)";
+    put(&server, "due", when).await?;
+    publish(&client, &greeting("due", 10)).await?;
+    set_plan(&client, "ann", "pro").await?;
+    has_greeted(&cli, 1).await?;
+    send(&client, event("app.login", "bob")).await?;
+    let lapses = tokio::time::Instant::now() + Duration::from_secs(11);
+    let place = server.scratch().join("backups").display().to_string();
+    let backup = cli.json(&["backup", "now", "--to", &place]).await?;
+    has_greeted(&cli, 1).await?;
+    server.kill()?;
+
+    let (new, _) = restored(&place, Setup::default()).await?;
+    has_hashes_of(&new, &backup).await?;
+    tokio::time::sleep_until(lapses).await;
+    let (client, cli) = (new.client()?, new.commands());
+    cli.ends(0, &words("cluster begin-restored")).await?;
+    cli.ends(0, &words("alert delay --fire 0s")).await?;
+    has_members(&cli, "due", &["id=ann", "id=bob"]).await?;
+    set_plan(&client, "cem", "pro").await?;
+    has_greeted(&cli, 2).await?;
+    let bob = &why(&cli, "due", "id=bob").await?["membership"];
+    ensure!(bob["cause"] == "late", "{bob}");
+    ensure!(count(&cli, "--journey greeting --customer id=bob").await? == 0);
+    until("the alert", WHOLE, async || {
+        let mut alerts = client.alerts(false).await?.into_iter();
+        Ok(alerts.find(|alert| alert.kind() == wire::AlertKind::Late))
+    })
+    .await
+    .map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    link_identifiers(&client).await?;
+    let undecided = format!("{PRO} && customer.cart == \"full\"");
+    put(&server, "undecided", &undecided).await?;
+    publish(&client, &greeting("undecided", 100)).await?;
+    for n in 100..=120 {
+        let (known, visitor) = (format!("crm={n}"), format!("visitor={n}"));
+        // Together, the two records are a member. Only the last customer stays one after the signal that links them.
+        let cart = if n == 120 { "full" } else { "empty" };
+        for (who, attributes) in [
+            (&known, json!({ "plan": "pro" })),
+            (&visitor, json!({ "cart": "full" })),
+            (&format!("{known} {visitor}"), json!({ "cart": cart })),
+        ] {
+            let synced = merges::signal("crm.synced", who, who).attributes(&attributes)?;
+            send(&client, synced).await?;
+        }
+    }
+    has_members(&cli, "undecided", &["crm=120"]).await?;
+    has_greeted(&cli, 1).await?;
+    ensure!(count(&cli, "--journey greeting --customer crm=120").await? == 1);
+    Ok(())
+}

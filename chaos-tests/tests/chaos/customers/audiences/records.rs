@@ -1,0 +1,90 @@
+//! Measures, merges, exports and erasures.
+
+use super::{EVERYONE, PRO, days_ago, event, has_members, preview, put, set_plan, why};
+use crate::customers::merges::{link_identifiers, signal};
+use crate::journeys::batches::words;
+use crate::support::{publish, says, send};
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::process::{Server, Setup};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, &EVERYONE.replace("crm.synced", "shop.order")).await?;
+    let order = async |who: &str, days: i64, total: f64| {
+        let order = event("shop.order", who).time(days_ago(days)?);
+        send(&client, order.data(&json!({ "total": total }))?).await
+    };
+    order("ann", 20, 150.0).await?;
+    order("ann", 5, 100.5).await?;
+    order("bob", 200, 900.0).await?;
+    order("bob", 10, 120.0).await?;
+    order("cem", 30, 20.0).await?;
+    order("cem", 3, 400.0).await?;
+    let large = "count(shop.order, 90d, signal.data.total > 100) >= 2";
+    let spent = "sum(shop.order, 90d, signal.data.total) > 250";
+    ensure!(preview(&server, "large", large).await? == json!([1, 0, 1, 0]));
+    ensure!(put(&server, "large", large).await? == 1);
+    ensure!(put(&server, "spent", spent).await? == 2);
+    has_members(&cli, "spent", &["id=ann", "id=cem"]).await?;
+    let ann = why(&cli, "spent", "id=ann").await?;
+    says(&ann["parts"].to_string(), "250.5")?;
+    says(&ann["summary"].to_string(), "Leaves at")?;
+
+    // New signals add to the measures, and those that filled them are not counted twice.
+    order("bob", 0, 101.0).await?;
+    has_members(&cli, "large", &["id=ann", "id=bob"]).await?;
+    has_members(&cli, "spent", &["id=ann", "id=cem"]).await?;
+    let export = cli.ends(0, &words("customer export id=bob")).await?;
+    let record: Value = serde_json::from_str(export.lines().next().context("a line")?)?;
+    ensure!(record["audiences"][0]["audience"] == "large", "{record}");
+    let slots = &record["measures"]["sum(shop.order, 90d, signal.data.total)"];
+    let amounts = slots.as_array().into_iter().flatten();
+    let amounts: Vec<_> = amounts.map(|slot| slot["amount"].as_f64()).collect();
+    ensure!(amounts == [Some(120.0), Some(101.0)], "{record}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_merge_adds_measures_and_leaves_one_member() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    link_identifiers(&client).await?;
+    put(&server, "buyers", "happened(shop.order, 30d)").await?;
+    put(&server, "regulars", "count(shop.order, 30d) >= 2").await?;
+    send(&client, signal("shop.order", "1", "visitor=v")).await?;
+    send(&client, signal("shop.order", "2", "crm=7")).await?;
+    has_members(&cli, "buyers", &["crm=7", "visitor=v"]).await?;
+    has_members(&cli, "regulars", &[]).await?;
+
+    cli.ends(0, &words("customer link crm=7 visitor=v --reason same"))
+        .await?;
+    has_members(&cli, "buyers", &["crm=7"]).await?;
+    has_members(&cli, "regulars", &["crm=7"]).await?;
+    let merged = why(&cli, "regulars", "visitor=v").await?;
+    ensure!(merged["membership"]["cause"] == "merge", "{merged}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_removes_the_member_and_lowers_the_count() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    put(&server, "pro", PRO).await?;
+    set_plan(&client, "ann", "pro").await?;
+    set_plan(&client, "bob", "pro").await?;
+    let shown = cli.ends(0, &words("customer show id=ann")).await?;
+    says(&shown, "in audience pro since")?;
+    has_members(&cli, "pro", &["id=ann", "id=bob"]).await?;
+
+    let erase = words("customer erase id=ann --reason request --yes");
+    cli.ends(0, &erase).await?;
+    has_members(&cli, "pro", &["id=bob"]).await?;
+    ensure!(preview(&server, "pro", PRO).await? == json!([1, 0, 0, 0]));
+    cli.ends(1, &words("audience why pro --customer id=ann"))
+        .await?;
+    server.crash().await?;
+    has_members(&cli, "pro", &["id=bob"]).await
+}

@@ -1,0 +1,14 @@
+//! Running and managing executions: entries, timers, batches and migrations.
+
+mod batch_selection;
+pub mod batches;
+mod commands;
+mod deactivated;
+mod entry_rules;
+mod hostile;
+mod idle;
+mod incidents;
+mod migrations;
+mod reminders;
+mod timers;
+mod why;

@@ -1,0 +1,179 @@
+//! The trigger `idle` on a real server: across a kill, a merge, an import, an erasure and a restore.
+
+use crate::privacy::erasure::erase;
+use crate::support::{customer, execution, now, publish, send, signal, until_execution};
+use anyhow::{Context, Result, ensure};
+use jiff::Timestamp;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::invariants::timers_are_neither_lost_nor_early;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::restored;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Client, Identifier};
+use std::fmt::Write;
+
+const JOURNEY: &str = "journey: quiet
+entry: [{ on: app.signup }]
+stages:
+  - stage: active
+    transitions: [{ to: dormant, idle: app.login, for: 12s }]
+  - { stage: dormant, end: lost }
+";
+const PERIOD: i64 = 12_000_000;
+
+/// Sends a login, and returns the due time of the one timer that it leaves.
+async fn log_in(client: &Client, who: &Identifier, id: &str) -> Result<i64> {
+    let before = now();
+    send(client, signal("app.login", who, id)).await?;
+    let timers = execution(client, who, "quiet").await?.timers;
+    ensure!(timers.len() == 1, "{timers:?}");
+    let due = timers.first().context("a timer")?.due;
+    ensure!(
+        due >= before + PERIOD,
+        "the login did not restart {timers:?}"
+    );
+    Ok(due)
+}
+
+async fn fires_once_at(client: &Client, who: &Identifier, due: i64) -> Result<()> {
+    until_execution(client, who, "quiet", "is dormant", |e| e.stage == "dormant").await?;
+    let fired = timers_are_neither_lost_nor_early(client, who, "quiet", now()).await?;
+    ensure!(fired.iter().map(|f| f.due).eq([due]), "{fired:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    publish(&client, JOURNEY).await?;
+    let (ann, bo) = (customer("ann"), customer("bo"));
+    send(&client, signal("app.signup", &bo, "bo-0")).await?;
+    log_in(&client, &bo, "bo-1").await?;
+    erase(&server.commands(), "id=bo").await?;
+    send(&client, signal("app.signup", &ann, "ann-0")).await?;
+    log_in(&client, &ann, "ann-1").await?;
+    let due = log_in(&client, &ann, "ann-2").await?;
+    server.crash().await?;
+
+    fires_once_at(&client, &ann, due).await?;
+    let erased = execution(&client, &bo, "quiet").await;
+    ensure!(erased.is_err(), "the timer brought back {erased:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    cli.ends(0, &["identity", "put", "id", "device"]).await?;
+    let filtered = JOURNEY.replace("for: 12s", "for: 1h, where: signal.data.human");
+    publish(&client, &filtered).await?;
+    let due = async |who: &Identifier| {
+        let timers = execution(&client, who, "quiet").await?.timers;
+        Ok::<_, anyhow::Error>(timers.first().context("a timer")?.due)
+    };
+    const HOUR: i64 = 3_600_000_000;
+    // The customer with the `id` keeps their key, so the second execution moves to another record.
+    for (name, in_journey) in [("ann", 0), ("bo", 1)] {
+        let both = [customer(name), Identifier::new("device", name)];
+        let (inside, outside) = (&both[in_journey], &both[1 - in_journey]);
+        let id = |number: u8| format!("{name}-{number}");
+        send(&client, signal("app.signup", inside, &id(0))).await?;
+        let before = now();
+        send(&client, signal("app.login", outside, &id(1))).await?;
+        let after = now();
+        send(&client, signal("app.login", inside, &id(2))).await?;
+        ensure!(due(inside).await? <= before + HOUR);
+
+        let link = signal("app.linked", &both[0], &id(3)).customer("device", name);
+        send(&client, link).await?;
+        let restarted = due(&both[0]).await? - HOUR;
+        ensure!((before..=after).contains(&restarted), "{name}: {restarted}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
+    const DAY: i64 = 86_400_000_000;
+    let setup = Setup::default().many_checkpoints();
+    let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    publish(&client, &JOURNEY.replace("12s", "14d")).await?;
+    let today = now();
+    let ago = |days: i64| Timestamp::from_microsecond(today - days * DAY);
+    let log_in_on = async |name: &str, days: [i64; 4]| {
+        for days in days {
+            let login = signal("app.login", &customer(name), &format!("{name}-{days}"));
+            send(&client, login.time(ago(days)?)).await?;
+        }
+        anyhow::Ok(())
+    };
+    // All three have the same first and last login.
+    log_in_on("evicted", [30, 20, 10, 1]).await?;
+    until("the customer leaves memory", WHOLE, async || {
+        let (_, metrics) = server.http("/metrics").await?;
+        let is_evicted = metrics.lines().any(|l| l == "sojourn_customers_evicted 1");
+        Ok(is_evicted.then_some(()))
+    })
+    .await?;
+    log_in_on("regular", [30, 20, 10, 1]).await?;
+    log_in_on("absent", [30, 3, 2, 1]).await?;
+
+    let mut rows = "time,type,who\n".to_owned();
+    for name in ["evicted", "regular", "absent"] {
+        for (kind, days) in [
+            ("app.other", 61),
+            ("app.signup", 60),
+            ("app.login", 50),
+            ("app.login", 40),
+        ] {
+            writeln!(rows, "{},{kind},{name}", ago(days)?)?;
+        }
+    }
+    let file = server.scratch().join("history.csv");
+    std::fs::write(&file, rows)?;
+    let file = file.display().to_string();
+    let mut import = vec!["signal", "import", "--history", &file];
+    import.extend("--time time --type type --customer id=who".split(' '));
+    cli.ends(0, &import).await?;
+
+    for name in ["evicted", "regular"] {
+        let run = execution(&client, &customer(name), "quiet").await?;
+        let due = run.timers.iter().map(|timer| timer.due);
+        ensure!(due.eq([today + 13 * DAY]), "{name}: {run:?}");
+    }
+    let run = execution(&client, &customer("absent"), "quiet").await?;
+    ensure!(run.stage == "dormant", "{run:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let place = folder.path().display().to_string();
+    let server = Server::start(Setup::default()).await?;
+    let (client, ann) = (server.client()?, customer("ann"));
+    publish(&client, JOURNEY).await?;
+    send(&client, signal("app.signup", &ann, "0")).await?;
+    let due = log_in(&client, &ann, "1").await?;
+    server
+        .commands()
+        .ends(0, &["backup", "now", "--to", &place])
+        .await?;
+    drop(server);
+
+    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (client, cli) = (copy.client()?, copy.commands());
+    cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"])
+        .await?;
+    cli.ends(0, &["cluster", "begin-restored"]).await?;
+    until_execution(&client, &ann, "quiet", "has an overdue timer", |e| {
+        e.timers.iter().any(|timer| timer.waits && timer.due == due)
+    })
+    .await?;
+    let due = log_in(&client, &ann, "2").await?;
+    cli.ends(0, &["journey", "activate", "quiet"]).await?;
+    fires_once_at(&client, &ann, due).await
+}

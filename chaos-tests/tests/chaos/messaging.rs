@@ -1,0 +1,15 @@
+//! Email, templates, broadcasts and the checks before sending.
+
+mod addresses;
+mod broadcasts;
+mod campaign;
+mod email_content;
+mod email_links;
+mod email_opens;
+mod emails;
+mod pausing;
+mod relay_reuse;
+pub mod sending;
+mod smtp;
+mod template_formats;
+mod template_usage;

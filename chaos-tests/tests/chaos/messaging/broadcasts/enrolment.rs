@@ -1,0 +1,159 @@
+//! `audience enrol`, and the permissions that it shares with broadcasts.
+
+use super::{SEND, WITHIN, address, addresses, prepare, recipients, run, set, setup, shop};
+use crate::customers::merges::{link_identifiers, signal};
+use crate::journeys::batches::words;
+use crate::support::guarded::Guarded;
+use crate::support::mailing::eventually;
+use crate::support::{publish, says, send};
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Paths;
+
+const WIN_BACK: &str = r#"
+journey: win_back
+reentry: { mode: after_exit }
+entry: [{ joins: pro, when: "!has(customer.vip)", per_day: 1 }]
+stages:
+  - stage: offered
+    enter: [{ email: { to: "{{ customer.email }}", template: news } }]
+    transitions: [{ to: returned, on: shop.paid }]
+  - { stage: returned, end: converted }
+"#;
+
+/// Enrols the audience, and returns the batch's total and how many were done and skipped.
+async fn enrol(cli: &Cli, options: &str) -> Result<Value> {
+    let line = format!("audience enrol pro win_back --wait {options}");
+    let batch = cli.json(&words(&line)).await?;
+    ensure!(batch["state"] == "completed", "{batch}");
+    Ok(json!(
+        ["total", "done", "skipped"].map(|name| batch[name].clone())
+    ))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<()> {
+    let evicting = setup()
+        .many_checkpoints()
+        .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1");
+    let (shop, cli) = shop(evicting, 6).await?;
+    let client = &shop.client;
+    set(client, "email=c5@example.org", json!({ "vip": true })).await?;
+    publish(client, WIN_BACK).await?;
+    until("the members are evicted", WITHIN, async || {
+        let in_memory = client.find_customers("c", 0).await?.customers;
+        Ok(in_memory.is_empty().then_some(()))
+    })
+    .await?;
+    let dry = cli.json(&words("audience enrol pro win_back")).await?;
+    ensure!(dry["members"] == 6 && dry["reached"] == 5, "{dry}");
+    says(
+        &run(&cli, 1, "audience enrol pro win_back --at-most 5").await?,
+        "has 6 members",
+    )?;
+    ensure!(client.batches().await?.is_empty());
+
+    for _ in 0..2 {
+        ensure!(enrol(&cli, "--at-most 6 --command-id first").await? == json!([6, 5, 1]));
+    }
+    ensure!(crate::journeys::batches::count(&cli, "--batch 1").await? == 5);
+    eventually("five emails arrive", || shop.relay.got().len() == 5).await?;
+    send(client, signal("shop.paid", "1", "email=c0@example.org")).await?;
+    ensure!(enrol(&cli, "--at-most 6").await? == json!([6, 0, 6]));
+    ensure!(enrol(&cli, "--at-most 6 --again").await? == json!([6, 1, 5]));
+    crate::cluster::handovers::all_settled(client).await?;
+    ensure!(recipients(&shop.relay) == addresses([0, 0, 1, 2, 3, 4]));
+    run(&cli, 0, "journey deactivate win_back --mode hold").await?;
+    says(
+        &run(&cli, 1, "audience enrol pro win_back --at-most 6").await?,
+        "deactivated",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> {
+    let (shop, cli) = shop(setup(), 12).await?;
+    let client = &shop.client;
+    link_identifiers(client).await?;
+    // Without the mark, this journey would admit the same person again at once.
+    let once = "journey: once\nreentry: { mode: after_exit }\nentry: [{ on: a.b }]\nstages: [{ stage: done, end: done }]";
+    publish(client, once).await?;
+    run(
+        &cli,
+        0,
+        "audience enrol pro once --at-most 12 --again --rate 1",
+    )
+    .await?;
+    until("one has entered", WITHIN, async || {
+        Ok((client.report("once", None).await?.started > 0).then_some(()))
+    })
+    .await?;
+    run(&cli, 0, "batch pause 1").await?;
+    let before = client.report("once", None).await?.started;
+    ensure!(before < 12);
+    for n in 1..12 {
+        let line = format!(
+            "customer merge email={} --into email=c0@example.org --reason test",
+            address(n)
+        );
+        run(&cli, 0, &line).await?;
+    }
+    run(&cli, 0, "batch resume 1 --rate 100").await?;
+    let counts = client.wait_for_batch(1).await?.counts.context("counts")?;
+    ensure!(
+        (counts.done, counts.skipped) == (before, 12 - before),
+        "{counts:?}"
+    );
+    ensure!(client.report("once", None).await?.started == before);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sending_and_member_reports_need_two_permissions_and_stopping_only_one() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    let admin = guarded.admin()?;
+    prepare(&admin, 1).await?;
+    publish(&admin, WIN_BACK).await?;
+    let agent = guarded
+        .token_with("default", &["executions.read", "executions.act"])
+        .await?;
+    let send = format!("{SEND} --at 2099-01-01T09:00 --at-most 1");
+    guarded.ends(&agent, 0, &words(SEND)).await?;
+    for line in [
+        send.as_str(),
+        "audience enrol pro win_back --at-most 1",
+        "broadcast resume news",
+    ] {
+        says(
+            &guarded.ends(&agent, 1, &words(line)).await?,
+            "journeys.publish",
+        )?;
+    }
+    guarded.ends(&guarded.root, 0, &words(&send)).await?;
+    // A report on an audience reveals its members.
+    for (held, is_allowed) in [
+        (&["paths.read"][..], false),
+        (&["paths.read", "executions.read"], true),
+    ] {
+        let reader = guarded.client(&guarded.token_with("default", held).await?)?;
+        let report = |audience| reader.path_report_within("summary", "{}", Paths::All, audience);
+        report(None).await?;
+        match report(Some("pro")).await {
+            Ok(_) => ensure!(is_allowed),
+            Err(error) if is_allowed => return Err(error.into()),
+            Err(error) => says(&error.to_string(), "executions.read")?,
+        }
+    }
+    guarded.workspace("other").await?;
+    let elsewhere = admin.with_workspace("other");
+    ensure!(elsewhere.broadcasts().await?.is_empty());
+    ensure!(elsewhere.cancel_broadcast("news", "ann").await.is_err());
+    says(
+        &guarded
+            .ends(&agent, 0, &words("broadcast cancel news"))
+            .await?,
+        "cancelled",
+    )
+}

@@ -1,0 +1,158 @@
+//! A campaign through a slow relay on three nodes, while customers opt out or buy and an owner is killed.
+
+use crate::support::mailing::with_relay;
+use crate::support::{chance, customer, publish, signal, until_execution};
+use anyhow::{Result, ensure};
+use futures::{StreamExt, TryStreamExt, stream};
+use rand::seq::SliceRandom;
+use sojourn_chaos_tests::cluster::Cluster;
+use sojourn_chaos_tests::mail::{MailRelay, Step};
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::scale::scaled;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::{Suppression, SuppressionReason};
+use sojourn_client::{Client, Outcome, Signal};
+use std::collections::{HashMap, HashSet};
+use std::time::{Duration, Instant};
+
+const CART: &str = r#"
+journey: cart
+entry: [{ on: shop.left }]
+exit: [{ on: shop.paid, outcome: converted }]
+stages:
+  - stage: reminded
+    enter: [{ email: { to: "{{ customer.id }}@example.org", subject: Your cart, text: x } }]
+    transitions: [{ to: lost, after: 7d }]
+  - { stage: lost, end: lost }
+"#;
+const PATIENCE: Duration = Duration::from_secs(300);
+
+fn address(n: usize) -> String {
+    format!("c{n}@example.org")
+}
+
+async fn acknowledged(client: &Client, signal: Signal) -> Result<()> {
+    until("a receipt", PATIENCE, async || {
+        Ok(matches!(client.send(signal.clone()).await?, Outcome::Done(_)).then_some(()))
+    })
+    .await
+}
+
+/// Has a customer opt out, buy or be suppressed, and returns when that was acknowledged.
+async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
+    let who = customer(&format!("c{n}"));
+    match n % 3 {
+        0 => acknowledged(client, signal("shop.paid", &who, "paid")).await?,
+        1 => acknowledged(client, signal("email.unsubscribed", &who, "out")).await?,
+        _ => {
+            let entry = Suppression {
+                address: address(n),
+                reason: SuppressionReason::Complaint.into(),
+                ..Suppression::default()
+            };
+            let added = async || {
+                Ok(client
+                    .add_suppressions(vec![entry.clone()], "test")
+                    .await
+                    .ok())
+            };
+            until("the entry is added", PATIENCE, added).await?;
+        }
+    }
+    Ok((address(n), Instant::now()))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_message_is_sent_after_an_acknowledged_opt_out_or_exit_and_all_others_arrive()
+-> Result<()> {
+    let count = scaled(1_250);
+    let relay = MailRelay::listen(0).await?;
+    relay.delay(Duration::from_millis(150));
+    relay.stall(Some(Step::End));
+    let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;
+    let client = cluster.client()?;
+    publish(&client, CART).await?;
+    let enter = |n| {
+        acknowledged(
+            &client,
+            signal("shop.left", &customer(&format!("c{n}")), "left"),
+        )
+    };
+    stream::iter(0..count)
+        .map(enter)
+        .buffer_unordered(32)
+        .try_collect::<()>()
+        .await?;
+
+    let mut leavers: Vec<usize> = (0..count).step_by(4).collect();
+    leavers.shuffle(&mut chance("campaign")?);
+    relay.stall(None);
+    let leaving = stream::iter(leavers)
+        .map(|n| leave(&client, n))
+        .buffer_unordered(2);
+    let asked = async |least: usize| {
+        until("the relay is asked", PATIENCE, async || {
+            Ok((relay.asked().len() >= least).then_some(()))
+        })
+        .await
+    };
+    let failing = async {
+        asked(count / 8).await?;
+        let place = cluster.busiest().await?;
+        cluster.kill(place)?;
+        asked(count / 3).await?;
+        cluster.again(place).await
+    };
+    let (left, ()) = tokio::try_join!(leaving.try_collect::<HashMap<String, Instant>>(), failing)?;
+
+    let others: Vec<String> = (0..count)
+        .map(address)
+        .filter(|to| !left.contains_key(to))
+        .collect();
+    until("every other message arrives", PATIENCE, async || {
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        let arrived: HashSet<String> = relay.got().into_iter().map(|mail| mail.to).collect();
+        Ok(others.iter().all(|to| arrived.contains(to)).then_some(()))
+    })
+    .await?;
+    cluster.whole(3).await?;
+    let settled = async |n: usize| {
+        until_execution(
+            &client,
+            &customer(&format!("c{n}")),
+            "cart",
+            "has no pending action",
+            |e| e.owed.is_empty(),
+        )
+        .await
+        .map(drop)
+    };
+    stream::iter(0..count)
+        .map(settled)
+        .buffer_unordered(16)
+        .try_collect::<()>()
+        .await?;
+
+    let got = relay.got();
+    let mut ids = HashMap::new();
+    for mail in &got {
+        let late = left
+            .get(&mail.to)
+            .is_some_and(|acknowledged| Some(*acknowledged) < mail.offered);
+        ensure!(!late, "{} was sent a message after leaving", mail.to);
+        let id = mail.header("Message-ID");
+        ensure!(
+            *ids.entry(&mail.to).or_insert(id.clone()) == id,
+            "a repeat has another id"
+        );
+    }
+    let (withheld, repeats) = (count - ids.len(), got.len() - ids.len());
+    eprintln!(
+        "{count} messages: {} arrived, {withheld} withheld of {} who left, {repeats} repeats",
+        ids.len(),
+        left.len()
+    );
+    ensure!(withheld > 0, "nobody left while their message waited");
+    ensure!(repeats < count / 5, "{repeats} repeats");
+    cluster.verify().await.map(drop)
+}

@@ -1,0 +1,413 @@
+//! Whom the links in an email act for, and that nothing from before an erasure brings the customer back.
+
+use crate::compatibility::upgrade::start_on_kept_with;
+use crate::privacy::erasure::is_refused;
+use crate::support::mailing::{Shop, eventually, with_relay};
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
+use sojourn_chaos_tests::http;
+use sojourn_chaos_tests::mail::{Mail, MailRelay, Step};
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Identifier, Read};
+use std::time::Duration;
+
+/// Remembers every customer who gets a signal about a message.
+const LISTENER: &str = "
+journey: listener
+entry: [{ on: [email.opened, email.clicked, email.bounced, email.sent, sendgrid.open, friend.thanked] }]
+stages: [{ stage: heard, end: done }]
+";
+
+const CONTENT: &str = r#"subject: News, text: "Stop (unsubscribe:)", html: '<a href="https://example.org/a">A</a> <a href="unsubscribe:">Stop</a>'"#;
+
+/// A name, the email's keys, and whether the reader's open and their opt-out count as the customer's.
+const READERS: [(&str, &str, bool, bool); 6] = [
+    ("own", "to: '{{ customer.email }}'", true, true),
+    ("work", "to: '{{ customer.work_email }}'", true, true),
+    ("repeated", "to: '{{ signal.data.to }}'", true, true),
+    (
+        "declared",
+        "to: '{{ signal.data.to }}', internal: false",
+        true,
+        true,
+    ),
+    ("unclear", "to: '{{ signal.data.to }}'", true, false),
+    (
+        "realtor",
+        "to: '{{ customer.realtor_email }}'",
+        false,
+        false,
+    ),
+];
+
+fn journey(name: &str, keys: &str) -> String {
+    format!(
+        "journey: {name}\nentry: [{{ on: news.{name} }}]\nreentry: {{ mode: concurrent }}\n\
+         stages: [{{ stage: sent, enter: [{{ email: {{ {keys} }} }}], end: done }}]"
+    )
+}
+
+/// Starts at feature level 8, whose links are those of the last release.
+async fn open() -> Result<Shop> {
+    let relay = MailRelay::listen(0).await?;
+    let setup = with_relay(Setup::default(), &relay.url())
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
+    let server = start_on_kept_with("586e3ea5", setup).await?;
+    let client = server.client()?;
+    publish(&client, LISTENER).await?;
+    for (name, keys, ..) in READERS {
+        publish(&client, &journey(name, &format!("{keys}, {CONTENT}"))).await?;
+    }
+    let shop = Shop {
+        server,
+        relay,
+        client,
+    };
+    run(&shop, "identity put id email").await?;
+    Ok(shop)
+}
+
+async fn run(shop: &Shop, command: &str) -> Result<String> {
+    shop.run(&Vec::from_iter(command.split(' '))).await
+}
+
+fn event(kind: &str, who: &Identifier) -> sojourn_client::Signal {
+    signal(kind, who, &Timestamp::now().to_string())
+}
+
+/// Has a journey write to `WHO@example.org`, and returns the email unless it was skipped.
+async fn mail(shop: &Shop, journey: &str, who: &str) -> Result<Option<Mail>> {
+    let (to, home) = (format!("{who}@example.org"), format!("{who}@home.example"));
+    let attributes = match journey {
+        "own" | "repeated" => json!({ "email": to }),
+        "unclear" => json!({}),
+        _ => json!({ "email": home, format!("{journey}_email"): to }),
+    };
+    let before = shop.relay.got().len();
+    let news = event(&format!("news.{journey}"), &customer(who));
+    send(
+        &shop.client,
+        news.data(&json!({ "to": to }))?.attributes(&attributes)?,
+    )
+    .await?;
+    shop.settled(who, journey).await?;
+    Ok(shop.relay.got().into_iter().nth(before))
+}
+
+fn token(mail: &Mail, kind: &str) -> Option<String> {
+    let html = mail.part("text/html");
+    let (_, rest) = html.split_once(&format!("/mail/{kind}/"))?;
+    rest.split('"').next().map(str::to_owned)
+}
+
+/// Opens an email, follows its link and unsubscribes.
+async fn use_links(shop: &Shop, mail: &Mail) -> Result<()> {
+    for (kind, status) in [("o", 200), ("c", 302)] {
+        if let Some(token) = token(mail, kind) {
+            ensure!(shop.server.http(&format!("/mail/{kind}/{token}")).await?.0 == status);
+        }
+    }
+    let token = token(mail, "u").context("an unsubscribe link")?;
+    says(&mail.part("text/plain"), &token)?;
+    let url = format!("http://{}/mail/u/{token}", shop.server.http_address());
+    ensure!(http::post(&url, &[], "").await?.status == 200);
+    Ok(())
+}
+
+async fn has_opted_out(shop: &Shop, who: &Identifier) -> Result<bool> {
+    let found = shop.client.customer(who, Read::default()).await?;
+    Ok(found.attributes.contains_key("unsubscribed"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_act_for_the_person_who_received_them() -> Result<()> {
+    let shop = open().await?;
+    let mut sent = Vec::new();
+    for level in [8, 9] {
+        if level == 9 {
+            run(&shop, "cluster upgrade --finish").await?;
+        }
+        for reader @ (name, ..) in READERS {
+            let who = format!("{name}{level}");
+            let mail = mail(&shop, name, &who).await?.context("an email")?;
+            for token in ["o", "c", "u"].iter().filter_map(|kind| token(&mail, kind)) {
+                let bytes =
+                    BASE64_URL_SAFE_NO_PAD.decode(token.split('.').next().unwrap_or_default())?;
+                ensure!(
+                    String::from_utf8_lossy(&bytes).contains(&who) == (level == 8),
+                    "{who}"
+                );
+            }
+            sent.push((reader, who, mail));
+        }
+    }
+    for ((name, _, opens, opts_out), who, received) in sent {
+        if name == "own" {
+            shop.tell("crm.changed", &who, json!({ "email": "moved@example.org" }))
+                .await?;
+        }
+        use_links(&shop, &received).await?;
+        let timeline = run(&shop, &format!("execution timeline --customer id={who}")).await?;
+        ensure!(timeline.contains("email.opened") == opens, "{timeline}");
+        ensure!(
+            has_opted_out(&shop, &customer(&who)).await? == opts_out,
+            "{who}"
+        );
+        if !opts_out {
+            shop.tell("email.subscribed", &who, json!({})).await?;
+        }
+        ensure!(
+            mail(&shop, name, &who).await?.is_none(),
+            "{who} got more mail"
+        );
+    }
+
+    let merged = mail(&shop, "own", "merged").await?.context("an email")?;
+    shop.start("crm.changed", "survivor").await?;
+    run(
+        &shop,
+        "customer merge id=merged --into id=survivor --reason test",
+    )
+    .await?;
+    use_links(&shop, &merged).await?;
+    ensure!(has_opted_out(&shop, &customer("survivor")).await?);
+
+    let unlinked = mail(&shop, "own", "wrong").await?.context("an email")?;
+    run(
+        &shop,
+        "customer link id=wrong email=wrong@example.org --reason test",
+    )
+    .await?;
+    run(
+        &shop,
+        "customer unlink email=wrong@example.org --reason test",
+    )
+    .await?;
+    use_links(&shop, &unlinked).await?;
+    ensure!(has_opted_out(&shop, &Identifier::new("email", "wrong@example.org")).await?);
+    ensure!(!has_opted_out(&shop, &customer("wrong")).await?);
+    Ok(())
+}
+
+const REFERRAL: &str = r#"
+journey: referral
+entry: [{ on: friend.joined }]
+stages:
+  - stage: joined
+    transitions:
+      - { on: friend.paid, do: [{ signal: { to: "id={{ customer.referrer }}", type: friend.thanked } }] }
+      - { on: friend.named, do: [{ signal: { to: "id={{ signal.data.id }}", type: friend.thanked } }] }
+      - { to: left, on: friend.left }
+  - { stage: left, end: done }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()> {
+    let shop = open().await?;
+    let (client, before) = (&shop.client, Timestamp::now());
+    publish(client, REFERRAL).await?;
+    shop.tell("friend.joined", "friend", json!({ "referrer": "gone8" }))
+        .await?;
+    let mut sent = Vec::new();
+    let readers = ["gone8", "back8", "gone9", "back9", "gone-merged"];
+    for who in readers {
+        if who == "gone9" {
+            run(&shop, "cluster upgrade --finish").await?;
+        }
+        sent.push(mail(&shop, "own", who).await?.context("an email")?);
+    }
+    let others = [
+        "gone-survivor",
+        "gone-by-key",
+        "gone-by-address",
+        "gone-earlier",
+        "gone-bounced",
+    ];
+    for who in others {
+        shop.start("crm.changed", who).await?;
+    }
+    run(
+        &shop,
+        "customer merge id=gone-merged --into id=gone-survivor --reason test",
+    )
+    .await?;
+    let national = json!({ "phone": "(500) 555-0199" });
+    shop.tell("crm.changed", "gone-by-address", national)
+        .await?;
+    shop.relay.refuse(
+        "gone-bounced",
+        "550 5.1.1 gone-bounced@example.org is unknown",
+    );
+    shop.relay.stall(Some(Step::Recipient));
+    shop.start("news.own", "gone-bounced").await?;
+    eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
+    for who in readers[..4].iter().chain(&others) {
+        run(&shop, &format!("customer erase id={who} --reason test")).await?;
+    }
+    shop.relay.stall(None);
+    let window_ends = Timestamp::now() + SignedDuration::from_secs(1);
+    eventually("the deduplication window ends", || {
+        Timestamp::now() > window_ends
+    })
+    .await?;
+
+    for who in ["back8", "back9"] {
+        shop.start("crm.changed", who).await?;
+    }
+    for mail in &sent {
+        use_links(&shop, mail).await?;
+    }
+    is_refused(client, event("news.own", &customer("gone9")).time(before)).await?;
+    is_refused(
+        client,
+        event("news.own", &customer("back9")).unless_erased_since(before),
+    )
+    .await?;
+    let address = Identifier::new("email", "gone-by-address@example.org");
+    let old_row = event("news.own", &customer("gone-earlier")).time(before);
+    for late in [
+        event("sendgrid.open", &address),
+        event("email.unsubscribed", &address),
+        event("sms.delivered", &Identifier::new("phone", "+15005550199")),
+        old_row.attributes(&json!({ "unsubscribed": true, "name": "Ann" }))?,
+    ] {
+        says(&send(client, late).await?.notes.concat(), "has been erased")?;
+    }
+    run(&shop, "customer unsubscribe id=gone-by-key").await?;
+    run(&shop, "suppression add +15005550199").await?;
+    ensure!(
+        !run(&shop, "suppression export")
+            .await?
+            .contains("5005550199")
+    );
+    shop.tell("friend.paid", "friend", json!({})).await?;
+    says(
+        &shop.settled("friend", "referral").await?,
+        "the recipient has been erased",
+    )?;
+
+    let hook = run(
+        &shop,
+        "hook put opens --type email.opened --customer email=/to",
+    )
+    .await?;
+    let secret = hook
+        .split("/hooks/")
+        .nth(1)
+        .and_then(|rest| rest.split_whitespace().next());
+    let url = format!(
+        "http://{}/hooks/{}",
+        shop.server.http_address(),
+        secret.context("a URL")?
+    );
+    let headers = [("content-type", "application/json")];
+    ensure!(
+        http::post(&url, &headers, r#"{"to": "gone9@example.org"}"#)
+            .await?
+            .status
+            == 200
+    );
+    until(
+        "the bounce is listed",
+        Duration::from_secs(60),
+        async || {
+            Ok(run(&shop, "suppression export")
+                .await?
+                .contains("hard_bounce")
+                .then_some(()))
+        },
+    )
+    .await?;
+
+    for list in [
+        "hook show opens --json",
+        "customer list",
+        "suppression export",
+        "signal unmatched",
+    ] {
+        let text = run(&shop, list).await?;
+        ensure!(
+            !text.contains("gone") && !text.contains("back9@example.org,"),
+            "{list}: {text}"
+        );
+    }
+    for who in ["back8", "back9"] {
+        let timeline = run(&shop, &format!("execution timeline --customer id={who}")).await?;
+        ensure!(!timeline.contains("email."), "{timeline}");
+    }
+    for who in readers.iter().chain(&others[1..4]) {
+        ensure!(
+            mail(&shop, "own", who).await?.is_none(),
+            "{who} got mail after opting out"
+        );
+    }
+
+    // A customer who has come back is reached by new links and newly addressed signals.
+    let new = mail(&shop, "own", "gone-survivor")
+        .await?
+        .context("an email")?;
+    use_links(&shop, &new).await?;
+    let named = event("friend.named", &customer("friend"));
+    send(client, named.data(&json!({ "id": "gone-survivor" }))?).await?;
+    shop.settled("friend", "referral").await?;
+    let timeline = run(&shop, "execution timeline --customer id=gone-survivor").await?;
+    for kind in [
+        "email.sent",
+        "email.clicked",
+        "email.unsubscribed",
+        "friend.thanked",
+    ] {
+        says(&timeline, kind)?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lint_finds_marketing_email_without_an_unsubscribe_link() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    for (name, text) in [
+        ("brand", "{{ content }}\n\n[Stop](unsubscribe:)"),
+        ("framed", "Layout: brand\nSubject: Hi\n\nHello"),
+        ("linked", "Subject: Hi\n\n[Stop][1]\n\n[1]: unsubscribe:"),
+        ("bare", "Subject: Hi\n\nTo unsubscribe: call us"),
+    ] {
+        shop.client.put_template(name, text, None, "test").await?;
+    }
+    let no_url = Some("only open an email to the sender");
+    for (keys, expected) in [
+        ("template: framed", no_url),
+        ("template: linked", no_url),
+        (CONTENT, no_url),
+        ("template: bare", Some("template `bare` has no visible")),
+        (
+            r#"template: "{{ true ? 'linked' : 'bare' }}""#,
+            Some("template `bare`"),
+        ),
+        (
+            "subject: Hi, text: Hello",
+            Some("this email has no visible"),
+        ),
+        (
+            "subject: Hi, text: '(unsubscribe:)', html: Hello",
+            Some("HTML has no visible"),
+        ),
+        ("template: bare, required: true", None),
+        ("template: bare, internal: true", None),
+    ] {
+        let text = journey("news", &format!("to: '{{{{ customer.email }}}}', {keys}"));
+        let published = shop.client.publish(&text, "test").await?;
+        let found = format!("{:?}", published.problems);
+        ensure!(
+            published.live && published.problems.len() == expected.iter().len(),
+            "{keys}: {found}"
+        );
+        says(&found, expected.unwrap_or("[]"))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! A click counts as an open, unless the email has already been opened.
+
+use crate::support::mailing::Shop;
+use crate::support::{customer, execution, publish};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::process::Setup;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+/// A second open, or a click before the first, leads to `wrong`.
+const NEWS: &str = r#"
+journey: news
+entry: [{ on: web.signup }]
+stages:
+  - stage: sent
+    enter:
+      - email:
+          to: "{{ customer.email }}"
+          subject: News
+          html: '<a href="https://example.org/a">A</a> <a href="https://example.org/b">B</a>'
+    transitions: [{ to: opened, on: email.opened }, { to: wrong, on: email.clicked }]
+  - { stage: opened, transitions: [{ to: clicked, on: email.clicked }, { to: wrong, on: email.opened }] }
+  - { stage: clicked, transitions: [{ to: wrong, on: email.opened }] }
+  - { stage: wrong, end: wrong }
+"#;
+
+/// Sends a customer the email, and returns the paths of its tracking image and its two links.
+async fn links(shop: &Shop, who: &str) -> Result<[String; 3]> {
+    shop.start("web.signup", who).await?;
+    shop.settled(who, "news").await?;
+    let html = shop
+        .relay
+        .got()
+        .pop()
+        .context("an email")?
+        .part("text/html");
+    let path = |route: &str, n: usize| {
+        let rest = html.split(route).nth(n).with_context(|| html.clone())?;
+        anyhow::Ok(format!(
+            "{route}{}",
+            rest.split('"').next().unwrap_or_default()
+        ))
+    };
+    Ok([
+        path("/mail/o/", 1)?,
+        path("/mail/c/", 1)?,
+        path("/mail/c/", 2)?,
+    ])
+}
+
+/// Requests a path, and returns the customer's stage afterwards.
+async fn visit(shop: &Shop, who: &str, path: &str, agent: &str) -> Result<String> {
+    let mut stream = TcpStream::connect(shop.server.http_address()).await?;
+    let request = format!("GET {path} HTTP/1.0\r\nhost: localhost\r\nuser-agent: {agent}\r\n\r\n");
+    stream.write_all(request.as_bytes()).await?;
+    stream.read_to_end(&mut Vec::new()).await?;
+    Ok(execution(&shop.client, &customer(who), "news").await?.stage)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_click_is_preceded_by_one_open() -> Result<()> {
+    let setup = Setup::default()
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost/");
+    let shop = Shop::open(setup).await?;
+    publish(&shop.client, NEWS).await?;
+    // The key that signs links is created in a cluster's first moments.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+
+    let [image, first, second] = links(&shop, "ann").await?;
+    for (path, agent) in [(&first, "laptop"), (&second, "phone"), (&image, "laptop")] {
+        let stage = visit(&shop, "ann", path, agent).await?;
+        ensure!(stage == "clicked", "{stage} after {path} on the {agent}");
+    }
+
+    // Webmail loads images through a proxy, but the reader's own browser follows links.
+    let [image, first, _] = links(&shop, "bo").await?;
+    ensure!(visit(&shop, "bo", &image, "proxy").await? == "opened");
+    ensure!(visit(&shop, "bo", &first, "laptop").await? == "clicked");
+    Ok(())
+}

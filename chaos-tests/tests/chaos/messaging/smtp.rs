@@ -1,0 +1,215 @@
+//! Sojourn's side of SMTP: whose fault a refusal is, timeouts, TLS and login, and the relay's health.
+
+use crate::support::mailing::{OFFER, Shop, eventually, with_relay};
+use crate::support::{customer, execution, publish, says, send, signal, skipped, until_execution};
+use anyhow::{Context, Result, ensure};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use sojourn_chaos_tests::mail::Step;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_client::Client;
+use sojourn_client::wire::Execution;
+use std::process::Stdio;
+use tokio::io::{AsyncBufReadExt, BufReader};
+
+async fn retried(client: &Client, who: &str) -> Result<Execution> {
+    until_execution(client, &customer(who), "offer", "is retried", |e| {
+        e.owed.iter().any(|o| o.attempts > 0)
+    })
+    .await
+}
+
+async fn reaches(client: &Client, who: &str, stage: &str) -> Result<Execution> {
+    until_execution(client, &customer(who), "offer", stage, |e| e.stage == stage).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_problem_of_the_relay_is_shown_and_retried_instead_of_bouncing() -> Result<()> {
+    let shop =
+        Shop::open(Setup::default().env("SOJOURN_EMAIL__HELLO", "node1.example.org")).await?;
+    publish(&shop.client, OFFER).await?;
+    for (who, step, reply) in [
+        ("ann", Step::Sender, "553 5.7.1 sender not verified"),
+        ("bo", Step::Recipient, "554 5.7.1 relaying denied"),
+        ("cy", Step::End, "550 5.4.5 daily quota used up"),
+        ("di", Step::End, "354 out of step"),
+    ] {
+        shop.relay.refuse_at(step, "", reply);
+        shop.start("shop.offer", who).await?;
+        ensure!(
+            retried(&shop.client, who).await?.stage == "offered",
+            "{reply}"
+        );
+        says(
+            &shop
+                .server
+                .commands()
+                .ends(1, &["cluster", "status"])
+                .await?,
+            reply,
+        )?;
+        says(
+            &shop.server.http("/metrics").await?.1,
+            "sojourn_email_relay_failing 1",
+        )?;
+        shop.relay.accept_all();
+        reaches(&shop.client, who, "sent").await?;
+        shop.run(&["cluster", "status"]).await?;
+    }
+    says(
+        &shop.server.http("/metrics").await?.1,
+        "sojourn_email_sent_total 4",
+    )?;
+    shop.relay.refuse("eve", "501 5.1.3 bad address syntax");
+    shop.start("shop.offer", "eve").await?;
+    reaches(&shop.client, "eve", "bounced").await?;
+    shop.run(&["cluster", "status"]).await?;
+    ensure!(
+        shop.relay
+            .greetings()
+            .iter()
+            .all(|name| name == "node1.example.org")
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_late_reply_is_never_taken_for_the_reply_to_another_message() -> Result<()> {
+    let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__TIMEOUT_SECONDS", "2")).await?;
+    publish(&shop.client, OFFER).await?;
+    shop.relay.refuse_at(Step::End, "bo", "451 4.3.0 try later");
+    shop.relay.stall(Some(Step::End));
+    shop.start("shop.offer", "ann").await?;
+    retried(&shop.client, "ann").await?;
+    says(&shop.timeline("ann", "offer").await?, "timed out")?;
+    shop.relay.stall(None);
+    reaches(&shop.client, "ann", "sent").await?;
+    shop.start("shop.offer", "bo").await?;
+    ensure!(retried(&shop.client, "bo").await?.stage == "offered");
+    says(&shop.timeline("bo", "offer").await?, "451 4.3.0")?;
+    ensure!(shop.subjects("bo@example.org").is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_address_that_the_relay_cannot_carry_fails_alone() -> Result<()> {
+    let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "2")).await?;
+    publish(&shop.client, OFFER).await?;
+    for n in 0..12 {
+        let who = format!("c{n}");
+        ensure!(!shop.offer(&who, &format!("jörg{n}@example.org")).await?);
+        let failed = execution(&shop.client, &customer(&who), "offer").await?;
+        ensure!(
+            failed.stage == "offered" && failed.failed[0].error.contains("SMTPUTF8"),
+            "{failed:?}"
+        );
+    }
+    shop.run(&["cluster", "status"]).await?;
+    ensure!(shop.offer("ann", "ann@müller.example").await?);
+    ensure!(shop.relay.asked() == ["ann@xn--mller-kva.example"]);
+
+    shop.relay.stall(Some(Step::End));
+    for n in 0..6 {
+        shop.start("shop.offer", &format!("d{n}")).await?;
+    }
+    eventually("both connections are busy", || shop.relay.stalled() >= 2).await?;
+    says(
+        &shop.server.http("/metrics").await?.1,
+        "sojourn_email_sending 2",
+    )?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn starttls_and_login_work_with_a_third_party_server() -> Result<()> {
+    let Some(python) = std::env::var_os("SOJOURN_PYTHON") else {
+        skipped(
+            "STARTTLS and login",
+            "SOJOURN_PYTHON names no interpreter with aiosmtpd",
+        );
+        return Ok(());
+    };
+    let folder = tempfile::tempdir()?;
+    let write = |name: &str, text: &str| {
+        let path = folder.path().join(name);
+        std::fs::write(&path, text).map(|()| path.display().to_string())
+    };
+    let authority = || {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params
+            .distinguished_name
+            .push(DnType::CommonName, "test authority");
+        anyhow::Ok(CertifiedIssuer::self_signed(params, KeyPair::generate()?)?)
+    };
+    let (trusted, key) = (authority()?, KeyPair::generate()?);
+    let certificate =
+        CertificateParams::new(["127.0.0.1".to_owned()])?.signed_by(&key, &trusted)?;
+    let mut relay = tokio::process::Command::new(python)
+        .arg(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/python/smtp_server.py"
+        ))
+        .args([
+            write("cert.pem", &certificate.pem())?,
+            write("key.pem", &key.serialize_pem())?,
+        ])
+        .args(["shop", "s3cret pass"])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()?;
+    let mut lines = BufReader::new(relay.stdout.take().context("a pipe")?).lines();
+    let ports = lines
+        .next_line()
+        .await?
+        .context("the server did not start: is aiosmtpd installed?")?;
+    let (starttls, implicit) = ports.split_once(' ').context("two ports")?;
+
+    let password = write("password", "wrong\n")?;
+    let offer = async |url: String, ca: String, who: &str| {
+        let setup = with_relay(Setup::default(), &url)
+            .env("SOJOURN_EMAIL__USER", "shop")
+            .env("SOJOURN_EMAIL__PASSWORD_FILE", &password)
+            .env("SSL_CERT_FILE", &write("ca.pem", &ca)?);
+        let server = Server::start(setup).await?;
+        let client = server.client()?;
+        publish(&client, OFFER).await?;
+        let address = serde_json::json!({ "email": format!("{who}@example.org") });
+        send(
+            &client,
+            signal("shop.offer", &customer(who), who).attributes(&address)?,
+        )
+        .await?;
+        anyhow::Ok((server, client))
+    };
+    let url = format!("smtp://127.0.0.1:{starttls}?tls=required");
+    let (server, client) = offer(url.clone(), authority()?.pem(), "eve").await?;
+    retried(&client, "eve").await?;
+    says(
+        &server.commands().ends(1, &["cluster", "status"]).await?,
+        "STARTTLS failed",
+    )?;
+    drop(server);
+
+    let (server, client) = offer(url, trusted.pem(), "ann").await?;
+    retried(&client, "ann").await?;
+    says(
+        &server.commands().ends(1, &["cluster", "status"]).await?,
+        "logging in was refused: 535",
+    )?;
+    write("password", "s3cret pass\n")?;
+    reaches(&client, "ann", "sent").await?;
+    ensure!(
+        lines.next_line().await?.as_deref()
+            == Some("ann@example.org encrypted=True authenticated=True")
+    );
+
+    let (_server, client) =
+        offer(format!("smtps://127.0.0.1:{implicit}"), trusted.pem(), "bo").await?;
+    reaches(&client, "bo", "sent").await?;
+    ensure!(
+        lines.next_line().await?.as_deref()
+            == Some("bo@example.org encrypted=True authenticated=True")
+    );
+    Ok(())
+}

@@ -1,0 +1,202 @@
+//! `sojourn demo` loads a sample company through the engine, keeps it alive, and leaves other people's data alone.
+
+use crate::support::says;
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::binary;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Client, wire};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+const PATIENCE: Duration = Duration::from_secs(180);
+const CUSTOMERS: u64 = 120;
+const SAMPLE_JOURNEYS: [&str; 5] = [
+    "abandoned_cart",
+    "home_loan",
+    "onboarding",
+    "property_sale",
+    "webinar",
+];
+
+/// A server that is killed when it is dropped.
+struct Running {
+    child: Child,
+    log: String,
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn command(verb: &str, folder: &Path) -> Result<Command> {
+    let mut command = Command::new(binary::sojourn()?);
+    command
+        .args([verb, "--shards", "2", "--data"])
+        .arg(folder.join("data"))
+        .args(["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"])
+        .stdin(Stdio::null());
+    if verb == "demo" {
+        command.args(["--customers", &CUSTOMERS.to_string()]);
+    }
+    Ok(command)
+}
+
+/// Starts a server and waits for its next steps.
+async fn start(command: &mut Command, folder: &Path) -> Result<(Running, Client)> {
+    let path = folder.join("log");
+    let file = std::fs::File::create(&path)?;
+    let child = command.stdout(file.try_clone()?).stderr(file).spawn()?;
+    let log = String::new();
+    let mut running = Running { child, log };
+    running.log = until("the server is ready", PATIENCE, async || {
+        let log = std::fs::read_to_string(&path)?;
+        ensure!(!log.contains("error: "), "{log}");
+        Ok(log.contains("Ctrl-C stops it").then_some(log))
+    })
+    .await?;
+    let url = running.log.split(" --server ").nth(1).unwrap_or_default();
+    let client = Client::connect(url.split(' ').next().unwrap_or_default()).await?;
+    Ok((running, client))
+}
+
+async fn entries(client: &Client) -> Result<u64> {
+    let mut entries = 0;
+    for journey in SAMPLE_JOURNEYS {
+        let report = client.report(journey, None).await?;
+        ensure!(report.started > 0, "nobody entered {journey}");
+        ensure!(report.incidents == 0, "{journey} has incidents");
+        entries += report.started;
+    }
+    Ok(entries)
+}
+
+async fn an_email_is_opened(client: &Client) -> Result<()> {
+    until("a customer has opened an email", PATIENCE, async || {
+        let mut opened = 0;
+        for journey in SAMPLE_JOURNEYS {
+            let messages = client.report(journey, None).await?.messages;
+            ensure!(messages.iter().all(|m| m.failed == 0), "{messages:?}");
+            opened += messages.iter().map(|m| m.opened).sum::<u64>();
+        }
+        Ok((opened > 0).then_some(()))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_sample_company_is_loaded_once_and_stays_alive() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
+    says(&demo.log, "sample data")?;
+    says(&demo.log, "33 % (1 of 3)")?;
+    let printed = demo.log.lines().filter(|line| !line.contains(" WARN "));
+    ensure!(printed.count() < 25, "{}", demo.log);
+    let loaded = entries(&client).await?;
+    ensure!(loaded >= CUSTOMERS, "{loaded} entries");
+    ensure!(client.path_definitions().await?.len() == 1);
+    ensure!(!client.views().await?.is_empty());
+    let audiences = client.audiences().await?.audiences;
+    ensure!(audiences.len() >= 4, "{audiences:?}");
+    ensure!(audiences.iter().all(|a| a.members > 0), "{audiences:?}");
+    ensure!(audiences.iter().any(|a| a.journeys == ["win_back"]));
+    let broadcast = client.broadcast("new_listings").await?;
+    ensure!(
+        broadcast.counts.unwrap_or_default().sent > 0,
+        "{broadcast:?}"
+    );
+    let sales = sojourn_client::wire::RunDashboardRequest {
+        name: "sales".to_owned(),
+        ..Default::default()
+    };
+    let patient = client.with_deadline(sojourn_client::DEADLINE_MAX);
+    for card in patient.run_dashboard(sales).await?.cards {
+        let cells = card.rows.iter().flat_map(|row| &row.cells);
+        let mut cells = cells.flat_map(|cell| cell.terms.iter().chain([cell]));
+        ensure!(cells.any(|cell| cell.records.is_some()), "{card:?}");
+    }
+    until("an underwriter has a task", PATIENCE, async || {
+        let tasks = client.tasks("underwriting", "", 0).await?.tasks;
+        Ok((!tasks.is_empty()).then_some(()))
+    })
+    .await?;
+    an_email_is_opened(&client).await?;
+    until("a new customer has arrived", PATIENCE, async || {
+        Ok((entries(&client).await? > loaded).then_some(()))
+    })
+    .await?;
+    let empty = Server::start(Setup::default()).await?;
+    let files =
+        crate::operations::apply::copy(&Cli::of(client.server()), &empty.commands()).await?;
+    for file in ["journeys/webinar.test.yaml", "templates/brand.de.md"] {
+        ensure!(files.contains_key(file), "{:?}", files.keys());
+    }
+    drop((demo, empty));
+
+    let again = command("demo", folder.path())?.arg("--once").output()?;
+    ensure!(again.status.success(), "{again:?}");
+    says(
+        &String::from_utf8(again.stderr)?,
+        "Continuing with the sample data",
+    )?;
+    says(&String::from_utf8(again.stdout)?, "33 % (1 of 3)")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_real_relay_gets_no_sample_email() -> Result<()> {
+    let (folder, relay) = (tempfile::tempdir()?, MailRelay::listen(0).await?);
+    let mut demo = command("demo", folder.path())?;
+    demo.env("SOJOURN_EMAIL__RELAY", relay.url())
+        .env("SOJOURN_EMAIL__FROM", "shop@example.org");
+    let (_demo, client) = start(&mut demo, folder.path()).await?;
+    let request = wire::ListSuppressionsRequest::default();
+    ensure!(client.suppressions(request).await?.total == CUSTOMERS);
+    until(
+        "a loan applicant's email is skipped",
+        PATIENCE,
+        async || {
+            let messages = client.report("home_loan", None).await?.messages;
+            Ok(messages.iter().any(|m| m.skipped > 0).then_some(()))
+        },
+    )
+    .await?;
+    ensure!(relay.asked().is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_directory_with_its_own_journeys_gets_no_sample_company() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let own = binary::workspace().join("examples/loan/journey.yaml");
+    let mut dev = command("dev", folder.path())?;
+    dev.env("TMPDIR", folder.path());
+    let (dev, client) = start(dev.arg("--journey").arg(own), folder.path()).await?;
+    // The suggested journey exists without a clone of the repository.
+    let suggested = dev.log.split(" journey publish '").nth(1);
+    let suggested = suggested.and_then(|rest| rest.split('\'').next());
+    let file = folder.path().join(suggested.unwrap_or_default());
+    let text = std::fs::read_to_string(file)?;
+    ensure!(text.contains("\njourney: welcome\n"), "{text}");
+    drop((dev, client));
+
+    let (demo, client) = start(&mut command("demo", folder.path())?, folder.path()).await?;
+    says(&demo.log, "was not added")?;
+    let journeys = client.journeys().await?;
+    let names: Vec<&str> = journeys.iter().map(|j| j.name.as_str()).collect();
+    ensure!(names == ["loan", "welcome"], "{names:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sample_customers_read_their_email_on_several_nodes() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let mut demo = command("demo", folder.path())?;
+    let (_demo, client) = start(demo.args(["--nodes", "2"]), folder.path()).await?;
+    an_email_is_opened(&client).await
+}

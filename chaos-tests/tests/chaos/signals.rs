@@ -1,0 +1,21 @@
+//! How signals arrive: the APIs, hooks and imports, and their limits.
+
+mod cloudevents;
+mod event_times;
+mod history_import;
+mod history_wake;
+mod hook_documents;
+mod hook_presets;
+mod hook_records;
+mod hook_signatures;
+mod hooks;
+mod hostile_cases;
+mod hostile_requests;
+mod hostile_signals;
+mod json_api;
+mod loan;
+mod order;
+mod oversized;
+mod preset_sequences;
+mod segment;
+mod types;

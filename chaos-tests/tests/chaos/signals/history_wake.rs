@@ -1,0 +1,71 @@
+//! Imported history leaves later executions alone, unless the import wakes them.
+
+use crate::support::mailing::Shop;
+use crate::support::{customer, execution, publish, says};
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::process::Setup;
+
+const UPSELL: &str = r#"
+journey: upsell
+entry: [{ on: web.signup }]
+stages:
+  - stage: free
+    transitions: [{ to: gold, when: customer.plan == "gold" }]
+  - stage: gold
+    enter: [{ email: { to: "{{ customer.email }}", subject: Gold, text: x } }]
+    end: converted
+"#;
+
+/// Bo has since gone back to the free plan.
+const ROWS: &str = "id,time,type,who,plan
+1,2023-01-01T00:00:00Z,crm.changed,ann,gold
+2,2023-01-01T00:00:00Z,crm.changed,bo,gold
+3,2023-06-01T00:00:00Z,crm.changed,bo,free
+4,2023-01-01T00:00:00Z,crm.changed,cy,gold
+";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_wakes_live_executions_once_and_only_within_its_limit() -> Result<()> {
+    let mut shop = Shop::open(Setup::default()).await?;
+    publish(&shop.client, UPSELL).await?;
+    for who in ["ann", "bo", "cy"] {
+        shop.start("web.signup", who).await?;
+    }
+    let file = shop.server.scratch().join("plans.csv");
+    std::fs::write(&file, ROWS)?;
+    let import = async |shop: &Shop, code: i32, options: &str| {
+        let command = format!(
+            "signal import {} --history --id id --time time --type type --customer id=who --attributes plan {options}",
+            file.display()
+        );
+        let args: Vec<&str> = command.split_whitespace().collect();
+        shop.server.commands().ends(code, &args).await
+    };
+    let stages = async |shop: &Shop| {
+        let mut stages = Vec::new();
+        for who in ["ann", "bo", "cy"] {
+            let run = execution(&shop.client, &customer(who), "upsell").await?;
+            stages.push(run.stage);
+        }
+        anyhow::Ok(stages)
+    };
+
+    says(&import(&shop, 0, "").await?, "--wake-at-most 3")?;
+    says(
+        &import(&shop, 1, "--wake-at-most 2").await?,
+        "nothing was woken",
+    )?;
+    ensure!(stages(&shop).await? == ["free", "free", "free"]);
+    ensure!(shop.relay.asked().is_empty());
+
+    shop.server.crash().await?;
+    shop.client = shop.server.client()?;
+    says(&import(&shop, 0, "--wake-at-most 3").await?, "woke 3")?;
+    import(&shop, 0, "--wake-at-most 3").await?;
+    ensure!(stages(&shop).await? == ["gold", "free", "gold"]);
+    for (who, count) in [("ann", 1), ("bo", 0), ("cy", 1)] {
+        shop.settled(who, "upsell").await?;
+        ensure!(shop.subjects(&format!("{who}@example.org")).len() == count);
+    }
+    Ok(())
+}

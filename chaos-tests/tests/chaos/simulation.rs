@@ -1,0 +1,294 @@
+//! Some simulated worlds, each run to its end. Their seeds are fixed: new ones are looked for by the program, see
+//! `docs/testing.md`.
+
+use anyhow::{Result, ensure};
+use sojourn_chaos_tests::simulation::seed::Plan;
+use sojourn_chaos_tests::simulation::{self, Verdict};
+
+/// Seeds that once broke something, and do not any more. A new one is added at the end of the short list, and its first one moves
+/// to the long list, whose worlds take a minute more: `cargo test --test chaos -- --ignored worlds`.
+const KEPT: [u64; 3] = [24809, 50197, 50518];
+const KEPT_LONG: [u64; 18] = [
+    1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247,
+];
+
+/// The same for worlds of shards, which take longer. There were no operators in them, and nothing was published, when they were
+/// found.
+const KEPT_OF_SHARDS: [u64; 1] = [401123];
+const KEPT_OF_SHARDS_LONG: [u64; 7] = [279, 606, 774, 50133, 50202, 100531, 200034];
+
+/// Worlds of shards with operators, or in which versions are published, or both.
+const WITH_COMMANDS: [u64; 2] = [4, 17];
+const WITH_COMMANDS_LONG: [u64; 4] = [4, 17, 700111, 700294];
+
+#[test]
+fn no_world_breaks_a_promise() -> Result<()> {
+    no_list_breaks_a_promise(&KEPT)
+}
+
+#[test]
+#[ignore = "takes a minute"]
+fn no_world_of_the_long_list_breaks_a_promise() -> Result<()> {
+    no_list_breaks_a_promise(&KEPT_LONG)?;
+    no_shards_break_a_promise(&KEPT_OF_SHARDS_LONG, &WITH_COMMANDS_LONG)
+}
+
+/// Without what worlds did not know when the kept seeds were found.
+fn as_found(plan: Plan) -> Plan {
+    Plan {
+        losses: 0,
+        backups: 0,
+        merges: 0,
+        clock_jumps: 0,
+        ..plan
+    }
+}
+
+#[test]
+fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
+    let ended = simulation::run(&Plan {
+        nodes: 4,
+        moves: 0,
+        // a backup takes seconds, and ends with its node
+        crashes: 0,
+        disks: 0,
+        histories: 0,
+        losses: 1_000,
+        backups: 500,
+        merges: 0,
+        ..Plan::of_shards(9)
+    })?;
+    let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
+    ensure!(
+        ended.verdict == Verdict::Clean && count("disk lost") == 1 && count("backup restored") > 1,
+        "{ended:?}"
+    );
+    Ok(())
+}
+
+#[test]
+fn merges_lose_and_duplicate_nothing() -> Result<()> {
+    let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
+    let (mut claimed, mut crashes) = (0, [0, 0]);
+    for seed in [2, 3, 5] {
+        let ended = simulation::run(&Plan {
+            merges: 30,
+            batches: 0,
+            clock_jumps: 0,
+            ..Plan::of_shards(seed)
+        })?;
+        ensure!(
+            ended.verdict == Verdict::Clean,
+            "seed {seed}: {:?}; again: cargo run --bin simulation -- --seed {seed} --of shards --set merges=30 --set batches=0 --set clock_jumps=0 --verbose",
+            ended.verdict
+        );
+        let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
+        linked += count("linked");
+        unlinked += count("unlinked");
+        backups += count("backup of merges");
+        claimed += count("claimed");
+        crashes[0] += count("crash after a claim");
+        crashes[1] += count("crash before a claim's finish");
+    }
+    ensure!(
+        linked > 10 && unlinked > 0 && backups > 0,
+        "only {linked} links, {unlinked} unlinks and {backups} backups"
+    );
+    ensure!(
+        claimed > 10 && !crashes.contains(&0),
+        "only {claimed} claims, with {crashes:?} crashes after their first and second parts"
+    );
+    Ok(())
+}
+
+#[test]
+fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
+    let ended = simulation::run(&Plan {
+        merges: 30,
+        batches: 400,
+        ..Plan::of_shards(5)
+    })?;
+    let count = |what| ended.seen.faults.get(what).copied().unwrap_or(0);
+    ensure!(
+        ended.verdict == Verdict::Clean && count("changed by a batch") > 10 && count("linked") > 0,
+        "{ended:?}; again: cargo run --bin simulation -- --seed 5 --of shards --set merges=30 --set batches=400 --verbose"
+    );
+    Ok(())
+}
+
+#[test]
+fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
+    let wanted = [
+        "notice or date",
+        "woken for audiences",
+        "merged with audiences",
+        "audience saved",
+    ];
+    let mut counts = [0; 4];
+    for seed in [2, 3, 5] {
+        let ended = simulation::run(&Plan {
+            audiences: 30,
+            clients: 4,
+            merges: 0,
+            ..Plan::of_shards(seed)
+        })?;
+        ensure!(
+            ended.verdict == Verdict::Clean,
+            "seed {seed}: {:?}; again: cargo run --bin simulation -- --seed {seed} --of shards --set audiences=30 --set clients=4 --set merges=0 --verbose",
+            ended.verdict
+        );
+        for (count, what) in counts.iter_mut().zip(wanted) {
+            *count += ended.seen.faults.get(what).copied().unwrap_or(0);
+        }
+    }
+    ensure!(
+        counts.iter().all(|count| *count > 3),
+        "only {counts:?} of {wanted:?}"
+    );
+    Ok(())
+}
+
+#[test]
+fn no_timer_is_early_while_clocks_jump() -> Result<()> {
+    let ended = simulation::run(&Plan {
+        nodes: 5,
+        clients: 4,
+        clock_jumps: 100,
+        ..as_found(Plan::of_shards(2))
+    })?;
+    let jumped = ["clock ahead", "clock behind"].map(|way| ended.seen.faults.contains_key(way));
+    ensure!(
+        ended.verdict == Verdict::Clean && jumped == [true; 2] && ended.seen.fired > 0,
+        "{ended:?}"
+    );
+    Ok(())
+}
+
+#[test]
+fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
+    ends_clean(&Plan {
+        clock_jumps: 0,
+        ..Plan::of_shards(1879)
+    })
+}
+
+#[test]
+fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<()> {
+    ends_clean(&Plan::of(9773))
+}
+
+#[test]
+#[ignore = "takes a minute"]
+fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
+    ends_clean(&Plan {
+        clock_jumps: 0,
+        ..Plan::of_shards(7628)
+    })
+}
+
+/// Runs a seed's plan, without clock jumps.
+fn ends_clean(plan: &Plan) -> Result<()> {
+    let ended = simulation::run(plan)?;
+    ensure!(
+        ended.verdict == Verdict::Clean,
+        "{ended:?}; again: cargo run --bin simulation -- --seed {} --of {} --set clock_jumps=0 --verbose",
+        plan.seed,
+        format!("{:?}", plan.of).to_lowercase()
+    );
+    Ok(())
+}
+
+fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
+    let mut acknowledged = 0;
+    for seed in seeds.iter().copied() {
+        let ended = simulation::run(&as_found(Plan::of(seed)))?;
+        ensure!(
+            ended.verdict == Verdict::Clean,
+            "seed {seed}: {:?}; again: cargo run --bin simulation -- --seed {seed} --of lists --set losses=0 --verbose",
+            ended.verdict
+        );
+        acknowledged += ended.seen.acknowledged;
+    }
+    // a world in which nothing happens proves nothing
+    ensure!(
+        acknowledged > 20 * seeds.len() as u64,
+        "only {acknowledged} appends were acknowledged"
+    );
+    Ok(())
+}
+
+#[test]
+fn no_world_of_shards_breaks_a_promise() -> Result<()> {
+    no_shards_break_a_promise(&KEPT_OF_SHARDS, &WITH_COMMANDS)
+}
+
+fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
+    let (mut acknowledged, mut again, mut fired, mut settled) = (0, 0, 0, 0);
+    let (mut commands, mut published) = (0, 0);
+    let worlds = (without.len() + with.len()) as u64;
+    let without = without.iter().map(|seed| {
+        let (commands, publishes) = (0, 0);
+        let plan = Plan::of_shards(*seed);
+        let set = " --set commands=0 --set publishes=0";
+        (
+            Plan {
+                commands,
+                publishes,
+                ..plan
+            },
+            set,
+        )
+    });
+    let commanded = with.iter().map(|seed| (Plan::of_shards(*seed), ""));
+    for (plan, set) in without.chain(commanded) {
+        let ended = simulation::run(&as_found(plan.clone()))?;
+        ensure!(
+            ended.verdict == Verdict::Clean,
+            "seed {}: {:?}; again: cargo run --bin simulation -- --seed {} --of shards{set} --set losses=0 --set backups=0 --set merges=0 --set clock_jumps=0 --verbose",
+            plan.seed,
+            ended.verdict,
+            plan.seed
+        );
+        commands += ended.seen.commands;
+        published += ended.seen.faults.get("published").copied().unwrap_or(0);
+        acknowledged += ended.seen.acknowledged;
+        again += ended.seen.again;
+        fired += ended.seen.fired;
+        settled += ended.seen.settled;
+    }
+    // a world in which nothing happens proves nothing
+    ensure!(
+        acknowledged > 30 * worlds
+            && again > 3 * worlds
+            && fired > 3 * worlds
+            && settled > 6 * worlds
+            && commands > 10
+            && published > 1,
+        "only {acknowledged} signals were acknowledged, {again} of them again, {fired} timers fired, {settled} actions were \
+         settled, {commands} commands were done, {published} versions published"
+    );
+    Ok(())
+}
+
+#[test]
+#[cfg_attr(
+    not(tokio_unstable),
+    ignore = "tokio's select! is seeded with --cfg tokio_unstable only, see .cargo/config.toml"
+)]
+fn the_same_seed_is_the_same_world() -> Result<()> {
+    for plan in [Plan::of(11), Plan::of_shards(14)] {
+        let (seed, plan) = (
+            plan.seed,
+            Plan {
+                rough: 5_000,
+                ..plan
+            },
+        );
+        let (once, again) = (simulation::run(&plan)?, simulation::run(&plan)?);
+        ensure!(
+            once.seen == again.seen,
+            "seed {seed}: {once:?}, then {again:?}"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,10 @@
+//! Restarts, damaged files, backups and restores.
+
+mod backups;
+mod bucket;
+mod bucket_credentials;
+mod encrypted_backups;
+mod history_damage;
+mod passivation;
+mod restarts;
+mod restores;

@@ -1,0 +1,388 @@
+//! Backups of a cluster that works, and new clusters from them and from single folders.
+
+use crate::support::load::{all_there_once, load, more};
+use crate::support::{customer, execution, publish, says, send, signal, until_execution};
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use sojourn_chaos_tests::cli::Cli;
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
+use sojourn_chaos_tests::invariants::{
+    acknowledged_is_never_lost, applied_at_most_once, receipts_tell_the_truth,
+};
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::mishaps::copy_folder;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::restore::{has_hashes_of, restored};
+use sojourn_chaos_tests::wait::until;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+fn place(server: &Server) -> String {
+    server
+        .scratch()
+        .join("our backups #1")
+        .display()
+        .to_string()
+}
+
+async fn backup(cli: &Cli, place: &str) -> Result<Value> {
+    cli.json(&["backup", "now", "--to", place]).await
+}
+
+fn id(backup: &Value) -> &str {
+    backup["id"].as_str().unwrap_or_default()
+}
+
+fn manifest(place: &str, id: &str) -> Result<(PathBuf, Value)> {
+    let file = Path::new(place).join(id).join("manifest.json");
+    let manifest = serde_json::from_slice(&std::fs::read(&file)?)?;
+    Ok((file, manifest))
+}
+
+async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_client::Receipt>> {
+    let (client, mut receipts) = (server.client()?, Vec::new());
+    for number in 0..count {
+        receipts.push(
+            send(
+                &client,
+                signal("l.tick", &customer(&number.to_string()), name),
+            )
+            .await?,
+        );
+    }
+    Ok(receipts)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Result<()> {
+    let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
+    let (client, place) = (cluster.client()?, place(cluster.node(0)));
+    publish(&client, JOURNEY).await?;
+    let loading = load(client.clone(), "kept");
+    more(&loading, 40).await?;
+    backup(&cluster.commands(), &place).await?;
+    // the second builds on what other replicas gave
+    cluster.kill(0)?;
+    more(&loading, 40).await?;
+    let before = loading.look(|books| books.receipts.clone());
+    let made = backup(&cluster.commands(), &place).await?;
+    ensure!(made["full"] == false, "{made}");
+    more(&loading, 10).await?;
+    let books = loading.finish().await?;
+    cluster.kill(1)?;
+    cluster.kill(2)?;
+
+    let (mut new, _) = restored(&place, Setup::default()).await?;
+    has_hashes_of(&new, &made).await?;
+    let client = new.client()?;
+    acknowledged_is_never_lost(&client, &before).await?;
+    receipts_tell_the_truth(&client, &before).await?;
+    new.commands()
+        .ends(0, &["cluster", "begin-restored"])
+        .await?;
+    new.kill()?;
+    // its history is whole too
+    std::fs::remove_dir_all(new.data().join("checkpoints"))?;
+    new.again().await?;
+    let _second = Server::start(Setup {
+        join: vec![new.addresses().peer.to_string()],
+        ..Setup::default()
+    })
+    .await?;
+    until("two replicas", WHOLE, async || {
+        Ok(
+            sojourn_chaos_tests::whole::missing(&client.cluster_status().await?, 2)
+                .is_none()
+                .then_some(()),
+        )
+    })
+    .await?;
+    // the same ids again, as senders repeat them
+    let again = load(client.clone(), "kept");
+    more(&again, 30).await?;
+    ensure!(again.finish().await?.receipts[0].duplicate);
+    let customers: Vec<_> = books
+        .of
+        .keys()
+        .map(|number| sojourn_chaos_tests::load::customer("kept", *number))
+        .collect();
+    applied_at_most_once(&client, &customers).await?;
+    ensure!(client.cluster_verify(&[]).await?.equal);
+
+    // of two that were left, each had all that was acknowledged
+    let (survivor, summary) = restored(
+        &cluster.node(2).data().display().to_string(),
+        Setup::default(),
+    )
+    .await?;
+    says(&summary["lacks"].to_string(), "had not received")?;
+    all_there_once(&survivor.client()?, "kept", &books).await
+}
+
+const INVITE: &str = r#"
+journey: invite
+entry: [{ on: web.invited }]
+stages:
+  - stage: sent
+    enter: [{ signal: { to: "id={{ signal.data.friend }}", type: l.tick } }]
+    transitions: [{ to: waiting, on: web.seen }]
+  - { stage: waiting, transitions: [{ to: over, after: 4s }] }
+  - { stage: over, end: done }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_marks() -> Result<()>
+{
+    let old = Server::start(Setup {
+        shards: 2,
+        ..Setup::default()
+    })
+    .await?;
+    let (client, place, ann) = (old.client()?, place(&old), customer("ann"));
+    publish(&client, JOURNEY).await?;
+    publish(&client, INVITE).await?;
+    for text in ["Subject: A", "Subject: {% if true %}B{% endif %}"] {
+        client.put_template("hi.de", text, None, "test").await?;
+    }
+    let revisions = client.template_history("hi.de").await?;
+    let shard_of = async |name: &str| {
+        anyhow::Ok(
+            send(&client, signal("no.thing", &customer(name), "0"))
+                .await?
+                .position
+                .context("a position")?
+                .shard as usize,
+        )
+    };
+    let mut friend = "bo".to_owned();
+    while shard_of(&friend).await? == shard_of("ann").await? {
+        friend.push('o');
+    }
+    let early = backup(&old.commands(), &place).await?;
+    send(
+        &client,
+        signal("web.invited", &ann, "1").data(&serde_json::json!({ "friend": friend }))?,
+    )
+    .await?;
+    until_execution(&client, &ann, "invite", "has sent", |e| e.owed.is_empty()).await?;
+    send(&client, signal("web.seen", &ann, "2")).await?;
+    let mut late = backup(&old.commands(), &place).await?;
+    // as if the friend's shard had been marked a moment earlier
+    let (shard, (file, mut mixed)) = (shard_of(&friend).await?, manifest(&place, id(&late))?);
+    mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
+    late["shards"][shard] = early["shards"][shard].clone();
+    std::fs::write(file, mixed.to_string())?;
+    until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
+
+    let (new, _) = restored(&place, Setup::default()).await?;
+    let client = new.client()?;
+    let refused = client
+        .with_deadline(Duration::from_millis(1_500))
+        .send(signal("l.tick", &ann, "3"))
+        .await;
+    says(&format!("{refused:?}"), "begin-restored")?;
+    says(
+        &new.commands().ends(1, &["cluster", "status"]).await?,
+        "suspended",
+    )?;
+    // the timer is overdue
+    has_hashes_of(&new, &late).await?;
+    ensure!(
+        execution(&client, &customer(&friend), "load")
+            .await
+            .is_err()
+    );
+    ensure!(client.cluster_begin_restored("story").await?.repeated == 1);
+    ensure!(revisions.len() == 2 && client.template_history("hi.de").await? == revisions);
+    ensure!(client.template("hi.de").await?.is_some_and(|t| !t.outdated));
+    ensure!(execution(&client, &customer(&friend), "load").await?.stage == "here");
+    until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
+    says(
+        &old.commands()
+            .ends(1, &["cluster", "begin-restored"])
+            .await?,
+        "was not restored",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn damage_is_named_and_nothing_of_it_is_restored() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let (cli, place) = (server.commands(), place(&server));
+    publish(&server.client()?, JOURNEY).await?;
+    let first = backup(&cli, &place).await?;
+    ticks(&server, "a", 12).await?;
+    let second = backup(&cli, &place).await?;
+    says(
+        &cli.ends(0, &["backup", "check", "--restore", "--from", &place])
+            .await?,
+        "verified the hashes",
+    )?;
+    says(
+        &cli.ends(
+            2,
+            &[
+                "restore",
+                &place,
+                "--data",
+                &server.data().display().to_string(),
+            ],
+        )
+        .await?,
+        "not empty",
+    )?;
+    let target = server.scratch().join("new").display().to_string();
+    let (file, mut changed) = manifest(&place, id(&second))?;
+    changed["shards"][3]["hash"] = "00".into();
+    std::fs::write(file, changed.to_string())?;
+    let refusal = cli.ends(5, &["restore", &place, "--data", &target]).await?;
+    says(&refusal, "shard 3 of backup")?;
+    says(&refusal, &format!("--at {}", id(&first)))?;
+    cli.ends(
+        0,
+        &["restore", &place, "--data", &target, "--at", id(&first)],
+    )
+    .await?;
+    let object = changed["shards"][1]["history"][0]["objects"][0]["name"]
+        .as_str()
+        .context("an object")?;
+    std::fs::write(Path::new(&place).join(object), "cut")?;
+    says(
+        &cli.ends(5, &["backup", "check", "--from", &place]).await?,
+        object,
+    )?;
+    says(
+        &cli.ends(0, &["backup", "list", "--from", &place]).await?,
+        "missing or truncated",
+    )?;
+    ensure!(backup(&cli, &place).await?["full"] == true);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_backups_go_but_not_what_others_need_and_a_rewound_cluster_begins_again() -> Result<()>
+{
+    let mut server = Server::start(Setup {
+        shards: 1,
+        ..Setup::default()
+    })
+    .await?;
+    let (cli, place) = (server.commands(), place(&server));
+    publish(&server.client()?, JOURNEY).await?;
+    server.kill()?;
+    let copy = server.copy()?;
+    server.again().await?;
+    ticks(&server, "a", 5).await?;
+    let first = backup(&cli, &place).await?;
+    // as if it had been made long ago
+    const OLD: &str = "20200101T000000Z";
+    let ((file, text), old) = (manifest(&place, id(&first))?, Path::new(&place).join(OLD));
+    std::fs::write(file, text.to_string().replace(id(&first), OLD))?;
+    std::fs::rename(Path::new(&place).join(id(&first)), &old)?;
+    std::fs::write(old.join("notes.txt"), "not ours")?;
+    let second = backup(&cli, &place).await?;
+    ensure!(
+        second["deleted"][0] == OLD && second["full"] == false,
+        "{second}"
+    );
+    ensure!(
+        std::fs::read_dir(&old)?.count() == 2,
+        "its history and the notes stay"
+    );
+    cli.ends(0, &["backup", "check", "--restore", "--from", &place])
+        .await?;
+
+    // the same positions are given to other signals
+    server.kill()?;
+    copy_folder(&copy.data(), &server.data())?;
+    server.again().await?;
+    let receipts = ticks(&server, "b", 20).await?;
+    ensure!(backup(&cli, &place).await?["full"] == true);
+    let (new, _) = restored(&place, Setup::default()).await?;
+    acknowledged_is_never_lost(&new.client()?, &receipts).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bucket_serves_as_a_folder_does() -> Result<()> {
+    let Some(rclone) = std::env::var_os("SOJOURN_RCLONE") else {
+        crate::support::skipped(
+            "backups in a bucket",
+            "SOJOURN_RCLONE names no rclone with `serve s3`",
+        );
+        return Ok(());
+    };
+    let server = Server::start(Setup::default()).await?;
+    publish(&server.client()?, JOURNEY).await?;
+    ticks(&server, "a", 12).await?;
+    let (buckets, address) = (
+        server.scratch().join("buckets"),
+        sojourn_chaos_tests::process::Addresses::fixed()?.http,
+    );
+    std::fs::create_dir_all(buckets.join("ours"))?;
+    let _store = tokio::process::Command::new(rclone)
+        .args([
+            "serve",
+            "s3",
+            "-q",
+            "--auth-key",
+            "ann,right",
+            "--addr",
+            &address.to_string(),
+        ])
+        .arg(buckets)
+        .kill_on_drop(true)
+        .spawn()?;
+    until("the store listens", WHOLE, async || {
+        Ok(tokio::net::TcpStream::connect(address).await.ok())
+    })
+    .await?;
+    let run = async |secret: &str, args: &[&str]| {
+        let mut command = server.cli(args)?;
+        command
+            .args(["--json", "--to", "s3://ours/a b/c"])
+            .env_clear();
+        command.envs([
+            ("AWS_ACCESS_KEY_ID", "ann"),
+            ("AWS_SECRET_ACCESS_KEY", secret),
+            ("AWS_ENDPOINT_URL", &format!("http://{address}")),
+            ("AWS_METADATA_ENDPOINT", &format!("http://{address}")),
+        ]);
+        sojourn_chaos_tests::cli::output(command).await
+    };
+    ensure!(run("wrong", &["backup", "now"]).await?.status.code() == Some(1));
+    for full in [true, false] {
+        ensure!(crate::support::json(&run("right", &["backup", "now"]).await?)?["full"] == full);
+    }
+    let checked = run("right", &["backup", "check", "--restore"]).await?;
+    ensure!(checked.status.success(), "{checked:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn planned_backups_are_made_and_their_failure_is_a_problem() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let place = folder.path().join("backups").display().to_string();
+    std::fs::write(&place, "a file is in the way")?;
+    let server = Server::start(
+        Setup::default()
+            .env("SOJOURN_BACKUP__TO", &place)
+            .env("SOJOURN_BACKUP__EVERY_SECONDS", "1"),
+    )
+    .await?;
+    let client = server.client()?;
+    let problem = until("it fails", WHOLE, async || {
+        Ok(client.cluster_status().await?.problems.pop())
+    })
+    .await?;
+    says(&problem.text, "scheduled backup failed")?;
+    std::fs::remove_file(&place)?;
+    let made = until("one is made", WHOLE, async || {
+        let status = client.cluster_status().await?;
+        Ok(status.last_backup.filter(|_| status.problems.is_empty()))
+    });
+    server
+        .commands()
+        .ends(0, &["backup", "check", &made.await?.id, "--from", &place])
+        .await
+        .map(drop)
+}

@@ -1,0 +1,144 @@
+//! Everything in an encrypted backup location except its manifests needs the key.
+
+use crate::customers::merges::signal;
+use crate::privacy::erasure::{erase, until_receipt};
+use crate::support::{says, send};
+use anyhow::{Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
+use std::path::Path;
+
+/// The files in a location's directories, other than manifests, each with whether it is in the age format.
+fn files(place: &str) -> Result<Vec<(String, bool)>> {
+    let mut found = Vec::new();
+    for dir in std::fs::read_dir(place)? {
+        for file in std::fs::read_dir(dir?.path())? {
+            let path = file?.path();
+            let name = path.strip_prefix(place)?.display().to_string();
+            // A file that is being written has a # in its name.
+            if !name.ends_with("manifest.json") && !name.contains('#') {
+                let is_encrypted = std::fs::read(&path)?.starts_with(b"age-encryption.org/v1\n");
+                found.push((name, is_encrypted));
+            }
+        }
+    }
+    Ok(found)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    let (client, cli) = (server.client()?, server.commands());
+    let [place, key, other, both, data] = ["backups", "key", "other", "both", "restored"]
+        .map(|name| server.scratch().join(name).display().to_string());
+    for name in ["ann", "bo", "cy", "di"] {
+        let one = signal("shop.signup", name, &format!("email={name}@example.org"));
+        send(&client, one.attributes(&json!({ "name": name }))?).await?;
+    }
+    cli.ends(0, &["backup", "keygen", &key]).await?;
+    cli.ends(0, &["backup", "keygen", &other]).await?;
+    says(&cli.ends(2, &["backup", "keygen", &key]).await?, "exists")?;
+
+    let now = ["backup", "now", "--to", place.as_str()];
+    let with = |key| [&now[..], &["--key-file", key]].concat();
+    says(
+        &cli.ends(2, &with(&both)).await?,
+        "cannot read the key file",
+    )?;
+    ensure!(!Path::new(&place).exists());
+    erase(&cli, "email=ann@example.org").await?;
+    let plain = cli.json(&now).await?;
+    let plain = plain["id"].as_str().unwrap_or_default();
+    cli.ends(
+        0,
+        &["backup", "check", plain, "--to", &place, "--key-file", &key],
+    )
+    .await?;
+    let encrypted = cli.json(&with(&key)).await?;
+    ensure!(
+        encrypted["full"] == true && encrypted["encrypted_for"].is_string(),
+        "{encrypted}"
+    );
+    says(&cli.ends(2, &now).await?, "no key was given")?;
+    says(
+        &cli.ends(2, &with(&other)).await?,
+        "does not have the matching key",
+    )?;
+    let listed = cli.json(&["backup", "list", "--to", &place]).await?;
+    ensure!(
+        listed.as_array().is_some_and(|all| all.len() == 2),
+        "{listed}"
+    );
+
+    // The node has no key, and encrypts what it adds for that of the newest backup.
+    let receipt = erase(&cli, "email=bo@example.org").await?;
+    let is_recorded = |r: &serde_json::Value| r["backup_locations"][0]["recorded_at"].is_string();
+    until_receipt(&cli, &receipt, is_recorded).await?;
+    cli.ends(0, &["customer", "unsubscribe", "email=cy@example.org"])
+        .await?;
+    let has_log = async || {
+        let is_log =
+            |(name, is_encrypted): &(String, bool)| name.starts_with("consent/") && *is_encrypted;
+        Ok(files(&place)?.iter().any(is_log).then_some(()))
+    };
+    until("the consent log is encrypted", WHOLE, has_log).await?;
+    server.stop().await?;
+    let found = files(&place)?;
+    ensure!(
+        found
+            .iter()
+            .filter(|(name, _)| name.starts_with("erasures/"))
+            .count()
+            == 2
+    );
+    let is_as_expected =
+        |(name, is_encrypted): &(String, bool)| *is_encrypted != name.starts_with(plain);
+    ensure!(found.iter().all(is_as_expected), "{found:?}");
+
+    let restore = ["restore", place.as_str(), "--data", data.as_str()];
+    for (flags, words) in [
+        (&[][..], "no key was given"),
+        (
+            &["--key-file", other.as_str()][..],
+            "does not have the matching key",
+        ),
+        // Without its later erasures, the unencrypted backup would bring Bo back.
+        (&["--at", plain][..], "is encrypted"),
+    ] {
+        says(&cli.ends(2, &[&restore[..], flags].concat()).await?, words)?;
+        ensure!(!Path::new(&data).exists(), "{flags:?}");
+    }
+
+    // A key file with a new first key still opens the earlier backups.
+    std::fs::write(
+        &both,
+        [std::fs::read(&other)?, std::fs::read(&key)?].concat(),
+    )?;
+    let copy = Server::new(Setup::default())?;
+    let into = copy.data().display().to_string();
+    let summary = cli
+        .json(&["restore", &place, "--data", &into, "--key-file", &both])
+        .await?;
+    ensure!(summary["consent_gaps"] == json!([]), "{summary}");
+    let copy = started(copy).await?;
+    let cli = copy.commands();
+    cli.ends(1, &["customer", "show", "email=bo@example.org"])
+        .await?;
+    says(
+        &cli.ends(0, &["customer", "show", "email=di@example.org"])
+            .await?,
+        "di",
+    )?;
+    says(
+        &cli.ends(0, &["suppression", "list"]).await?,
+        "cy@example.org",
+    )
+}
+
+async fn started(mut server: Server) -> Result<Server> {
+    server.launch()?;
+    server.listening().await?;
+    Ok(server)
+}

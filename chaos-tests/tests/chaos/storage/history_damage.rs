@@ -1,0 +1,105 @@
+//! Damage inside a history table does not stop a node from starting, so the node must find and report it afterwards.
+
+use crate::cluster::health::reports;
+use crate::privacy::erasure::erase;
+use crate::support::load::{all_there_once, load, more};
+use crate::support::{customer, publish, says, send, signal};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::cluster::{Cluster, WHOLE, remove};
+use sojourn_chaos_tests::load::JOURNEY;
+use sojourn_chaos_tests::process::Setup;
+use std::path::PathBuf;
+
+/// Starts a cluster whose history is in table files, where a purge puts it.
+async fn with_tables(nodes: usize) -> Result<Cluster> {
+    let cluster = Cluster::start(nodes, Setup::default()).await?;
+    let (client, cli) = (cluster.client()?, cluster.commands());
+    publish(&client, JOURNEY).await?;
+    for name in ["ann", "bob", "cy", "dee", "eve"] {
+        send(&client, signal("l.tick", &customer(name), "first")).await?;
+    }
+    let receipt = erase(&cli, "id=eve").await?;
+    let wait = WHOLE.as_secs().to_string();
+    cli.ends(0, &["customer", "erasure", &receipt, "--wait", &wait])
+        .await?;
+    Ok(cluster)
+}
+
+/// Stops a node and flips a bit in the first block of each table of decision records. Returns their directory.
+async fn damage(cluster: &mut Cluster, place: usize) -> Result<PathBuf> {
+    cluster.stop(place).await?;
+    let tables = cluster
+        .node(place)
+        .data()
+        .join("history/keyspaces/1/tables");
+    for table in std::fs::read_dir(&tables)? {
+        let table = table?.path();
+        let mut bytes = std::fs::read(&table)?;
+        bytes[60] ^= 0x10;
+        std::fs::write(table, bytes)?;
+    }
+    Ok(tables)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced() -> Result<()> {
+    let mut cluster = with_tables(3).await?;
+    let place = cluster.busiest().await?;
+    let (other, old) = ((place + 1) % 3, cluster.id(place));
+    let tables = damage(&mut cluster, place).await?;
+    cluster.again(place).await?;
+    let status = reports(cluster.node(other), 1, &["history_damaged"]).await?;
+    says(
+        &status,
+        &format!("the history of node {old} is damaged: {}", tables.display()),
+    )?;
+    says(&status, &format!("sojourn cluster remove {old}"))?;
+    cluster.owns_nothing(place).await?;
+    ensure!(cluster.history_damage(other).await?.is_none());
+
+    let client = cluster.client()?;
+    let loading = load(client.clone(), "after");
+    more(&loading, 48).await?;
+    let books = loading.finish().await?;
+    let backups = cluster
+        .node(other)
+        .scratch()
+        .join("backups")
+        .display()
+        .to_string();
+    cluster
+        .commands()
+        .json(&["backup", "now", "--to", &backups])
+        .await?;
+
+    cluster.kill(place)?;
+    cluster.lose_disk(place)?;
+    cluster.begin_again(place)?;
+    cluster.there(place).await?;
+    cluster
+        .done(&cluster.apply(vec![remove(old)]).await?)
+        .await?;
+    reports(cluster.node(other), 0, &[]).await?;
+    all_there_once(&cluster.client()?, "after", &books).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_single_node_with_damaged_history_reports_it_and_keeps_accepting_signals() -> Result<()> {
+    let mut cluster = with_tables(1).await?;
+    let tables = damage(&mut cluster, 0).await?;
+    cluster.again(0).await?;
+    let found = cluster
+        .history_damage(0)
+        .await?
+        .context("it found nothing")?;
+    says(&found, &tables.display().to_string())?;
+    let status = reports(cluster.node(0), 1, &["history_damaged"]).await?;
+    says(&status, "keep its data directory")?;
+    let receipt = send(
+        &cluster.client()?,
+        signal("l.tick", &customer("fay"), "first"),
+    )
+    .await?;
+    ensure!(!receipt.duplicate);
+    Ok(())
+}
