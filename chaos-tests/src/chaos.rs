@@ -1,4 +1,4 @@
-//! Rough times for real processes: a cluster under load, faults ([`nemesis`]) by a schedule drawn from a seed ([`plan`]),
+//! A chaos run on real processes: a cluster under load, faults ([`nemesis`]) by a schedule drawn from a seed ([`plan`]),
 //! clients that record what they do ([`clients`]); then everything is repaired and must work again, and what was recorded is
 //! held against the promises ([`crate::invariants::history`]). What came of it is a [`report`].
 
@@ -12,7 +12,6 @@ pub mod report;
 mod watch;
 
 use crate::cluster::Cluster;
-use crate::faults::Library;
 use crate::history::History;
 use crate::hook::Hook;
 use crate::invariants::history::{self, Checked, one_owner, works_again};
@@ -39,8 +38,8 @@ const SETTLED: Duration = Duration::from_secs(120);
 pub struct Plan {
     /// Decides the steps.
     pub seed: u64,
-    /// How long the rough times last.
-    pub rough: Duration,
+    /// How long faults are injected.
+    pub duration: Duration,
     /// How many nodes there are.
     pub nodes: usize,
     /// How many shards: a power of two.
@@ -63,8 +62,6 @@ pub struct Plan {
 pub struct Outcome {
     /// What was done.
     pub injected: Vec<Injected>,
-    /// What this machine cannot do, and why.
-    pub left_out: Vec<(Kind, String)>,
     /// What was seen besides the promises.
     pub findings: Vec<Finding>,
     /// The promises about safety.
@@ -73,7 +70,7 @@ pub struct Outcome {
     pub liveness: Vec<Checked>,
     /// What the clients did.
     pub history: History,
-    /// Decisions that owners were too late for, in rough times, over all processes.
+    /// Decisions that owners were too late for, during the faults, over all processes.
     pub ignored: u64,
     /// How long it took until all was whole after the last step.
     pub healed: Option<Duration>,
@@ -97,20 +94,9 @@ impl Outcome {
 /// # Errors
 /// When it cannot be begun, or its own doing fails: nothing is known about the promises then.
 pub async fn run(plan: &Plan) -> Result<Outcome> {
-    let mut left_out = Vec::new();
-    let mut kinds = plan.kinds.clone();
-    let library = match Library::build() {
-        Ok(library) => Some(library),
-        Err(error) => {
-            let lacks = kinds.iter().filter(|k| k.needs_library());
-            left_out.extend(lacks.map(|k| (*k, format!("{error:#}"))));
-            kinds.retain(|k| !k.needs_library());
-            None
-        }
-    };
     let mut setup = Setup {
         shards: plan.shards,
-        faults: library.as_ref().map(Library::path),
+        faults: true,
         ..Setup::default()
     };
     // short runs have checkpoints and purged logs, too
@@ -136,8 +122,8 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     let clients = Clients::start(&servers, plan.load, plan.seed, hook.clone())?;
     let watch = Watch::start(clients.begun());
     let mut nemesis = Nemesis::of(cluster, watch, clients.begun(), plan.verbose)?;
-    let until = Instant::now() + plan.rough;
-    for (taken, step) in Schedule::of(plan.seed, &kinds).enumerate() {
+    let until = Instant::now() + plan.duration;
+    for (taken, step) in Schedule::of(plan.seed, &plan.kinds).enumerate() {
         // Inject at least three faults, however short the run or slow the machine.
         if taken >= 3 && Instant::now() + step.pause >= until {
             break;
@@ -149,10 +135,10 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
             break;
         }
     }
-    if kinds.is_empty() {
+    if plan.kinds.is_empty() {
         tokio::time::sleep_until(until.into()).await;
     }
-    check_recovery(plan, nemesis, clients, &hook, left_out).await
+    check_recovery(plan, nemesis, clients, &hook).await
 }
 
 /// What a failed step is about: that replicas differ, or that something is not there in time.
@@ -193,7 +179,6 @@ async fn check_recovery(
     mut nemesis: Nemesis,
     clients: Clients,
     hook: &Hook,
-    left_out: Vec<(Kind, String)>,
 ) -> Result<Outcome> {
     let healing = Instant::now();
     let whole = nemesis.whole().await;
@@ -288,7 +273,6 @@ async fn check_recovery(
     }
     let mut outcome = Outcome {
         injected,
-        left_out,
         findings,
         safety,
         liveness,

@@ -5,55 +5,46 @@
 //! What a program asks of the kernel past the C library it does not see; of our binary that is the question how much of the
 //! disk is free.
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use jiff::Timestamp;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 const SOURCE: &str = include_str!("faults.c");
 /// The environment variable by which the library finds its file.
 const NAMED_BY: &str = "SOJOURN_CHAOS_FAULTS";
 
-/// The library, built; its folder goes with it.
-#[derive(Debug)]
-pub struct Library {
-    folder: tempfile::TempDir,
+/// Returns the library, which is compiled once per process.
+fn library() -> Result<&'static [u8]> {
+    static BUILT: OnceLock<Result<Vec<u8>>> = OnceLock::new();
+    let built = BUILT.get_or_init(compile).as_deref();
+    built.map_err(|error| anyhow!("cannot build the fault library: {error:#}"))
 }
 
-impl Library {
-    /// Builds it, with the compiler that links Rust, too.
-    ///
-    /// # Errors
-    /// When there is none, or it does not build: nothing of all this can be had on this machine then.
-    pub fn build() -> Result<Library> {
-        let folder = tempfile::Builder::new()
-            .prefix("sojourn-chaos-faults-")
-            .tempdir()?;
-        let source = folder.path().join("faults.c");
-        std::fs::write(&source, SOURCE)?;
-        let library = Library { folder };
-        let built = Command::new("cc")
-            .args(["-shared", "-fPIC", "-O1", "-o"])
-            .arg(library.path())
-            .arg(&source)
-            .arg("-ldl")
-            .output()
-            .context("there is no C compiler `cc`")?;
-        if !built.status.success() {
-            bail!(
-                "`cc` does not build it: {}",
-                String::from_utf8_lossy(&built.stderr)
-            );
-        }
-        Ok(library)
+fn compile() -> Result<Vec<u8>> {
+    let folder = tempfile::tempdir()?;
+    std::fs::write(folder.path().join("faults.c"), SOURCE)?;
+    let built = Command::new("cc")
+        .current_dir(folder.path())
+        .args([
+            "-shared",
+            "-fPIC",
+            "-O1",
+            "-o",
+            "faults.so",
+            "faults.c",
+            "-ldl",
+        ])
+        .output()
+        .context("cannot run the C compiler `cc`")?;
+    if !built.status.success() {
+        bail!("{}", String::from_utf8_lossy(&built.stderr));
     }
-
-    /// Where it is.
-    pub fn path(&self) -> PathBuf {
-        self.folder.path().join("faults.so")
-    }
+    Ok(std::fs::read(folder.path().join("faults.so"))?)
 }
 
 /// What is to fail in one process, over all its starts.
@@ -65,14 +56,16 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Nothing yet. `control`: a file of this process alone.
+    /// Starts with no faults. The library and its control file go into `folder`, which no other process may use.
     ///
     /// # Errors
-    /// When the file cannot be written.
-    pub fn none(library: &Path, control: PathBuf) -> Result<Faults> {
-        let file = File::create(&control)?;
+    /// If the library cannot be built, or a file cannot be written.
+    pub fn none(folder: &Path) -> Result<Faults> {
+        let (path, control) = (folder.join("faults.so"), folder.join("faults"));
+        std::fs::write(&path, library()?)?;
+        let file = File::create_new(&control)?;
         let faults = Faults {
-            library: library.to_owned(),
+            library: path,
             control,
             file,
         };
@@ -100,6 +93,42 @@ impl Faults {
     pub fn clock(&self, ahead: i64) -> Result<()> {
         self.set(4, ahead.max(0))?;
         self.wrong_clock(ahead)
+    }
+
+    /// Returns the time on the process's wall clock, in microseconds.
+    ///
+    /// # Errors
+    /// If the control file cannot be read.
+    pub fn now(&self) -> Result<i64> {
+        let mut ahead = [0; 8];
+        self.file.read_exact_at(&mut ahead, 0)?;
+        Ok(Timestamp::now().as_microsecond() + i64::from_ne_bytes(ahead))
+    }
+
+    /// Moves the clock forward to `time`, in microseconds, so that a test need not wait for it.
+    ///
+    /// # Errors
+    /// If that time has passed, or the control file cannot be used.
+    pub fn skip_to(&self, time: i64) -> Result<()> {
+        ensure!(time > self.now()?, "cannot skip to a time that has passed");
+        self.clock(time - Timestamp::now().as_microsecond())
+    }
+
+    /// Moves the clock forward by `span`.
+    ///
+    /// # Errors
+    /// As [`Faults::skip_to`].
+    pub fn skip(&self, span: Duration) -> Result<()> {
+        self.skip_to(self.now()? + micros(span))
+    }
+
+    /// Moves the clock forward to noon UTC tomorrow, for a test that must not span midnight.
+    ///
+    /// # Errors
+    /// As [`Faults::skip_to`].
+    pub fn skip_to_noon(&self) -> Result<()> {
+        let day = micros(Duration::from_hours(24));
+        self.skip_to((self.now()? / day + 1) * day + day / 2)
     }
 
     /// Sets only the wall clock, so many microseconds ahead of the machine's or behind it. A node sees this as a jump.
@@ -155,9 +184,8 @@ mod tests {
 
     #[test]
     fn a_process_sees_a_full_disk_a_failing_fsync_and_another_time() -> Result<()> {
-        let library = Library::build()?;
         let folder = tempfile::tempdir()?;
-        let faults = Faults::none(&library.path(), folder.path().join("control"))?;
+        let faults = Faults::none(folder.path())?;
         let file = folder.path().join("file");
         let file = file.display();
         let write = format!("dd if=/dev/zero of={file} bs=3000 count=3");
@@ -174,7 +202,7 @@ mod tests {
         for ahead in [Duration::from_secs(3_600), Duration::ZERO] {
             faults.wrong_clock(-micros(ahead))?;
             let (_, text) = runs(&faults, "date +%s")?;
-            let behind = jiff::Timestamp::now().as_second() - text.parse::<i64>()?;
+            let behind = Timestamp::now().as_second() - text.parse::<i64>()?;
             let wanted = i64::try_from(ahead.as_secs())?;
             assert!((behind - wanted).abs() < 60, "{behind} s behind");
         }

@@ -71,8 +71,8 @@ pub struct Setup {
     pub advertise: Option<String>,
     /// Another binary than this work tree's: another version.
     pub binary: Option<PathBuf>,
-    /// The library that makes its disk and its clock fail, when that is wanted.
-    pub faults: Option<PathBuf>,
+    /// Whether the test can shift its clock and make its disk fail, through [`Server::faults`].
+    pub faults: bool,
 }
 
 impl Default for Setup {
@@ -83,7 +83,7 @@ impl Default for Setup {
             join: Vec::new(),
             addresses: None,
             advertise: None,
-            faults: None,
+            faults: false,
             // test machines are small: what is tested about a full disk is tested on purpose elsewhere
             env: vec![
                 ("SOJOURN_LIMITS__DISK_FREE_MIN".into(), "1048576".into()),
@@ -104,6 +104,12 @@ impl Setup {
         ] {
             self.env.push((key.into(), value.into()));
         }
+        self
+    }
+
+    /// Turns on [`Setup::faults`].
+    pub fn with_faults(mut self) -> Setup {
+        self.faults = true;
         self
     }
 
@@ -169,11 +175,10 @@ impl Server {
         let folder = tempfile::Builder::new()
             .prefix("sojourn-chaos-")
             .tempdir()?;
-        let control = folder.path().join("faults");
-        let faults = setup.faults.as_ref();
+        let faults = setup.faults.then(|| Faults::none(folder.path()));
         Ok(Server {
             addresses: setup.addresses.unwrap_or_else(Addresses::free),
-            faults: faults.map(|f| Faults::none(f, control)).transpose()?,
+            faults: faults.transpose()?,
             setup,
             folder,
             running: None,

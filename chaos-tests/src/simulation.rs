@@ -150,8 +150,8 @@ pub fn run(plan: &Plan) -> Result<Ended> {
     // everything that draws without being asked to draws from this
     seed_thread(plan.seed);
     let mut world = World::begin(plan)?;
-    let rough = plan.rough * 1_000;
-    while world.now < rough {
+    let fault_phase = plan.fault_phase * 1_000;
+    while world.now < fault_phase {
         world.go_wrong()?;
         world.step();
         if !world.record.broken().is_empty() {
@@ -470,7 +470,7 @@ impl World {
             }
         }
         // one answered append and read in each group since the end of the faults
-        let since = self.plan.rough * 1_000;
+        let since = self.plan.fault_phase * 1_000;
         let mut answered: BTreeSet<(GroupId, bool)> = BTreeSet::new();
         for call in self.record.calls() {
             match call.answer {

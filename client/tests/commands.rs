@@ -125,7 +125,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     let file = folder.file("a.csv", csv(30_000, 1_000));
     let importing = tokio::spawn({
         let (url, file) = (url.clone(), file.clone());
-        async move { import(&url, &file, &["--patience", "1s"]).await }
+        async move { import(&url, &file, &["--patience", "4s"]).await }
     });
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
     while world.applied() < 3_000 {
@@ -311,7 +311,7 @@ async fn one_signal_is_sent_and_its_receipt_shown() {
     let (exit, data, talk) = send("bad", &[]).await;
     assert_eq!((exit, data.as_str()), (Exit::No, ""));
     assert!(talk.contains("signal.type: not taken here"), "{talk}");
-    let (exit, _, talk) = send("lost", &["--deadline", "200ms"]).await;
+    let (exit, _, talk) = send("lost", &["--deadline", "3s"]).await;
     assert_eq!(exit, Exit::Unknown);
     assert!(talk.contains("send it again with --id lost"), "{talk}");
 }

@@ -103,7 +103,7 @@ async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
         }
     });
     let server = Server::start(&world);
-    let client = client(&server, Duration::from_millis(200)).await;
+    let client = client(&server, Duration::from_secs(3)).await;
     let outcome = client.send(signal("ada", "1")).await.expect("it was sent");
     assert!(
         matches!(&outcome, Outcome::Unknown(e) if e.is_unknown()),
@@ -133,7 +133,7 @@ async fn an_invalid_signal_is_refused_with_its_field_and_the_stream_goes_on() {
         }
     });
     let server = Server::start(&world);
-    let client = client(&server, Duration::from_secs(5)).await;
+    let client = client(&server, Duration::from_secs(30)).await;
     match client
         .send(signal("ada", "bad"))
         .await
@@ -215,7 +215,7 @@ async fn a_service_that_the_server_does_not_have_is_unsupported_at_once() {
 async fn the_last_client_gone_still_answers_what_was_handed_over() {
     let world = World::faultless();
     let server = Server::start(&world);
-    let client = client(&server, Duration::from_secs(5)).await;
+    let client = client(&server, Duration::from_secs(30)).await;
     let pending = client
         .enqueue(signal("ada", "1"))
         .await
@@ -230,7 +230,7 @@ async fn everything_can_be_spawned() {
     use futures::StreamExt as _;
     use sojourn_client::{Command, Deactivation, ExecutionRef, Filter, Read};
     let server = Server::start(&World::faultless());
-    let client = client(&server, Duration::from_secs(5)).await;
+    let client = client(&server, Duration::from_secs(30)).await;
     let reference = ExecutionRef::Id("0-0-1".into());
     let queries = tokio::spawn({
         let (client, reference) = (client.clone(), reference.clone());

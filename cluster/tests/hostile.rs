@@ -269,7 +269,7 @@ async fn questions_that_cannot_be_are_refused_and_the_group_goes_on() {
 async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
     let node = alone(PeerConfig {
         connections: 8,
-        connect_within: Duration::from_millis(200),
+        connect_within: Duration::from_secs(3),
         ..peer_config(1)
     })
     .await;

@@ -71,9 +71,8 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
                 writers.spawn(async move {
                     for n in 0.. {
                         let text = format!("{round}/{writer}/{n}");
-                        let deadline = Instant::now() + Duration::from_secs(2);
                         let kind = sojourn_cluster::EntryKind::Decisions;
-                        match group.propose(kind, text.clone().into(), deadline).await {
+                        match group.propose(kind, text.clone().into(), soon()).await {
                             Ok(done) => tell.send((text, done.at)).expect("the test listens"),
                             Err(error) => return (text, error),
                         }

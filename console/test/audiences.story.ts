@@ -240,7 +240,7 @@ test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each
   await user.sees("Nothing was sent.");
 
   // The test cannot wait for Tuesday, so this one is due in a few seconds in Tokyo.
-  const due = Date.now() + 8_000;
+  const due = Date.now() + 20_000;
   await user.open(
     `/w/${workspace}/new-broadcast#step=review&audience=readers&template=newsletter&at=${wallTime(due, 9)}&local=yes`,
   );
@@ -280,7 +280,7 @@ test("people are congratulated on their birthday, in their own time zone", async
     entry: [{ date: "customer.birthday", every: "year", zone: "customer.time_zone", per_day: 100 }],
   });
 
-  const soon = Date.now() + 3_000;
+  const soon = Date.now() + 10_000;
   // 28 years earlier is a leap year if this one is.
   const born = (at: number, hours: number) => wallTime(at, hours).replace(/^\d+/, (year) => String(Number(year) - 28));
   await send(

@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 
 /// Acknowledged signals that may be sent once more.
 const REMEMBERED: usize = 2_000;
-/// The deadlines in rough times: some run out.
+/// The deadlines of calls during a chaos run. Some are meant to expire.
 const DEADLINES: [Duration; 3] = [
     Duration::from_millis(1_500),
     Duration::from_secs(4),

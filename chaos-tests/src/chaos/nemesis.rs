@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 /// The largest step of a clock.
 pub const CLOCK_STEP: Duration = Duration::from_secs(30);
-/// How long a command to the cluster is waited for in rough times.
+/// The timeout of a cluster command during a chaos run.
 const PATIENCE: Duration = Duration::from_secs(15);
 
 /// Which promise something is about.
@@ -395,7 +395,7 @@ impl Nemesis {
             let given = client.cluster_transfer(shard.shard, to, "nemesis").await;
             let came = match given {
                 Ok(given) => format!("node {} owns it", given.owner),
-                // in rough times that may be so
+                // This is expected while faults are injected.
                 Err(error) => format!("refused: {error}"),
             };
             anyhow::Ok((format!("shard {} to node {to}", shard.shard), came))

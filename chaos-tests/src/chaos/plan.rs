@@ -1,4 +1,4 @@
-//! What is done to a cluster in rough times, drawn from a seed: the same seed gives the same steps, whatever comes of them.
+//! The schedule of faults in a chaos run. The same seed gives the same steps, whatever their results.
 //! Which node a draw hits depends on which run at that moment.
 
 use crate::chance;
@@ -103,14 +103,6 @@ impl Kind {
         }
     }
 
-    /// Whether it needs [`crate::faults`].
-    pub fn needs_library(self) -> bool {
-        matches!(
-            self,
-            Kind::ClockStep | Kind::DiskFull | Kind::SyncFails | Kind::DiskStalls
-        )
-    }
-
     /// Whether another one may happen beside it: the others need a cluster that is whole, for a minority may be damaged
     /// at any time.
     pub fn is_light(self) -> bool {
@@ -152,7 +144,7 @@ pub struct Draw {
     pub lasts: Duration,
 }
 
-/// One step of the rough times.
+/// One step of a chaos run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
     /// What is waited before it.

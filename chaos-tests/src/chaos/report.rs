@@ -58,15 +58,15 @@ fn write_report(
     } else {
         "release"
     };
-    writeln!(text, "# Rough times: {}\n", verdict(outcome))?;
+    writeln!(text, "# Chaos run: {}\n", verdict(outcome))?;
     writeln!(
         text,
-        "Seed {}, {} nodes, {} shards, {:.1} minutes of rough times, {build} build of {commit}; {} clients, {} calls a second \
+        "Seed {}, {} nodes, {} shards, {:.1} minutes of faults, {build} build of {commit}; {} clients, {} calls a second \
          at most.\n",
         plan.seed,
         plan.nodes,
         plan.shards,
-        plan.rough.as_secs_f64() / 60.0,
+        plan.duration.as_secs_f64() / 60.0,
         plan.clients,
         plan.load.rate,
     )?;
@@ -78,14 +78,6 @@ fn write_report(
     }
     for (kind, count) in times {
         writeln!(text, "| {} | {count} |", kind.words())?;
-    }
-    for (kind, why) in &outcome.left_out {
-        writeln!(
-            text,
-            "\nNot on this machine: {}: {}",
-            kind.words(),
-            short(why, LETTERS)
-        )?;
     }
     writeln!(text, "\n## What was seen\n")?;
     answers(text, history)?;

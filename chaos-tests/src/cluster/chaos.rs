@@ -1,4 +1,4 @@
-//! What only the rough runs need: starts that are not waited for, and what has ended by itself.
+//! Cluster operations for chaos runs: starting nodes without waiting, and finding those that have exited.
 
 use super::{Cluster, LEAVE, WHOLE};
 use crate::faults::Faults;

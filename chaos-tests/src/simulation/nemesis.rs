@@ -1,4 +1,4 @@
-//! What goes wrong in the rough part of a world, and when it ends again.
+//! What goes wrong in the fault phase of a world, and when it ends again.
 
 use super::World;
 use super::seed::Rate;

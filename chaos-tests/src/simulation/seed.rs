@@ -29,14 +29,14 @@ pub struct Plan {
     /// Groups beside the catalog's.
     pub shards: u64,
     /// How long things go wrong.
-    pub rough: u64,
+    pub fault_phase: u64,
     /// How long it may take after that until everything works.
     pub calm: u64,
     /// How long it lasts after that at least: what no client asks for must happen by itself.
     pub quiet: u64,
     /// Clients, each with one call at a time.
     pub clients: u64,
-    /// The wires in the rough part.
+    /// The wires in the fault phase.
     pub wires: Wires,
     /// Power cuts of one node.
     pub crashes: Rate,
@@ -116,7 +116,7 @@ impl Plan {
             seed,
             nodes: 3 + dice.below(3),
             shards: 4,
-            rough: 5_000 + dice.below(15_000),
+            fault_phase: 5_000 + dice.below(15_000),
             calm: 30_000,
             quiet: 0,
             clients: 2 + dice.below(7),
@@ -153,7 +153,7 @@ impl Plan {
         Plan {
             of: Of::Shards,
             shards: 2,
-            rough: 5_000 + dice.below(10_000),
+            fault_phase: 5_000 + dice.below(10_000),
             quiet: 7_000,
             clients: 6 + dice.below(15),
             histories: [0, 0, 8_000, 3_000][dice.below(4) as usize],

@@ -55,7 +55,7 @@ impl World {
                 self.now,
                 replica::EPOCH + i64::try_from(self.now).unwrap_or(i64::MAX / 2),
             ),
-            calm: self.plan.rough * 1_000,
+            calm: self.plan.fault_phase * 1_000,
             skew: match self.plan.clock_jumps {
                 0 => self.plan.skew,
                 _ => self.plan.skew + super::clocks::UNDETECTABLE,

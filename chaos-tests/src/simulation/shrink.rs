@@ -8,7 +8,7 @@ use super::seed::Plan;
 
 /// Worlds that are run for one that is made smaller, at most.
 const RUNS: usize = 120;
-/// The shortest rough part that is tried, in milliseconds.
+/// The shortest fault phase that is tried, in milliseconds.
 const SHORTEST: u64 = 500;
 
 /// What can be set in a plan by its name.
@@ -34,7 +34,7 @@ pub const NAMES: [&str; 22] = [
     "write_takes",
     "nodes",
     "clients",
-    "rough",
+    "fault_phase",
 ];
 
 /// Something that is another than the seed says, as `name=number`.
@@ -80,7 +80,7 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
         "write_takes" => plan.write_takes = number.max(1),
         "nodes" => plan.nodes = number.clamp(3, 5),
         "clients" => plan.clients = number.clamp(1, 64),
-        _ => plan.rough = number.clamp(1, 60_000),
+        _ => plan.fault_phase = number.clamp(1, 60_000),
     }
 }
 
@@ -94,7 +94,7 @@ fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
         "write_takes" => vec![400],
         "nodes" => vec![3],
         "clients" => halves(plan.clients, 1),
-        "rough" => halves(plan.rough, SHORTEST),
+        "fault_phase" => halves(plan.fault_phase, SHORTEST),
         _ => vec![0],
     }
 }
@@ -141,7 +141,7 @@ mod tests {
             set(&mut plan, (name, 4_000));
         }
         let mut runs = 0;
-        let needs = |plan: &Plan| plan.moves > 0 && plan.clients >= 5 && plan.rough >= 900;
+        let needs = |plan: &Plan| plan.moves > 0 && plan.clients >= 5 && plan.fault_phase >= 900;
         let settings = shrink(&plan, |plan| {
             runs += 1;
             needs(plan)
@@ -170,7 +170,7 @@ mod tests {
             (least.skew, least.nodes, &least.wires),
             (0, 3, &Wires::GOOD)
         );
-        assert!(least.clients < 10 && least.rough < 1_800, "{least:?}");
+        assert!(least.clients < 10 && least.fault_phase < 1_800, "{least:?}");
         assert!(runs <= RUNS, "{runs}");
     }
 

@@ -280,7 +280,7 @@ fn the_same_seed_is_the_same_world() -> Result<()> {
         let (seed, plan) = (
             plan.seed,
             Plan {
-                rough: 5_000,
+                fault_phase: 5_000,
                 ..plan
             },
         );

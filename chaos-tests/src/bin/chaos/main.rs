@@ -1,4 +1,4 @@
-//! Rough times for real processes: three to five nodes under load, with faults by a schedule drawn from a seed, then repaired;
+//! A chaos run on real processes: three to five nodes under load, with faults by a schedule drawn from a seed, then repaired;
 //! what clients recorded is held against the promises, and a report says what was done and what was seen.
 //!
 //! Exit codes: 0 clean, 10 a promise about safety was broken, 11 something did not work after the faults (or ended without
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-/// Rough times for real processes
+/// A chaos run on real processes
 #[derive(Debug, Parser)]
 #[command(name = "chaos", version)]
 struct Args {
@@ -76,7 +76,7 @@ async fn main() -> ExitCode {
     let debug = cfg!(debug_assertions);
     let plan = Plan {
         seed,
-        rough: Duration::from_secs_f64(args.minutes * 60.0),
+        duration: Duration::from_secs_f64(args.minutes * 60.0),
         nodes: usize::from(args.nodes),
         shards: args.shards,
         clients: 4,
@@ -114,7 +114,7 @@ async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
         }
         Err(error) => {
             write(&format!(
-                "# Rough times: the run itself failed\n\nSeed {}, {} nodes, build of {}.\n\n```\n{error:#}\n```\n",
+                "# Chaos run: the run itself failed\n\nSeed {}, {} nodes, build of {}.\n\n```\n{error:#}\n```\n",
                 plan.seed,
                 plan.nodes,
                 commit()

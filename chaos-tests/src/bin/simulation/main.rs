@@ -35,7 +35,7 @@ struct Args {
     /// Of each broken world, look for a smaller one that is broken too, and print how to run it
     #[arg(long)]
     shrink: bool,
-    /// Something that is another than the seed says (`crashes=0`, `clients=2`, `rough=3000`); may be given several times
+    /// Something that is another than the seed says (`crashes=0`, `clients=2`, `fault_phase=3000`); may be given several times
     #[arg(long, value_name = "NAME=NUMBER", value_parser = shrink::setting)]
     set: Vec<Setting>,
     /// Put a bug back, to see whether it is found; ends with the first world that finds it

@@ -4,9 +4,9 @@
 use crate::machine::{load, say, shown};
 use crate::senders::{start_all, ticking, times};
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::faults::{Library, micros};
+use sojourn_chaos_tests::faults::micros;
 use sojourn_chaos_tests::load::Load;
-use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::process::Server;
 use sojourn_client::Client;
 use std::time::{Duration, Instant};
 
@@ -97,11 +97,7 @@ pub async fn together(
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..args.cluster.setup()
-    };
+    let setup = args.cluster.setup().with_faults();
     let mut server = Server::start(setup).await?;
     let client = server.client()?;
     let create = async |when: &str| start_all(&client, "t.now", 0..args.timers, Some(when)).await;

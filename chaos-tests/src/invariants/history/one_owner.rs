@@ -1,5 +1,5 @@
 //! **A shard has one owner.** No replica ever applied a decision of a second owner of a term (`owner_conflicts` of
-//! `/metrics`); decisions of owners that had been followed are ignored, and only in rough times (`decisions_ignored`).
+//! `/metrics`); decisions of owners that had been followed are ignored, and only during faults (`decisions_ignored`).
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,7 @@ pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
         if let Some(more) = after.iter().find(|s| s.ignored > first) {
             broken.push(format!(
                 "one owner: process {process} at place {place} ignored {} decisions by {} µs, {first} of them before the \
-                 rough times were over",
+                 faults were over",
                 more.ignored, more.at
             ));
         }
@@ -65,7 +65,7 @@ mod tests {
         for (what, samples, wanted) in [
             ("nothing", vec![sample(1, 5, 0, 0), sample(1, 15, 0, 0)], 0),
             (
-                "rough times",
+                "faults",
                 vec![sample(1, 5, 0, 3), sample(1, 15, 0, 3), sample(2, 15, 0, 0)],
                 0,
             ),

@@ -260,7 +260,7 @@ impl World {
     /// Until the faults end, sometimes sends a signal, merges two customers or saves an audience.
     pub(in crate::simulation) fn audiences_step(&mut self) {
         let (now, rate) = (self.now, self.plan.audiences * 1_000);
-        let is_on = rate > 0 && now < self.plan.rough * 1_000;
+        let is_on = rate > 0 && now < self.plan.fault_phase * 1_000;
         let Some(Common {
             catalog, exchange, ..
         }) = self.common.as_ref().filter(|_| is_on).cloned()

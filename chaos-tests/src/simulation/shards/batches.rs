@@ -121,7 +121,7 @@ impl World {
         let state = common.catalog.state();
         let unfinished = state.batches.all().filter(|batch| !has_ended(batch));
         let unfinished: Vec<&CatalogBatch> = unfinished.collect();
-        let is_calm = self.now >= self.plan.rough * 1_000;
+        let is_calm = self.now >= self.plan.fault_phase * 1_000;
         let dice = &mut self.batching.dice;
         for batch in &unfinished {
             let (is_paused, drawn) = (batch.state() == BatchState::Paused, dice.below(3_000));

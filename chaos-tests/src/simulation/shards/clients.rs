@@ -114,7 +114,7 @@ impl World {
         let (looks, repeats) = (self.dice.once_in(6), self.dice.once_in(4));
         // half of the calls are of those who came last, and some of two who are always there; once the faults have ended, half
         // of all are left in peace
-        let calm = self.now >= self.plan.rough * 1_000;
+        let calm = self.now >= self.plan.fault_phase * 1_000;
         let all = self.customers(self.now);
         let mut customer = match self.dice.below(4) {
             0 | 1 => all - 1 - self.dice.below(4),

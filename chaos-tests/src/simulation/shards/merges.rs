@@ -130,7 +130,7 @@ impl World {
                 Victim::Router(id) => Some(id),
                 Victim::Owner(group) => self.owner(group),
             };
-            if let Some(id) = id.filter(|_| self.now < self.plan.rough * 1_000) {
+            if let Some(id) = id.filter(|_| self.now < self.plan.fault_phase * 1_000) {
                 self.cut_power(id, kind);
             }
         }
@@ -146,7 +146,10 @@ impl World {
             }
         }
         let (clients, rate) = (&mut self.linking, self.plan.merges * 1_000);
-        if rate == 0 || self.now >= self.plan.rough * 1_000 || clients.dice.below(rate) >= STEP {
+        if rate == 0
+            || self.now >= self.plan.fault_phase * 1_000
+            || clients.dice.below(rate) >= STEP
+        {
             return;
         }
         let Some(node) = self.nodes.get(&(1 + clients.dice.below(self.plan.nodes))) else {

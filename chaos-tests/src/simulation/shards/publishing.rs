@@ -35,7 +35,7 @@ impl Publishing {
 }
 
 impl World {
-    /// One step of the rough part: perhaps something is published.
+    /// One step of the fault phase: perhaps something is published.
     pub(in crate::simulation) fn publish(&mut self) {
         let rate = self.plan.publishes;
         if rate == 0 || self.publishing.newest + 1 == VERSIONS {

@@ -8,7 +8,7 @@ use crate::access::people::{invitation, service, terminal};
 use crate::support::guarded::Guarded;
 use anyhow::{Context, Result};
 use ring::hmac;
-use sojourn_chaos_tests::faults::{Library, micros};
+use sojourn_chaos_tests::faults::micros;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
@@ -165,11 +165,8 @@ async fn one_time_codes_work_once_and_can_be_required_and_reset() -> Result<()> 
 
 #[tokio::test]
 async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()> {
-    let (relay, library) = (MailRelay::listen(0).await?, Library::build()?);
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let relay = MailRelay::listen(0).await?;
+    let setup = Setup::default().with_faults();
     let setup = setup
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "sojourn@example.org");

@@ -3,7 +3,7 @@
 use crate::support::guarded::{self, Guarded};
 use anyhow::{Context, Result, ensure};
 use prost::Message as _;
-use sojourn_chaos_tests::faults::{Library, micros};
+use sojourn_chaos_tests::faults::micros;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -456,11 +456,7 @@ async fn links_are_emailed_if_the_relay_takes_them() -> Result<()> {
 
 #[tokio::test]
 async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result<()> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let setup = Setup::default().with_faults();
     let guarded = Guarded::start_with(1, setup).await?;
     let terminal = join(&guarded, "default", "ada@example.com", "standard").await?;
     let unused = guarded

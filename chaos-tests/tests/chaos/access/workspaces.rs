@@ -2,14 +2,11 @@
 
 use crate::compatibility::upgrade::start_on_kept;
 use crate::support::guarded::{Guarded, new_token};
-use crate::support::{
-    customer, execution, now, publish, says, send, signal, skipped, until_execution,
-};
+use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
@@ -95,16 +92,7 @@ async fn a_released_data_folder_lists_its_workspaces_before_the_upgrade_is_finis
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_workspace_stops_at_once_and_can_be_restored_for_30_days() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("deleting a workspace", "there is no C compiler");
-        return Ok(());
-    };
-    let faults = Some(library.path());
-    let server = Server::start(Setup {
-        faults,
-        ..Setup::default()
-    })
-    .await?;
+    let server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli, ada) = (server.client()?, server.commands(), customer("ada"));
     let acme = client.with_workspace("acme");
     for workspace in [&client, &acme] {

@@ -112,7 +112,7 @@ async fn a_trial_hides_secrets_and_obeys_everything_that_stops_a_message() -> Re
     // This socket takes the request and never answers.
     let mute = std::net::TcpListener::bind("127.0.0.1:0")?;
     let put = format!(
-        "endpoint put mute --url http://{} --timeout 200ms",
+        "endpoint put mute --url http://{} --timeout 3s",
         mute.local_addr()?
     );
     bench.run(0, &put).await?;

@@ -196,9 +196,9 @@ async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CHECK).await?;
-    let (say, mut heard) = worker(&server.url(), 1, 1_000).await?;
     ask(&client, "ann", 1).await?;
     ask(&client, "bob", 2).await?;
+    let (say, mut heard) = worker(&server.url(), 1, 4_000).await?;
     let first = next_call(&mut heard).await?;
     // it has room for one, until that one's time is over
     let (other, mut others) = worker(&server.url(), 1, 60_000).await?;

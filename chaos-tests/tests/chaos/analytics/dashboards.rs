@@ -355,6 +355,7 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
     delivered(&client, "sales", |one| one.sent).await?;
 
     // Moving the time to later today must not repeat the report. Another dashboard's report marks that time.
+    client.put_dashboard(EMPTY, None, "test").await?;
     let later = soon(&["ann@example.org", "bob@example.org"]);
     let is_same_day = later.at > schedule.at;
     let marker = DashboardSchedule {
@@ -366,7 +367,6 @@ async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Resu
             .schedule_dashboard("sales", Some(later), "test")
             .await?;
     }
-    client.put_dashboard(EMPTY, None, "test").await?;
     client
         .schedule_dashboard("empty", Some(marker), "test")
         .await?;
@@ -427,16 +427,18 @@ async fn only_administrators_send_reports_outside_the_workspace() -> Result<()> 
 
     // A guest that an administrator added may stay, but a member who leaves gets no more reports, even if an
     // administrator saves the schedule again.
-    let far = DashboardSchedule {
+    let far = |to: &[&str]| DashboardSchedule {
         at: (Timestamp::now() + SignedDuration::from_hours(2))
             .strftime("%H:%M")
             .to_string(),
-        ..soon(&[guest])
+        ..soon(to)
     };
-    admin.schedule_dashboard("empty", Some(far), "").await?;
+    admin
+        .schedule_dashboard("empty", Some(far(&[guest])), "")
+        .await?;
     let standard = guarded.client(&standard)?;
     standard
-        .schedule_dashboard("empty", Some(soon(&[guest, kim, lee])), "")
+        .schedule_dashboard("empty", Some(far(&[guest, kim, lee])), "")
         .await?;
     admin.remove_person("default", lee, false).await?;
     admin

@@ -1,11 +1,10 @@
 //! Bursts of requests share the catalog's log entries, and nodes purge in turn.
 
 use crate::privacy::erasure::{erase, until_receipt};
-use crate::support::{customer, publish, signal, skipped};
+use crate::support::{customer, publish, signal};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Fate, Outcome};
@@ -69,14 +68,7 @@ fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("bounded work", "the fault library cannot be built");
-        return Ok(());
-    };
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let setup = Setup::default().with_faults();
     let setup = setup.env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");
     let cluster = Cluster::start(3, setup).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());

@@ -1,5 +1,5 @@
-//! Rough times for three nodes, by the program that does it for hours (`src/bin/chaos`): every promise is held
-//! against what the clients recorded. Its seed is fixed, `SOJOURN_SEED` sets another one.
+//! A short chaos run on three nodes, which checks every invariant against the history that the clients recorded.
+//! `SOJOURN_SEED` replaces its fixed seed. For longer runs, use `src/bin/chaos`.
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::chaos::clients::Load;
@@ -9,12 +9,12 @@ use sojourn_chaos_tests::scale::scaled;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rough_times_break_no_promise() -> Result<()> {
+async fn a_chaos_run_violates_no_invariant() -> Result<()> {
     let seed = std::env::var("SOJOURN_SEED").ok();
     let seed = seed.map_or(Ok(4), |seed| seed.parse())?;
     let plan = Plan {
         seed,
-        rough: Duration::from_secs(scaled(40) as u64),
+        duration: Duration::from_secs(scaled(40) as u64),
         nodes: 3,
         shards: 4,
         clients: 3,

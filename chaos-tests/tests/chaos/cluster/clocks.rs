@@ -2,12 +2,9 @@
 
 use crate::consent::restores::{backup, logged, restore};
 use crate::support::mailing::{OFFER, Shop};
-use crate::support::{
-    customer, execution, now, publish, says, send, signal, skipped, until_execution,
-};
+use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Client, Identifier};
@@ -17,21 +14,6 @@ const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
 /// Journeys that only wait, and for how long.
 const WAITS: [(&str, &str); 3] = [("second", "1s"), ("hour", "1h"), ("trial", "14d")];
-
-fn with_clocks(test: &str) -> Option<(Library, Setup)> {
-    let Ok(library) = Library::build() else {
-        skipped(test, "there is no C compiler");
-        return None;
-    };
-    let faults = Some(library.path());
-    Some((
-        library,
-        Setup {
-            faults,
-            ..Setup::default()
-        },
-    ))
-}
 
 async fn publish_waits(client: &Client) -> Result<()> {
     for (name, after) in WAITS {
@@ -97,9 +79,7 @@ async fn until_reported(client: &Client, words: &str) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
-    let Some((_library, setup)) = with_clocks("a single node's clock jumps") else {
-        return Ok(());
-    };
+    let setup = Setup::default().with_faults();
     let mut server = Server::start(setup).await?;
     let client = server.client()?;
     publish_waits(&client).await?;
@@ -125,9 +105,7 @@ async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<()> {
-    let Some((_library, setup)) = with_clocks("a cluster's clocks jump") else {
-        return Ok(());
-    };
+    let setup = Setup::default().with_faults();
     let mut cluster = Cluster::start(3, setup).await?;
     let client = cluster.client()?;
     publish_waits(&client).await?;
@@ -204,9 +182,7 @@ async fn run(server: &Server, command: &str) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dates_in_the_future_hide_no_opt_out_erasure_or_backup() -> Result<()> {
-    let Some((_library, setup)) = with_clocks("dates in the future") else {
-        return Ok(());
-    };
+    let setup = Setup::default().with_faults();
     let mut server = Server::start(setup).await?;
     let place = server.scratch().join("backups").display().to_string();
     let (cli, back_up) = (server.commands(), ["backup", "now", "--to", &place]);
@@ -276,9 +252,7 @@ async fn only_bo_gets_mail(shop: &Shop) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn future_consent_overrides_no_later_opt_out_without_a_repair() -> Result<()> {
-    let Some((_library, setup)) = with_clocks("consent in the future") else {
-        return Ok(());
-    };
+    let setup = Setup::default().with_faults();
     let setup = Setup { shards: 1, ..setup };
     let mut shop = Shop::open(setup.clone()).await?;
     let place = shop.server.scratch().join("backups").display().to_string();

@@ -4,7 +4,6 @@ use crate::support::{publish, says};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::http::post;
 use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -144,13 +143,10 @@ async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its_replicas()
 -> Result<()> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-            .env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0")
-            .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "0")
-    };
+    let setup = Setup::default()
+        .env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0")
+        .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "0")
+        .with_faults();
     let mut cluster = Cluster::start(3, setup).await?;
     let [a, b, c] = catalog_owner_first(&cluster).await?;
     publish(&cluster.client()?, JOURNEY).await?;
@@ -192,11 +188,9 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_exits_when_its_disk_stays_stalled() -> Result<()> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default().env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4")
-    };
+    let setup = Setup::default()
+        .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4")
+        .with_faults();
     let mut cluster = Cluster::start(1, setup).await?;
     cluster.faults(0)?.sync_takes(Duration::MAX)?;
     let client = cluster.client()?;

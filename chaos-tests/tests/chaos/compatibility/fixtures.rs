@@ -225,7 +225,9 @@ async fn by_hand(server: &Server, command: &str) -> Result<()> {
 
 /// Starts this version on what is kept in a folder.
 async fn read(place: &Path) -> Result<()> {
-    let mut server = Server::new(Setup::default())?;
+    // A checkpoint would expire the receipts, which are older than the window for duplicates.
+    let setup = Setup::default().env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600");
+    let mut server = Server::new(setup)?;
     let data = GzDecoder::new(File::open(place.join("data.tar.gz"))?);
     tar::Archive::new(data).unpack(server.data())?;
     server.again().await?;

@@ -5,6 +5,7 @@ use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::{customer, publish, says};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
+use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::http::{self, Answer};
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
@@ -458,7 +459,10 @@ async fn postponed_messages_hold_up_no_other_action_and_expire() -> Result<()> {
         shop.start("shop.followed", who).await?;
         eventually("staff are told", || subjects(from).len() >= 2).await?;
         ensure!(subjects(from) == ["One", "Staff"], "{:?}", subjects(from));
-        says(&shop.timeline(who, "followed").await?, why)?;
+        until(why, WHOLE, async || {
+            Ok(shop.timeline(who, "followed").await?.find(why))
+        })
+        .await?;
     }
     Ok(())
 }

@@ -62,12 +62,10 @@ async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
-    // The count starts again at midnight, so the test must not span it.
-    let until_midnight = 86_400 - (now() / 1_000_000) % 86_400;
-    if until_midnight < 120 {
-        tokio::time::sleep(std::time::Duration::from_secs(until_midnight as u64 + 1)).await;
-    }
-    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let mut server = Server::new(Setup::default().many_checkpoints().with_faults())?;
+    // The count starts again at midnight.
+    server.faults()?.skip_to_noon()?;
+    server.again().await?;
     let client = server.client()?;
     let pro = "{ audience: pro, when: customer.plan == 'pro', settle: 1s }";
     client.put_audience(pro, None, "test").await?;
@@ -91,11 +89,13 @@ async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_date_fires_once_across_kills() -> Result<()> {
-    let mut server = Server::start(Setup::default().many_checkpoints()).await?;
+    let mut server = Server::start(Setup::default().many_checkpoints().with_faults()).await?;
     let client = server.client()?;
-    // Gives a customer an anniversary this many seconds from now. Four years ago, today's date existed too.
-    let set = async |who: &str, id: &str, seconds: i64| {
-        let due = jiff::Timestamp::from_microsecond(now() + seconds * 1_000_000)?;
+    let start = now();
+    let at = |minutes: i64| start + minutes * 60_000_000;
+    // Gives a customer an anniversary this many minutes after the start. Four years ago, today's date existed too.
+    let set = async |who: &str, id: &str, minutes: i64| {
+        let due = jiff::Timestamp::from_microsecond(at(minutes))?;
         let due = due.to_zoned(jiff::tz::TimeZone::UTC);
         let since = due.checked_sub(jiff::Span::new().years(4))?.timestamp();
         let update = signal("crm.updated", &customer(who), id);
@@ -112,17 +112,19 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
         .await
     };
     // The sweep arms these two, and a signal arms the third.
-    set("past", "first", -60).await?;
+    set("past", "first", -1).await?;
     set("swept", "first", 15).await?;
     publish(&client, ANNIVERSARY).await?;
     set("live", "first", 8).await?;
     server.crash().await?;
+    server.faults()?.skip_to(at(15))?;
     greeted("swept").await?;
     greeted("live").await?;
 
     server.crash().await?;
-    set("live", "edit", 4).await?;
-    set("last", "first", 6).await?;
+    set("live", "edit", 24).await?;
+    set("last", "first", 26).await?;
+    server.faults()?.skip_to(at(26))?;
     greeted("last").await?;
     let count = started(&client, "anniversary").await?;
     ensure!(count == 3, "{count} executions started");

@@ -17,7 +17,7 @@ journey: steps
 entry: [{ on: a.start }]
 stages:
   - stage: one
-    transitions: [{ to: two, on: a.up }, { to: late, after: 2s }]
+    transitions: [{ to: two, on: a.up }, { to: late, after: 1h }]
   - stage: two
     transitions: [{ to: end, on: a.end }]
   - stage: late
@@ -35,7 +35,7 @@ stages:
 ";
 
 async fn begun(names: &[&str]) -> Result<(Server, Client)> {
-    let server = Server::start(Setup::default()).await?;
+    let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     for name in names {
@@ -84,6 +84,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
     );
     server.crash().await?;
     // bob's time comes while the journey is held: it waits
+    server.faults()?.skip(Duration::from_hours(1))?;
     until("bob's timer waits", Duration::from_secs(20), async || {
         let entries = timeline(&client, &bob, "steps").await?;
         let waits = |(_, _, what): &(u64, i64, What)| matches!(what, What::TimerWaits(_));
@@ -115,6 +116,7 @@ async fn dropped_signals_are_gone_and_timers_wait() -> Result<()> {
         .deactivate("steps", Deactivation::Drop, "story")
         .await?;
     server.crash().await?;
+    server.faults()?.skip(Duration::from_hours(1))?;
     let dropped = fate(&send(&client, signal("a.up", &ann, "up")).await?);
     ensure!(dropped.contains("drops signals"), "{dropped}");
     client.activate("steps", "story").await?;
@@ -169,6 +171,7 @@ async fn draining_finishes_those_inside_and_takes_no_others() -> Result<()> {
     server.crash().await?;
     let closed = fate(&send(&client, signal("a.start", &customer("new"), "start")).await?);
     ensure!(closed.contains("draining"), "{closed}");
+    server.faults()?.skip(Duration::from_hours(1))?;
     // whichever comes first, her time or her signal, the way leads on
     send(&client, signal("a.up", &ann, "up")).await?;
     send(&client, signal("a.end", &ann, "end")).await?;
@@ -220,7 +223,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     ensure!(receipt.word() == "started", "{receipt:?}");
 
     // one version: not the live one, and none with somebody in it
-    publish(&client, &JOURNEY.replace("2s", "2h")).await?;
+    publish(&client, &JOURNEY.replace("1h", "2h")).await?;
     for (version, says) in [(1, "1 active"), (2, "is live"), (3, "no version 3")] {
         let refused = client.delete_journey("steps", Some(version), "story").await;
         let refused = refused.err().map(|e| e.to_string()).unwrap_or_default();

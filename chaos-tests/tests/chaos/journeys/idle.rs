@@ -16,14 +16,13 @@ const JOURNEY: &str = "journey: quiet
 entry: [{ on: app.signup }]
 stages:
   - stage: active
-    transitions: [{ to: dormant, idle: app.login, for: 12s }]
+    transitions: [{ to: dormant, idle: app.login, for: 1h }]
   - { stage: dormant, end: lost }
 ";
-const PERIOD: i64 = 12_000_000;
+const PERIOD: i64 = 3_600_000_000;
 
-/// Sends a login, and returns the due time of the one timer that it leaves.
-async fn log_in(client: &Client, who: &Identifier, id: &str) -> Result<i64> {
-    let before = now();
+/// Sends a login after the time `before`, and returns the due time of the one timer that it leaves.
+async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Result<i64> {
     send(client, signal("app.login", who, id)).await?;
     let timers = execution(client, who, "quiet").await?.timers;
     ensure!(timers.len() == 1, "{timers:?}");
@@ -35,28 +34,31 @@ async fn log_in(client: &Client, who: &Identifier, id: &str) -> Result<i64> {
     Ok(due)
 }
 
-async fn fires_once_at(client: &Client, who: &Identifier, due: i64) -> Result<()> {
+async fn fires_once_at(server: &Server, who: &Identifier, due: i64) -> Result<()> {
+    let (client, clock) = (&server.client()?, server.faults()?);
+    // The last second passes normally, so that a timer could still fire early.
+    clock.skip_to(due - 1_000_000)?;
     until_execution(client, who, "quiet", "is dormant", |e| e.stage == "dormant").await?;
-    let fired = timers_are_neither_lost_nor_early(client, who, "quiet", now()).await?;
+    let fired = timers_are_neither_lost_nor_early(client, who, "quiet", clock.now()?).await?;
     ensure!(fired.iter().map(|f| f.due).eq([due]), "{fired:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restarted_period_survives_a_kill_but_not_an_erasure() -> Result<()> {
-    let mut server = Server::start(Setup::default()).await?;
+    let mut server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     publish(&client, JOURNEY).await?;
     let (ann, bo) = (customer("ann"), customer("bo"));
     send(&client, signal("app.signup", &bo, "bo-0")).await?;
-    log_in(&client, &bo, "bo-1").await?;
+    log_in(&client, &bo, "bo-1", now()).await?;
     erase(&server.commands(), "id=bo").await?;
     send(&client, signal("app.signup", &ann, "ann-0")).await?;
-    log_in(&client, &ann, "ann-1").await?;
-    let due = log_in(&client, &ann, "ann-2").await?;
+    log_in(&client, &ann, "ann-1", now()).await?;
+    let due = log_in(&client, &ann, "ann-2", now()).await?;
     server.crash().await?;
 
-    fires_once_at(&client, &ann, due).await?;
+    fires_once_at(&server, &ann, due).await?;
     let erased = execution(&client, &bo, "quiet").await;
     ensure!(erased.is_err(), "the timer brought back {erased:?}");
     Ok(())
@@ -67,13 +69,12 @@ async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()>
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
     cli.ends(0, &["identity", "put", "id", "device"]).await?;
-    let filtered = JOURNEY.replace("for: 12s", "for: 1h, where: signal.data.human");
+    let filtered = JOURNEY.replace("for: 1h", "for: 1h, where: signal.data.human");
     publish(&client, &filtered).await?;
     let due = async |who: &Identifier| {
         let timers = execution(&client, who, "quiet").await?.timers;
         Ok::<_, anyhow::Error>(timers.first().context("a timer")?.due)
     };
-    const HOUR: i64 = 3_600_000_000;
     // The customer with the `id` keeps their key, so the second execution moves to another record.
     for (name, in_journey) in [("ann", 0), ("bo", 1)] {
         let both = [customer(name), Identifier::new("device", name)];
@@ -84,11 +85,11 @@ async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()>
         send(&client, signal("app.login", outside, &id(1))).await?;
         let after = now();
         send(&client, signal("app.login", inside, &id(2))).await?;
-        ensure!(due(inside).await? <= before + HOUR);
+        ensure!(due(inside).await? <= before + PERIOD);
 
         let link = signal("app.linked", &both[0], &id(3)).customer("device", name);
         send(&client, link).await?;
-        let restarted = due(&both[0]).await? - HOUR;
+        let restarted = due(&both[0]).await? - PERIOD;
         ensure!((before..=after).contains(&restarted), "{name}: {restarted}");
     }
     Ok(())
@@ -100,7 +101,7 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
     let setup = Setup::default().many_checkpoints();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let (client, cli) = (server.client()?, server.commands());
-    publish(&client, &JOURNEY.replace("12s", "14d")).await?;
+    publish(&client, &JOURNEY.replace("1h", "14d")).await?;
     let today = now();
     let ago = |days: i64| Timestamp::from_microsecond(today - days * DAY);
     let log_in_on = async |name: &str, days: [i64; 4]| {
@@ -157,23 +158,24 @@ async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     let (client, ann) = (server.client()?, customer("ann"));
     publish(&client, JOURNEY).await?;
     send(&client, signal("app.signup", &ann, "0")).await?;
-    let due = log_in(&client, &ann, "1").await?;
+    let due = log_in(&client, &ann, "1", now()).await?;
     server
         .commands()
         .ends(0, &["backup", "now", "--to", &place])
         .await?;
     drop(server);
 
-    let (copy, _) = restored(&place, Setup::default()).await?;
+    let (copy, _) = restored(&place, Setup::default().with_faults()).await?;
     let (client, cli) = (copy.client()?, copy.commands());
     cli.ends(0, &["journey", "deactivate", "quiet", "--mode", "hold"])
         .await?;
     cli.ends(0, &["cluster", "begin-restored"]).await?;
+    copy.faults()?.skip_to(due)?;
     until_execution(&client, &ann, "quiet", "has an overdue timer", |e| {
         e.timers.iter().any(|timer| timer.waits && timer.due == due)
     })
     .await?;
-    let due = log_in(&client, &ann, "2").await?;
+    let due = log_in(&client, &ann, "2", due).await?;
     cli.ends(0, &["journey", "activate", "quiet"]).await?;
-    fires_once_at(&client, &ann, due).await
+    fires_once_at(&copy, &ann, due).await
 }

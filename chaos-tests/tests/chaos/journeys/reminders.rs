@@ -38,6 +38,7 @@ stages:
 async fn start() -> Result<(Server, Client, MailRelay, Hook)> {
     let (relay, hook) = (MailRelay::listen(0).await?, Hook::listen(b"").await?);
     let setup = Setup::default()
+        .with_faults()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "events@example.org");
     let server = Server::start(setup).await?;
@@ -87,7 +88,7 @@ async fn received(
 async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result<()> {
     let (mut server, client, relay, _hook) = start().await?;
     // Everything below becomes due while the node is down.
-    let down = now() + 20 * SECOND;
+    let down = now() + HOUR / 2;
     for (who, starts) in [
         ("ann", down + 2 * HOUR),
         ("bob", down + HOUR),
@@ -101,10 +102,7 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
     send(&client, signal("w.cancelled", &customer("eve"), "cancel")).await?;
     server.kill()?;
     ensure!(now() < down - SECOND, "the setup took too long");
-    until("the reminders are due", PATIENCE, async || {
-        Ok((now() > down).then_some(()))
-    })
-    .await?;
+    server.faults()?.skip_to(down + SECOND)?;
 
     for _restart in 0..2 {
         server.again().await?;
@@ -122,7 +120,8 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
     }
 
     server.again().await?;
-    set_date(&client, "w.moved", "ann", now() + 2 * HOUR + 10 * SECOND).await?;
+    set_date(&client, "w.moved", "ann", down + 3 * HOUR).await?;
+    server.faults()?.skip_to(down + HOUR)?;
     let subjects = received(&client, &relay, "ann", Some(2)).await?;
     ensure!(
         subjects == ["Reminder 1"; 2],
@@ -133,15 +132,10 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reminder_that_waits_for_the_relay_is_withdrawn_when_the_date_moves() -> Result<()> {
-    let (_server, client, relay, _hook) = start().await?;
+    let (server, client, relay, _hook) = start().await?;
     relay.refuse("ann", "451 try again later");
-    set_date(
-        &client,
-        "w.registered",
-        "ann",
-        now() + 2 * HOUR + 10 * SECOND,
-    )
-    .await?;
+    set_date(&client, "w.registered", "ann", now() + 3 * HOUR).await?;
+    server.faults()?.skip(Duration::from_hours(1))?;
     let tried = |e: &Execution| e.owed.iter().any(|owed| owed.next.is_some());
     until_execution(&client, &customer("ann"), "webinar", "was deferred", tried).await?;
     set_date(&client, "w.moved", "ann", now() + 9 * HOUR).await?;

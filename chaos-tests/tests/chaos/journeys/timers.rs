@@ -1,6 +1,6 @@
 //! Time, with a kill -9 between arming and firing: nothing is lost, nothing early, nothing twice.
 
-use crate::support::{customer, execution, now, publish, send, signal, until_execution};
+use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::invariants::{
     applied_at_most_once, events, stages, timeline, timers_are_neither_lost_nor_early,
@@ -9,45 +9,46 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_client::wire::event::What;
 use sojourn_client::wire::{Status, TimerKind};
+use std::time::Duration;
 
 /// Every kind of timer, as one journey each: some are due while the server is down, some after it is back.
 const JOURNEYS: [(&str, &str); 8] = [
     (
         "delay",
-        "stages:\n  - stage: one\n    transitions: [{ to: end, after: 6s }, { to: two, on: t.up }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
+        "stages:\n  - stage: one\n    transitions: [{ to: end, after: 6h }, { to: two, on: t.up }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
     ),
     (
         "soon",
-        "stages:\n  - stage: one\n    transitions: [{ to: end, after: 1s }]\n",
+        "stages:\n  - stage: one\n    transitions: [{ to: end, after: 1h }]\n",
     ),
     (
         "absence",
-        "stages:\n  - stage: one\n    transitions: [{ to: end, absent: t.opened, within: 5s }]\n",
+        "stages:\n  - stage: one\n    transitions: [{ to: end, absent: t.opened, within: 5h }]\n",
     ),
     (
         "rhythm",
-        "stages:\n  - stage: one\n    repeat: [{ every: 2s, at_most: 4, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: t.end }]\n",
+        "stages:\n  - stage: one\n    repeat: [{ every: 2h, at_most: 4, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: t.end }]\n",
     ),
     (
         "stall",
-        "stages:\n  - stage: one\n    stalled_after: 5s\n    transitions: [{ to: end, on: t.end }]\n",
+        "stages:\n  - stage: one\n    stalled_after: 5h\n    transitions: [{ to: end, on: t.end }]\n",
     ),
     (
         "escalate",
-        "stages:\n  - stage: one\n    deadline:\n      - { after: 4s, escalate: [{ log: { text: chase } }] }\n      - { after: 8s, move: two }\n    transitions: [{ to: end, on: t.end }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
+        "stages:\n  - stage: one\n    deadline:\n      - { after: 4h, escalate: [{ log: { text: chase } }] }\n      - { after: 8h, move: two }\n    transitions: [{ to: end, on: t.end }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
     ),
     (
         "expiry",
-        "deadline: { after: 6s }\nstages:\n  - stage: one\n    transitions: [{ to: end, on: t.end }]\n",
+        "deadline: { after: 6h }\nstages:\n  - stage: one\n    transitions: [{ to: end, on: t.end }]\n",
     ),
     (
         "closing",
-        "deadline: { after: 6s, move: two }\nstages:\n  - stage: one\n    transitions: [{ to: end, on: t.end }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
+        "deadline: { after: 6h, move: two }\nstages:\n  - stage: one\n    transitions: [{ to: end, on: t.end }]\n  - stage: two\n    transitions: [{ to: end, on: t.end }]\n",
     ),
 ];
 
 async fn started() -> Result<Server> {
-    let server = Server::start(Setup::default()).await?;
+    let server = Server::start(Setup::default().with_faults()).await?;
     let client = server.client()?;
     for (name, rest) in JOURNEYS {
         let text = format!(
@@ -72,7 +73,11 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     send(&client, signal("t.up", &left, "up")).await?;
     send(&client, signal("t.absence", &opened, "start")).await?;
     send(&client, signal("t.opened", &opened, "opened")).await?;
-    server.crash().await?;
+    server.kill()?;
+    server.faults()?.skip(Duration::from_hours(1))?;
+    server.again().await?;
+    let clock = server.faults()?;
+    clock.skip(Duration::from_hours(7))?;
 
     for (name, wanted) in [
         ("soon", "end"),
@@ -112,7 +117,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
 
     for (name, _) in JOURNEYS {
         let who = customer(name);
-        let fired = timers_are_neither_lost_nor_early(&client, &who, name, now()).await?;
+        let fired = timers_are_neither_lost_nor_early(&client, &who, name, clock.now()?).await?;
         let count = fired.len();
         match name {
             // a repeat that missed some fires once for them; its last round is its fourth at most
@@ -131,7 +136,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     );
 
     // what was left behind did not fire
-    let fired = timers_are_neither_lost_nor_early(&client, &left, "delay", now()).await?;
+    let fired = timers_are_neither_lost_nor_early(&client, &left, "delay", clock.now()?).await?;
     ensure!(fired.is_empty(), "a timer of an old visit fired: {fired:?}");
     ensure!(execution(&client, &left, "delay").await?.stage == "two");
     ensure!(execution(&client, &opened, "absence").await?.stage == "one");
@@ -155,19 +160,14 @@ async fn timers_that_came_due_while_it_was_down_fire_late_and_all_of_them() -> R
     for answer in pending {
         ensure!(answer.await?.receipt().is_some());
     }
-    // down at the time at which most are due
     server.kill()?;
-    let due = now() + 1_500_000;
-    sojourn_chaos_tests::wait::until(
-        "the timers are due",
-        std::time::Duration::from_secs(5),
-        async || Ok((now() >= due).then_some(())),
-    )
-    .await?;
+    server.faults()?.skip(Duration::from_hours(2))?;
     server.again().await?;
     for who in &many {
         until_execution(&client, who, "soon", "has ended", |e| e.stage == "end").await?;
-        let fired = timers_are_neither_lost_nor_early(&client, who, "soon", now()).await?;
+        let fired =
+            timers_are_neither_lost_nor_early(&client, who, "soon", server.faults()?.now()?)
+                .await?;
         ensure!(fired.len() == 1, "{who} fired {fired:?}");
         let went = stages(&timeline(&client, who, "soon").await?);
         ensure!(went == ["one", "end"], "{who} went {went:?}");

@@ -4,7 +4,6 @@ use crate::support::mailing::Shop;
 use crate::support::{customer, execution, publish};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::process::Setup;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -65,8 +64,6 @@ async fn a_click_is_preceded_by_one_open() -> Result<()> {
         .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost/");
     let shop = Shop::open(setup).await?;
     publish(&shop.client, NEWS).await?;
-    // The key that signs links is created in a cluster's first moments.
-    tokio::time::sleep(Duration::from_secs(2)).await;
 
     let [image, first, second] = links(&shop, "ann").await?;
     for (path, agent) in [(&first, "laptop"), (&second, "phone"), (&image, "laptop")] {

@@ -237,8 +237,6 @@ async fn who_reads_follows_links_or_wants_no_more_says_so_to_the_journey() -> Re
     publish(&client, READER).await?;
     publish(&client, BILL).await?;
     let known = serde_json::json!({ "email": "ann@example.org" });
-    // the key of links is made in the first moments of a cluster
-    tokio::time::sleep(Duration::from_secs(2)).await;
     send(&client, signed_up("ann", &known)?).await?;
     let ann = customer("ann");
     until_execution(&client, &ann, "reader", "has its e-mail", |e| {

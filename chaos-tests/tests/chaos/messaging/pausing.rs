@@ -2,12 +2,11 @@
 
 use crate::cluster::handovers::{NEWS, SCORE, SlowWorker, all_settled};
 use crate::support::mailing::{Shop, eventually, with_relay};
-use crate::support::{customer, execution, publish, says, send, signal, skipped};
+use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::Setup;
@@ -221,14 +220,7 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("a long pause", "there is no C compiler");
-        return Ok(());
-    };
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let setup = Setup::default().with_faults();
     let shop = Shop::open(setup.env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
     let (cli, hook) = (shop.server.commands(), Hook::listen(b"").await?);
     run(&cli, 0, &format!("endpoint put crm --url {}", hook.url())).await?;

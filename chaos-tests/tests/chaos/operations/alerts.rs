@@ -5,12 +5,11 @@ mod settings;
 
 use crate::support::mailing::{OFFER, Shop, eventually, with_relay};
 use crate::support::mock_api::MockApi;
-use crate::support::{customer, publish, says, send, signal, skipped};
+use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::WHOLE;
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::{STOP, Server, Setup};
 use sojourn_chaos_tests::restore::restored;
@@ -247,24 +246,9 @@ async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
     alert(&shop.client, 1, is_resolved).await.map(drop)
 }
 
-/// A server whose clock can be set, or `None` if the test has to be skipped.
-async fn with_clock(test: &str) -> Result<Option<(Library, Server)>> {
-    let Ok(library) = Library::build() else {
-        skipped(test, "there is no C compiler");
-        return Ok(None);
-    };
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
-    Ok(Some((library, Server::start(setup).await?)))
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
-    let Some((_library, mut server)) = with_clock("silence is learned").await? else {
-        return Ok(());
-    };
+    let mut server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, TRIAL).await?;
     let api = pager(&cli).await?;
@@ -297,9 +281,7 @@ async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn frequent_overrides_fire_without_any_settings_and_age_out() -> Result<()> {
-    let Some((_library, mut server)) = with_clock("overrides age out").await? else {
-        return Ok(());
-    };
+    let mut server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, TRIAL).await?;
     tell(&client, "trial.started", 0..5).await?;

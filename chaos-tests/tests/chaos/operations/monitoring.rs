@@ -3,7 +3,6 @@
 use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::cluster::WHOLE;
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -42,11 +41,7 @@ async fn reaches(server: &Server, series: &str, test: impl Fn(f64) -> bool) -> R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let setup = Setup::default().with_faults();
     let (server, hook) = (Server::start(setup).await?, Hook::listen(b"none").await?);
     let client = server.client()?;
     let endpoint = Endpoint {

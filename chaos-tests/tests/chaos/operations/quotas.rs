@@ -1,14 +1,11 @@
 //! Quotas delay work without losing or reordering it.
 
-use crate::support::{
-    customer, execution, now, publish, says, send, signal, skipped, until_execution,
-};
+use crate::support::{customer, execution, now, publish, says, send, signal, until_execution};
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::{Cluster, WHOLE};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::http::post;
 use sojourn_chaos_tests::invariants::{stages, timeline};
@@ -85,16 +82,7 @@ async fn until_stages(client: &Client, who: &str, expected: &[&str]) -> Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("moves continue the next day", "there is no C compiler");
-        return Ok(());
-    };
-    let faults = Some(library.path());
-    let mut server = Server::start(Setup {
-        faults,
-        ..Setup::default()
-    })
-    .await?;
+    let mut server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, ORDER).await?;
     limit(&cli, "--moves-per-day", 5).await?;

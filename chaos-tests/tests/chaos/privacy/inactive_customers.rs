@@ -2,12 +2,11 @@
 
 use crate::customers::merges::{link_identifiers, signal, who};
 use crate::privacy::erasure::is_refused;
-use crate::support::{publish, says, send, skipped};
+use crate::support::{publish, says, send};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::WHOLE;
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
 use sojourn_chaos_tests::wait::until;
@@ -172,14 +171,7 @@ async fn meet_customers(client: &Client, cli: &Cli) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("a retention period", "there is no C compiler");
-        return Ok(());
-    };
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    };
+    let setup = Setup::default().with_faults();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "3600")).await?;
     let (client, cli) = (server.client()?, server.commands());
     meet_customers(&client, &cli).await?;

@@ -4,10 +4,9 @@ use crate::support::guarded::Guarded;
 use crate::support::senders::{
     FORM, GZIP, described, gzip, post, put_hook, received, request, use_types,
 };
-use crate::support::{publish, says, skipped, until_execution};
+use crate::support::{publish, says, until_execution};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::faults::Library;
 use sojourn_chaos_tests::hook::hmac_sha256;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -154,15 +153,7 @@ async fn forms_multipart_and_gzip_are_decoded_within_limits() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_identical_body_without_an_id_is_a_retry_only_for_a_while() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("identical bodies", "there is no C compiler");
-        return Ok(());
-    };
-    let server = Server::start(Setup {
-        faults: Some(library.path()),
-        ..Setup::default()
-    })
-    .await?;
+    let server = Server::start(Setup::default().with_faults()).await?;
     use_types(&server.client()?, &["desk.open"]).await?;
     let url = put_hook(
         &server.commands(),

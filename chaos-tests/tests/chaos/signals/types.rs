@@ -165,7 +165,8 @@ async fn the_catalogue_is_bounded_and_says_when_it_is_incomplete() -> Result<()>
 async fn examples_are_deleted_after_the_retention_period() -> Result<()> {
     let setup = Setup::default()
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")
-        .env("SOJOURN_RETENTION__ENDED", "12s");
+        .env("SOJOURN_RETENTION__ENDED", "1h")
+        .with_faults();
     let server = Server::start(setup).await?;
     let client = server.client()?;
     let paid = signal("shop.paid", &customer("ann"), "1");
@@ -178,6 +179,7 @@ async fn examples_are_deleted_after_the_retention_period() -> Result<()> {
             Ok((has_example == expected).then_some(()))
         })
         .await?;
+        server.faults()?.skip(Duration::from_hours(1))?;
     }
     let feed = client.recent_signals(Default::default()).await?;
     ensure!(received(&client).await?.is_empty() && feed.signals.is_empty());

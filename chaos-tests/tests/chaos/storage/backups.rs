@@ -126,7 +126,7 @@ stages:
   - stage: sent
     enter: [{ signal: { to: "id={{ signal.data.friend }}", type: l.tick } }]
     transitions: [{ to: waiting, on: web.seen }]
-  - { stage: waiting, transitions: [{ to: over, after: 4s }] }
+  - { stage: waiting, transitions: [{ to: over, after: 10m }] }
   - { stage: over, end: done }
 "#;
 
@@ -135,6 +135,7 @@ async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_ma
 {
     let old = Server::start(Setup {
         shards: 2,
+        faults: true,
         ..Setup::default()
     })
     .await?;
@@ -172,12 +173,16 @@ async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_ma
     mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
     late["shards"][shard] = early["shards"][shard].clone();
     std::fs::write(file, mixed.to_string())?;
+    old.faults()?.skip(Duration::from_mins(10))?;
     until_execution(&client, &ann, "invite", "is over", |e| e.stage == "over").await?;
 
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restored(&place, Setup::default().with_faults()).await?;
+    new.faults()?.skip(Duration::from_mins(10))?;
     let client = new.client()?;
+    // This also waits until the shards have an owner.
+    has_hashes_of(&new, &late).await?;
     let refused = client
-        .with_deadline(Duration::from_millis(1_500))
+        .with_deadline(Duration::from_secs(4))
         .send(signal("l.tick", &ann, "3"))
         .await;
     says(&format!("{refused:?}"), "begin-restored")?;

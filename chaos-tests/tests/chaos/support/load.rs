@@ -1,4 +1,4 @@
-//! What the stories of several nodes share.
+//! Background load for cluster tests, and checks that none of its signals is lost or repeated.
 
 use anyhow::{Result, bail, ensure};
 use sojourn_chaos_tests::invariants::{

@@ -6,7 +6,7 @@ use crate::support::senders::{post, put_hook};
 use crate::support::{execution, publish, says, send};
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
-use sojourn_chaos_tests::faults::{Library, micros};
+use sojourn_chaos_tests::faults::micros;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Identifier, Signal};
@@ -94,11 +94,9 @@ customer: { crm_id: body.id }
 attributes: { unsubscribed: body.off }
 suppress: [{ channel: phone, reason: body.sms }]
 "#;
-    let library = Library::build()?;
-    let setup = Setup {
-        faults: Some(library.path()),
-        ..Setup::default().env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0")
-    };
+    let setup = Setup::default()
+        .env("SOJOURN_LIMITS__HOOK_SEARCH_MS", "0")
+        .with_faults();
     let server = Server::start(setup).await?;
     let (client, patience) = (server.client()?, Duration::from_secs(30));
     let mut urls = Vec::new();

@@ -157,21 +157,20 @@ async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> 
 async fn a_restore_keeps_members_and_drops_the_notices_that_are_overdue() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
-    let when = "customer.plan == \"pro\" || !happened(app.login, 10s)";
+    let when = "customer.plan == \"pro\" || !happened(app.login, 10m)";
     put(&server, "due", when).await?;
     publish(&client, &greeting("due", 10)).await?;
     set_plan(&client, "ann", "pro").await?;
     has_greeted(&cli, 1).await?;
     send(&client, event("app.login", "bob")).await?;
-    let lapses = tokio::time::Instant::now() + Duration::from_secs(11);
     let place = server.scratch().join("backups").display().to_string();
     let backup = cli.json(&["backup", "now", "--to", &place]).await?;
     has_greeted(&cli, 1).await?;
     server.kill()?;
 
-    let (new, _) = restored(&place, Setup::default()).await?;
+    let (new, _) = restored(&place, Setup::default().with_faults()).await?;
     has_hashes_of(&new, &backup).await?;
-    tokio::time::sleep_until(lapses).await;
+    new.faults()?.skip(Duration::from_mins(11))?;
     let (client, cli) = (new.client()?, new.commands());
     cli.ends(0, &words("cluster begin-restored")).await?;
     cli.ends(0, &words("alert delay --fire 0s")).await?;

@@ -5,15 +5,13 @@ use super::{
     until_news,
 };
 use crate::journeys::batches::words;
-use crate::support::{says, skipped};
+use crate::support::says;
 use anyhow::{Result, ensure};
 use serde_json::json;
-use sojourn_chaos_tests::faults::Library;
-use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
 use sojourn_client::wire::{self, AlertKind, BroadcastState};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 async fn until_alert(client: &Client, kind: AlertKind) -> Result<wire::Alert> {
     until("the alert fires", WITHIN, async || {
@@ -31,10 +29,10 @@ fn soon(zone: &str, seconds: i64) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_scheduled_broadcast_is_listed_when_due_and_pauses_above_its_ceiling() -> Result<()> {
-    let (mut shop, cli) = shop(setup(), 3).await?;
+    let (mut shop, cli) = shop(setup().with_faults(), 3).await?;
     run(&cli, 0, "workspace update --time-zone Asia/Tokyo").await?;
     run(&cli, 0, SEND).await?;
-    let line = format!("{SEND} --at {} --at-most 3", soon("Asia/Tokyo", 10)?);
+    let line = format!("{SEND} --at {} --at-most 3", soon("Asia/Tokyo", 600)?);
     let shown = cli.json(&words(&line)).await?;
     ensure!(shown["state"] == "scheduled", "{shown}");
     add_members(&shop.client, 3..5).await?;
@@ -57,6 +55,7 @@ async fn a_scheduled_broadcast_is_listed_when_due_and_pauses_above_its_ceiling()
             .is_err()
     );
     shop.server.crash().await?;
+    shop.server.faults()?.skip(Duration::from_secs(600))?;
 
     let client = &shop.client;
     says(
@@ -80,7 +79,7 @@ async fn a_scheduled_broadcast_is_listed_when_due_and_pauses_above_its_ceiling()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
-    let (shop, cli) = shop(setup(), 4).await?;
+    let (shop, cli) = shop(setup().with_faults(), 4).await?;
     let client = &shop.client;
     run(&cli, 0, "workspace update --time-zone Asia/Dubai").await?;
     for (n, zone) in [(1, "Asia/Muscat"), (2, "Asia/Tokyo"), (3, "America/Lima")] {
@@ -92,8 +91,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
         .await?;
     }
     run(&cli, 0, SEND).await?;
-    let due = Instant::now() + Duration::from_secs(15);
-    let line = format!("{SEND} --at {} --local", soon("Asia/Dubai", 15)?);
+    let line = format!("{SEND} --at {} --local", soon("Asia/Dubai", 600)?);
     let dry = cli.json(&words(&line)).await?;
     ensure!(
         dry["reached"] == 3 && dry["excluded"][0]["code"] == "time_passed",
@@ -105,7 +103,9 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
     })
     .await?;
     run(&cli, 0, "broadcast pause news").await?;
-    tokio::time::sleep_until((due + Duration::from_secs(2)).into()).await;
+    shop.server.faults()?.skip(Duration::from_secs(600))?;
+    // Time for the emails to go out if the pause did not hold them.
+    tokio::time::sleep(Duration::from_secs(3)).await;
     ensure!(shop.relay.asked().is_empty());
 
     run(&cli, 0, "broadcast resume news").await?;
@@ -148,12 +148,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
-    let Ok(library) = Library::build() else {
-        skipped("late broadcasts", "there is no C compiler");
-        return Ok(());
-    };
-    let faults = Some(library.path());
-    let (mut shop, cli) = shop(Setup { faults, ..setup() }, 3).await?;
+    let (mut shop, cli) = shop(setup().with_faults(), 3).await?;
     // One has not started, and the other's members are waiting for their time.
     run(&cli, 0, SEND).await?;
     let at = format!("--at {} --at-most 3", soon("UTC", 600)?);
