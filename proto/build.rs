@@ -10,6 +10,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let set = schemas()?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("descriptors.bin"), set.encode_to_vec())?;
+    let mut bare = set.clone();
+    for file in &mut bare.file {
+        file.source_code_info = None;
+    }
+    std::fs::write(out.join("bare.bin"), bare.encode_to_vec())?;
     std::fs::write(out.join("rpc.rs"), rpc_types(&set)?)?;
     std::fs::write(out.join("scope.rs"), scopes(&set)?)?;
     // The codec looks up the schema of a request by its name.

@@ -1,7 +1,7 @@
 //! The parts of the audit trail that follow from the schemas: the text that a row's hash covers, and which fields differ
 //! between two messages.
 
-use crate::DESCRIPTORS;
+use crate::BARE_DESCRIPTORS;
 use crate::v1::AuditRow;
 use prost::encoding::{DecodeContext, decode_key, skip_field};
 use prost::{Message, Name};
@@ -44,7 +44,7 @@ fn netstrings<'a>(values: impl IntoIterator<Item = &'a String>) -> String {
 /// The number and name of each field, by the full name of its message.
 static FIELDS: LazyLock<HashMap<String, Vec<(u32, String)>>> = LazyLock::new(|| {
     let mut messages = HashMap::new();
-    for file in FileDescriptorSet::decode(DESCRIPTORS)
+    for file in FileDescriptorSet::decode(BARE_DESCRIPTORS)
         .unwrap_or_default()
         .file
     {

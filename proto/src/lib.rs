@@ -36,3 +36,6 @@ pub use packages::v1;
 
 /// The encoded `FileDescriptorSet` of all schemas, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+
+/// [`DESCRIPTORS`] without comments and source locations, which take most of the time to decode.
+pub const BARE_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/bare.bin"));

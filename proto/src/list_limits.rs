@@ -3,7 +3,7 @@
 //! An empty item takes two bytes on the wire and up to hundreds in memory, so a limit on bytes alone does not protect a
 //! node. The count follows the schemas, which covers every request of `sojourn.v1`, including future ones.
 
-use crate::DESCRIPTORS;
+use crate::BARE_DESCRIPTORS;
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use prost::{Message as _, Name};
 use prost_types::field_descriptor_proto::{Label, Type};
@@ -144,7 +144,7 @@ static SCHEMAS: LazyLock<Schemas> = LazyLock::new(|| {
     // The stream carries each signal as bytes, which are decoded separately.
     schemas.requests.insert(".sojourn.v1.Signal".to_owned());
     // The build script encoded these descriptors, so they decode.
-    let files = FileDescriptorSet::decode(DESCRIPTORS)
+    let files = FileDescriptorSet::decode(BARE_DESCRIPTORS)
         .unwrap_or_default()
         .file;
     for file in files.iter().filter(|file| file.package() == PUBLIC_PACKAGE) {

@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 const DEPTH: usize = 3;
 
 static SCHEMAS: LazyLock<DescriptorPool> =
-    LazyLock::new(|| DescriptorPool::decode(sojourn_proto::DESCRIPTORS).unwrap_or_default());
+    LazyLock::new(|| DescriptorPool::decode(sojourn_proto::BARE_DESCRIPTORS).unwrap_or_default());
 
 /// The row for a successful call; `None` if it was a dry run.
 pub(super) fn describe(
