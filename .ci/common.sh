@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Shared by .ci/run and .ci/long: installs the tools, runs steps and prints the summary. Source it from the repository root.
+# Shared by .ci/run, .ci/slow and .ci/long: installs the tools, runs steps and prints the summary. Source it from the repository root.
 
 # The summary parses the test output.
 export CARGO_TERM_COLOR=never NO_COLOR=1
@@ -16,8 +16,18 @@ if [ -n "${CI:-}" ] && [ ! -d "$target/debug" ]; then export CARGO_INCREMENTAL=0
 scratch=$(mktemp -d)
 log=$scratch/log
 failed_steps=()
+step_times=()
 background_job=
 : >"$log"
+
+# Prints each step's time, and the slowest Rust and browser tests.
+print_times() {
+    echo "== times"
+    printf '%8d s  %s\n' "${step_times[@]}" "$SECONDS" total
+    sed -nE 's/^test (.*) \.\.\. .* <([0-9.]+)s>$/\2 \1/p; s/^ +(✓|×) .*(test\/.* > .*) ([0-9]+)([0-9]{3})ms$/\3.\4 \2/p' "$log" |
+        LC_ALL=C sort -rn |
+        awk 'NR == 1 { print "== slowest tests" } NR <= 20 { time = $1; $1 = ""; printf "%8.1f s %s\n", time, $0 }'
+}
 
 # Prints "N passed, N failed, N skipped" as the last line, however the script ends.
 finish() {
@@ -27,6 +37,7 @@ finish() {
         echo "== $background_name was stopped"
         tail -n 20 "$scratch/background"
     fi
+    print_times
     if [ "$status" -ne 0 ]; then failed_steps+=("(aborted)"); fi
     if [ "${#failed_steps[@]}" -gt 0 ]; then
         echo "failed steps: ${failed_steps[*]}"
@@ -34,7 +45,7 @@ finish() {
     fi
     awk -v failed_steps="${#failed_steps[@]}" '
         # A Rust test that cannot run prints "skipped: NAME: REASON", perhaps several times, and then passes.
-        /(^|\.\.\. |\.\.\. ok)skipped: / {
+        /(^|\.\.\. |\.\.\. ok|s>)skipped: / {
             name = $0; sub(/^.*skipped: /, "", name); sub(/: .*$/, "", name)
             if (!seen[name]++) { passed--; skipped++ }
         }
@@ -75,6 +86,14 @@ step() {
     echo "== $name"
     "$@" 2>&1 | tee -a "$log" || failed_steps+=("$name")
     echo "== $name took $((SECONDS - started)) s"
+    step_times+=("$((SECONDS - started))" "$name")
+}
+
+# timed COMMAND...: runs a `cargo test` command so that it prints the time of each test.
+timed() {
+    local host
+    host=$(rustc --print host-tuple | tr 'a-z-' 'A-Z_')
+    env "CARGO_TARGET_${host}_RUNNER=.ci/timed" "$@"
 }
 
 # background NAME COMMAND...: starts a step that gets only the CPU that other steps leave idle. There can be one at a time.
@@ -97,6 +116,7 @@ await_background() {
     background_job=
     cat "$scratch/background"
     echo "== $background_name started $((waiting - background_started)) s earlier, and took $((SECONDS - waiting)) s more"
+    step_times+=("$((SECONDS - waiting))" "$background_name, after $((waiting - background_started)) s in the background")
     if [ "$status" -ne 0 ]; then failed_steps+=("$background_name"); fi
     return "$status"
 }
@@ -208,6 +228,12 @@ install_test_tools() {
     rclone serve --help 2>/dev/null | grep -w s3 >/dev/null || conda_install rclone 1.73.3
     SOJOURN_RCLONE=$(command -v rclone)
     export SOJOURN_RCLONE
+}
+
+install_slow_test_tools() {
+    install_test_tools
+    has dpkg-shlibdeps || apt_install dpkg-dev
+    has systemd-analyze || apt_install systemd
 }
 
 install_sdk_tools() {

@@ -13,6 +13,7 @@ export default defineConfig({
         test: {
           name: "stories",
           include: ["test/**/*.story.ts"],
+          tags: [{ name: "slow", description: "Long scenarios and further variations, which .ci/slow runs" }],
           globalSetup: "test/setup.ts",
           environment: "node",
           expect: { poll: { timeout: 30_000 } },

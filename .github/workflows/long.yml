@@ -15,11 +15,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        # The part `slow` has its own nightly workflow.
         part: [tests, build, package, deny, advisories, openapi, simulations, bugs, chaos, trials]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      # The full-disk tests need root to mount a tmpfs. The CI workflow runs unprivileged and skips them.
+      # The full-disk tests need root to mount a tmpfs.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/long ${{ matrix.part }}
       - if: always() && matrix.part == 'chaos'
         uses: actions/upload-artifact@v4

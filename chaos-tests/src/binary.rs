@@ -55,6 +55,8 @@ fn find() -> Result<PathBuf> {
             command.env_remove(&*name);
         }
     }
+    // .ci/timed sets this for the test program, and build scripts watch it too.
+    command.env_remove("RUSTC_BOOTSTRAP");
     let built = command.output().context("cargo cannot be started")?;
     if !built.status.success() {
         bail!("the binary sojourn cannot be built: see above");

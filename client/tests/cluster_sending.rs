@@ -212,6 +212,7 @@ async fn a_node_that_dies_under_load_is_passed_over() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
     for seed in 1..=scale::scaled(4) as u64 {
         let world = World::new(move |number, _| match mixed(seed, number) % 80 {

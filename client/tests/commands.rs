@@ -116,6 +116,7 @@ async fn an_import_adds_up_and_again_is_all_duplicates() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     let world = World::faultless();
     world.state().admin.status.cluster = "one".to_owned();
@@ -541,6 +542,7 @@ async fn a_bench_measures_calls_and_streams_in_closed_and_open_loop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_bench_of_a_cluster_asks_each_owner() {
     let world = World::faultless();
     world.state().topology.forwards = true;

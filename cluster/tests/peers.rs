@@ -391,6 +391,7 @@ fn who_comes_back_listens_before_it_stands_for_election() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn with_five_voters_the_leadership_is_given_too() {
     world(async |world| {
         for id in 1..=5 {
@@ -403,6 +404,7 @@ fn with_five_voters_the_leadership_is_given_too() {
 
 /// As in a catalog whose nodes have come and gone.
 #[test]
+#[ignore = "slow"]
 fn with_five_voters_that_share_the_last_rank_the_leadership_is_given_too() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
@@ -470,6 +472,7 @@ fn all_three_come_back_from_their_logs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_node_that_is_not_heard_or_does_not_hear_changes_nothing_acknowledged() {
     world(async |world| {
         *world = World::of_three().await;

@@ -123,39 +123,43 @@ const metrics: Metric[] = ["paths", "events", "drop_offs", "conversion", "wait",
 const units = ["hour", "weekday", "day", "week", "month", "quarter", "year"];
 const axes = ["activity", "next", "first", "last", "vars.plan", ...units, ...units.map((unit) => `begun_${unit}`)];
 
-test("a cell of every metric and axis opens exactly the records that it counted", async () => {
-  const asked = [
-    ...metrics.map((metric) => ({ metric, by: "activity" })),
-    ...axes.slice(1).map((by, at) => ({ by, metric: metrics[(at + 2) % metrics.length] ?? "paths" })),
-  ];
-  const cards = asked.map(({ metric, by }): Card => {
-    const variable = metric === "sum" || metric === "mean" ? "amount" : undefined;
-    return { title: `${metric} by ${by}`, type: "pivot", paths: "shop", metric, variable, by, split: "vars.plan" };
-  });
-  const user = await User.with(browser, inject("console"));
-  for (const [at, { metric, by }] of asked.entries()) {
-    // Small dashboards are quick to return to.
-    if (at % 3 === 0) {
-      await put("cells", cards.slice(at, at + 3), "2023-12-20..2024-01-31");
-      await user.open(`${here}/cells`);
+test(
+  "a cell of every metric and axis opens exactly the records that it counted",
+  { tags: ["slow"], timeout: 180_000 },
+  async () => {
+    const asked = [
+      ...metrics.map((metric) => ({ metric, by: "activity" })),
+      ...axes.slice(1).map((by, at) => ({ by, metric: metrics[(at + 2) % metrics.length] ?? "paths" })),
+    ];
+    const cards = asked.map(({ metric, by }): Card => {
+      const variable = metric === "sum" || metric === "mean" ? "amount" : undefined;
+      return { title: `${metric} by ${by}`, type: "pivot", paths: "shop", metric, variable, by, split: "vars.plan" };
+    });
+    const user = await User.with(browser, inject("console"));
+    for (const [at, { metric, by }] of asked.entries()) {
+      // Small dashboards are quick to return to.
+      if (at % 3 === 0) {
+        await put("cells", cards.slice(at, at + 3), "2023-12-20..2024-01-31");
+        await user.open(`${here}/cells`);
+      }
+      const table = card(user, `${metric} by ${by}`);
+      await table.getByRole("columnheader", { name: "Not set" }).waitFor();
+      const column = (await table.getByRole("columnheader").allTextContents()).indexOf("Not set") + 1;
+      const link = `td:nth-child(${column}) > span > a`;
+      const row = table.locator(`tbody tr:has(${link})`).first();
+      const label = (await row.getByRole("cell").first().textContent())?.replace("*", "");
+      const expected = paths.filter(
+        (path) =>
+          path.plan === undefined &&
+          path.events.some((_, index) => labelOf(by, path, index) === label && counts(metric, path, index)),
+      );
+      if (metric === "paths" || metric === "drop_offs")
+        expect(await row.locator(link).textContent()).toBe(`${expected.length}`);
+      await opens(user, row.locator(link), expected, `${metric} by ${by} at ${label}`);
     }
-    const table = card(user, `${metric} by ${by}`);
-    await table.getByRole("columnheader", { name: "Not set" }).waitFor();
-    const column = (await table.getByRole("columnheader").allTextContents()).indexOf("Not set") + 1;
-    const link = `td:nth-child(${column}) > span > a`;
-    const row = table.locator(`tbody tr:has(${link})`).first();
-    const label = (await row.getByRole("cell").first().textContent())?.replace("*", "");
-    const expected = paths.filter(
-      (path) =>
-        path.plan === undefined &&
-        path.events.some((_, index) => labelOf(by, path, index) === label && counts(metric, path, index)),
-    );
-    if (metric === "paths" || metric === "drop_offs")
-      expect(await row.locator(link).textContent()).toBe(`${expected.length}`);
-    await opens(user, row.locator(link), expected, `${metric} by ${by} at ${label}`);
-  }
-  expect(user.errors).toEqual([]);
-}, 180_000);
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test("a number on every type of card opens exactly the records that it counted", async () => {
   const shop = { paths: "shop" };

@@ -154,34 +154,38 @@ describe("the builder", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("a mistake in the code is shown on its card and in the list, and the draft survives a reload", async () => {
-    const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    const address = `${await published("wrong")}/edit`;
-    await user.open(address);
-    const { page } = user;
-    await user.click(user.button("Code"));
-    await text(page).getByText("within: 3d").click();
-    await page.keyboard.press("End");
-    await page.keyboard.press("Enter");
-    await page.keyboard.type("wen");
-    await page.keyboard.type(": vars.amount / 2 > 1");
-    await user.sees("1 problem");
-    await user.click(user.button("Canvas"));
-    await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
-    await user.click(user.button("1 problem"));
-    await user.click(user.button(/^Line 38 wen /));
-    await text(page).getByText("wen").waitFor();
-    await page.keyboard.press("Control+s");
-    await user.sees(/Draft saved at/);
-    await user.open(address);
-    await user.sees("1 problem");
-    await user.click(user.button("Discard draft…"));
-    await user.click(page.getByRole("dialog").getByRole("button", { name: "Discard draft" }));
-    await user.sees("No changes");
-    await user.open(address);
-    await user.sees("No changes");
-    expect(user.errors).toEqual([]);
-  });
+  test(
+    "a mistake in the code is shown on its card and in the list, and the draft survives a reload",
+    { tags: ["slow"] },
+    async () => {
+      const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
+      const address = `${await published("wrong")}/edit`;
+      await user.open(address);
+      const { page } = user;
+      await user.click(user.button("Code"));
+      await text(page).getByText("within: 3d").click();
+      await page.keyboard.press("End");
+      await page.keyboard.press("Enter");
+      await page.keyboard.type("wen");
+      await page.keyboard.type(": vars.amount / 2 > 1");
+      await user.sees("1 problem");
+      await user.click(user.button("Canvas"));
+      await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
+      await user.click(user.button("1 problem"));
+      await user.click(user.button(/^Line 38 wen /));
+      await text(page).getByText("wen").waitFor();
+      await page.keyboard.press("Control+s");
+      await user.sees(/Draft saved at/);
+      await user.open(address);
+      await user.sees("1 problem");
+      await user.click(user.button("Discard draft…"));
+      await user.click(page.getByRole("dialog").getByRole("button", { name: "Discard draft" }));
+      await user.sees("No changes");
+      await user.open(address);
+      await user.sees("No changes");
+      expect(user.errors).toEqual([]);
+    },
+  );
 
   test("publishing does not overwrite a version that went live meanwhile", async () => {
     const user = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
@@ -272,31 +276,35 @@ describe("the builder", () => {
     expect(user.errors).toEqual([]);
   });
 
-  test("two people change one draft: both texts are shown, and nothing is overwritten", async () => {
-    const address = `${await published("shared")}/edit#at=live`;
-    const kim = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
-    await kim.open(address);
-    await kim.page.getByLabel("Name", { exact: true }).waitFor();
-    const bo = await User.with(browser, inject("console"), { width: 1600, height: 1000, name: "Bo" });
-    await bo.open(address);
-    await bo.page.getByLabel("Name", { exact: true }).fill("Running");
-    await bo.sees(/Draft saved at/);
-    await kim.page.getByLabel("Name", { exact: true }).fill("Open");
-    await kim.sees(/Bo changed this draft at/);
-    await kim.page.getByRole("region", { name: "Bo’s" }).getByText("title: Running").waitFor();
-    await kim.page.getByRole("region", { name: "Mine" }).getByText("title: Open").waitFor();
-    expect(await kim.barriers()).toEqual([]);
-    const draft = async () => (await api.journeys.getDraft({ workspace: "shared", journey: "loan" })).draft;
-    expect((await draft())?.text).toContain("title: Running");
-    await kim.click(kim.button("Keep mine"));
-    await kim.sees(/Draft saved at/);
-    expect((await draft())?.text).toContain("title: Open");
-    // Bo changed nothing since, and is notified
-    await bo.sees(/Kim saved a newer draft at/);
-    await bo.click(bo.button("Load it"));
-    await card(bo.page, "live").getByText("Open", { exact: true }).waitFor();
-    expect([...kim.errors, ...bo.errors]).toEqual([]);
-  });
+  test(
+    "two people change one draft: both texts are shown, and nothing is overwritten",
+    { tags: ["slow"] },
+    async () => {
+      const address = `${await published("shared")}/edit#at=live`;
+      const kim = await User.with(browser, inject("console"), { width: 1600, height: 1000 });
+      await kim.open(address);
+      await kim.page.getByLabel("Name", { exact: true }).waitFor();
+      const bo = await User.with(browser, inject("console"), { width: 1600, height: 1000, name: "Bo" });
+      await bo.open(address);
+      await bo.page.getByLabel("Name", { exact: true }).fill("Running");
+      await bo.sees(/Draft saved at/);
+      await kim.page.getByLabel("Name", { exact: true }).fill("Open");
+      await kim.sees(/Bo changed this draft at/);
+      await kim.page.getByRole("region", { name: "Bo’s" }).getByText("title: Running").waitFor();
+      await kim.page.getByRole("region", { name: "Mine" }).getByText("title: Open").waitFor();
+      expect(await kim.barriers()).toEqual([]);
+      const draft = async () => (await api.journeys.getDraft({ workspace: "shared", journey: "loan" })).draft;
+      expect((await draft())?.text).toContain("title: Running");
+      await kim.click(kim.button("Keep mine"));
+      await kim.sees(/Draft saved at/);
+      expect((await draft())?.text).toContain("title: Open");
+      // Bo changed nothing since, and is notified
+      await bo.sees(/Kim saved a newer draft at/);
+      await bo.click(bo.button("Load it"));
+      await card(bo.page, "live").getByText("Open", { exact: true }).waitFor();
+      expect([...kim.errors, ...bo.errors]).toEqual([]);
+    },
+  );
 
   test("recorded signals show what a change would have done", async () => {
     const address = await published("replay");

@@ -117,260 +117,268 @@ test("an abandoned cart: an email every three days until the purchase", async ()
   expect(user.errors).toEqual([]);
 }, 240_000);
 
-test("a webinar: a confirmation, reminders that follow the date, and a sales task for attendees", async () => {
-  const workspace = `webinar-${run}`;
-  const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
-  await enter(panel, "Name", "Webinar 2027");
-  await enter(panel, "Signal", "webinar.registered");
-  await button(panel, "Add variable").click();
-  await enter(panel, "Variable name", "starts");
-  await choose(panel, "Type", "Date and time");
-  await enter(panel, "Value from", "signal.data.starts");
-  await enter(panel, "Time zone", "Europe/Amsterdam");
+test(
+  "a webinar: a confirmation, reminders that follow the date, and a sales task for attendees",
+  { tags: ["slow"], timeout: 240_000 },
+  async () => {
+    const workspace = `webinar-${run}`;
+    const { user, page, panel, card, tests, block, select, publish } = await blankCanvas(workspace);
+    await enter(panel, "Name", "Webinar 2027");
+    await enter(panel, "Signal", "webinar.registered");
+    await button(panel, "Add variable").click();
+    await enter(panel, "Variable name", "starts");
+    await choose(panel, "Type", "Date and time");
+    await enter(panel, "Value from", "signal.data.starts");
+    await enter(panel, "Time zone", "Europe/Amsterdam");
 
-  await block("Stage").click();
-  await page.keyboard.type("Registered\n");
-  await block("Send email").click();
-  await enter(panel, "Subject", "You are registered");
-  await enter(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
-  await block("Reminder").click();
-  await enter(panel, "Date field", "vars.starts");
-  await button(panel, "Add another time").click();
-  await enter(panel, "Time before (2)", "1");
-  await choose(panel, "Time before (2): unit", "hours");
-  await choose(panel, "Add to reminder actions", "Send email");
-  await enter(panel, "Subject", "Reminder");
-  await field(panel, "Insert field").first().selectOption("round");
-  await enter(panel, "Message", "We start soon.");
-  await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
-  expect(await user.barriers()).toEqual([]);
+    await block("Stage").click();
+    await page.keyboard.type("Registered\n");
+    await block("Send email").click();
+    await enter(panel, "Subject", "You are registered");
+    await enter(panel, "Message", "Thanks for registering, {{ customer.name }}.\nSee you there!");
+    await block("Reminder").click();
+    await enter(panel, "Date field", "vars.starts");
+    await button(panel, "Add another time").click();
+    await enter(panel, "Time before (2)", "1");
+    await choose(panel, "Time before (2): unit", "hours");
+    await choose(panel, "Add to reminder actions", "Send email");
+    await enter(panel, "Subject", "Reminder");
+    await field(panel, "Insert field").first().selectOption("round");
+    await enter(panel, "Message", "We start soon.");
+    await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
+    expect(await user.barriers()).toEqual([]);
 
-  await block("Act and stay").click();
-  await enter(panel, "Signal", "webinar.moved");
-  await choose(panel, "Add to actions on transition", "Send email");
-  await enter(panel, "Subject", "New date");
-  await enter(panel, "Message", "The webinar has moved.");
-  await choose(panel, "Recipient", "A colleague");
-  await enter(panel, "To", "events@example.com");
-  await card("registered").getByText("stay", { exact: true }).waitFor();
+    await block("Act and stay").click();
+    await enter(panel, "Signal", "webinar.moved");
+    await choose(panel, "Add to actions on transition", "Send email");
+    await enter(panel, "Subject", "New date");
+    await enter(panel, "Message", "The webinar has moved.");
+    await choose(panel, "Recipient", "A colleague");
+    await enter(panel, "To", "events@example.com");
+    await card("registered").getByText("stay", { exact: true }).waitFor();
 
-  await block("Time delay").click();
-  await choose(panel, "Wait: type", "Date from a field");
-  await enter(panel, "Date field", "vars.starts");
-  await enter(panel, "Offset", "3");
-  await choose(panel, "Offset: unit", "hours");
-  await choose(panel, "Offset: direction", "after");
-  await choose(panel, "Next stage", "New end stage: lost");
-  await block("Signal received").click();
-  await enter(panel, "Signal", "webinar.attended");
-  await choose(panel, "Next stage", "New end stage: converted");
-  await choose(panel, "Add to actions on transition", "Create task");
-  await enter(panel, "Title", "Call the attendee");
-  await enter(panel, "Queue", "sales");
-  await enter(panel, "Due in", "2");
-  await enter(panel, "Outcomes", "won");
-  await enter(panel, "Outcomes", "lost");
-  await button(panel, "Back to Registered").click();
-  await button(panel, "Move transition 3 up").click();
-  await select("converted");
-  await enter(panel, "Name", "Attended");
+    await block("Time delay").click();
+    await choose(panel, "Wait: type", "Date from a field");
+    await enter(panel, "Date field", "vars.starts");
+    await enter(panel, "Offset", "3");
+    await choose(panel, "Offset: unit", "hours");
+    await choose(panel, "Offset: direction", "after");
+    await choose(panel, "Next stage", "New end stage: lost");
+    await block("Signal received").click();
+    await enter(panel, "Signal", "webinar.attended");
+    await choose(panel, "Next stage", "New end stage: converted");
+    await choose(panel, "Add to actions on transition", "Create task");
+    await enter(panel, "Title", "Call the attendee");
+    await enter(panel, "Queue", "sales");
+    await enter(panel, "Due in", "2");
+    await enter(panel, "Outcomes", "won");
+    await enter(panel, "Outcomes", "lost");
+    await button(panel, "Back to Registered").click();
+    await button(panel, "Move transition 3 up").click();
+    await select("converted");
+    await enter(panel, "Name", "Attended");
 
-  await button(page, "Test").click();
-  await button(tests, "Send webinar.registered").click();
-  // The message needs a name, so it fails for a customer without one, as it would in production.
-  await tests.getByText("“Email: You are registered” fails: customer.name is not set").waitFor();
-  await button(tests, "Edit data").click();
-  await button(tests, "Add attribute").click();
-  await enter(tests, "Name of attribute 1", "name");
-  await enter(tests, "Value of attribute 1", "Ada");
-  await tests.getByText("Send email “You are registered”").waitFor();
-  await button(tests, "Add property").click();
-  await enter(tests, "Name of property 1", "starts");
-  await enter(tests, "Value of property 1", "2031-03-01T15:00");
-  await tests.getByRole("button", { name: /^Skip ahead \d+ days/ }).click();
-  await tests.getByText("Send email “Reminder 1”").waitFor();
-  await button(tests, "Send webinar.moved").click();
-  await tests.getByText("Send email “New date”").waitFor();
-  await button(tests, "Skip ahead 23 hours").click();
-  await tests.getByText("Send email “Reminder 2”").waitFor();
-  await button(tests, "Send webinar.attended").click();
-  await tests.getByText("Create task “Call the attendee” (sales)").waitFor();
-  await button(tests, "Save as test").click();
-  await user.sees("1 test passes");
-  await publish();
+    await button(page, "Test").click();
+    await button(tests, "Send webinar.registered").click();
+    // The message needs a name, so it fails for a customer without one, as it would in production.
+    await tests.getByText("“Email: You are registered” fails: customer.name is not set").waitFor();
+    await button(tests, "Edit data").click();
+    await button(tests, "Add attribute").click();
+    await enter(tests, "Name of attribute 1", "name");
+    await enter(tests, "Value of attribute 1", "Ada");
+    await tests.getByText("Send email “You are registered”").waitFor();
+    await button(tests, "Add property").click();
+    await enter(tests, "Name of property 1", "starts");
+    await enter(tests, "Value of property 1", "2031-03-01T15:00");
+    await tests.getByRole("button", { name: /^Skip ahead \d+ days/ }).click();
+    await tests.getByText("Send email “Reminder 1”").waitFor();
+    await button(tests, "Send webinar.moved").click();
+    await tests.getByText("Send email “New date”").waitFor();
+    await button(tests, "Skip ahead 23 hours").click();
+    await tests.getByText("Send email “Reminder 2”").waitFor();
+    await button(tests, "Send webinar.attended").click();
+    await tests.getByText("Create task “Call the attendee” (sales)").waitFor();
+    await button(tests, "Save as test").click();
+    await user.sees("1 test passes");
+    await publish();
 
-  expect(await liveJourney(workspace, "webinar_2027")).toEqual({
-    journey: "webinar_2027",
-    title: "Webinar 2027",
-    zone: "Europe/Amsterdam",
-    variables: { starts: { type: "time", from: "signal.data.starts" } },
-    entry: [{ on: "webinar.registered" }],
-    stages: [
-      {
-        stage: "registered",
-        title: "Registered",
-        enter: [
-          {
-            email: {
-              to,
-              subject: "You are registered",
-              text: `Thanks for registering, {{ customer.name }}.\nSee you there!${footer}`,
-            },
-          },
-        ],
-        remind: [
-          {
-            before: "vars.starts",
-            by: ["1d", "1h"],
-            do: [{ email: { to, subject: "Reminder {{ round }}", text: `We start soon.${footer}` } }],
-          },
-        ],
-        transitions: [
-          {
-            on: "webinar.moved",
-            do: [
-              {
-                email: {
-                  to: "events@example.com",
-                  internal: true,
-                  subject: "New date",
-                  text: "The webinar has moved.",
-                },
+    expect(await liveJourney(workspace, "webinar_2027")).toEqual({
+      journey: "webinar_2027",
+      title: "Webinar 2027",
+      zone: "Europe/Amsterdam",
+      variables: { starts: { type: "time", from: "signal.data.starts" } },
+      entry: [{ on: "webinar.registered" }],
+      stages: [
+        {
+          stage: "registered",
+          title: "Registered",
+          enter: [
+            {
+              email: {
+                to,
+                subject: "You are registered",
+                text: `Thanks for registering, {{ customer.name }}.\nSee you there!${footer}`,
               },
-            ],
-          },
-          {
-            to: "attended",
-            on: "webinar.attended",
-            do: [{ task: { title: "Call the attendee", to: "sales", due: "2d", outcomes: ["won", "lost"] } }],
-          },
-          { to: "lost", after: { field: "vars.starts", offset: "3h" } },
-        ],
-      },
-      { stage: "lost", end: "lost" },
-      { stage: "attended", title: "Attended", end: "converted" },
-    ],
-  });
+            },
+          ],
+          remind: [
+            {
+              before: "vars.starts",
+              by: ["1d", "1h"],
+              do: [{ email: { to, subject: "Reminder {{ round }}", text: `We start soon.${footer}` } }],
+            },
+          ],
+          transitions: [
+            {
+              on: "webinar.moved",
+              do: [
+                {
+                  email: {
+                    to: "events@example.com",
+                    internal: true,
+                    subject: "New date",
+                    text: "The webinar has moved.",
+                  },
+                },
+              ],
+            },
+            {
+              to: "attended",
+              on: "webinar.attended",
+              do: [{ task: { title: "Call the attendee", to: "sales", due: "2d", outcomes: ["won", "lost"] } }],
+            },
+            { to: "lost", after: { field: "vars.starts", offset: "3h" } },
+          ],
+        },
+        { stage: "lost", end: "lost" },
+        { stage: "attended", title: "Attended", end: "converted" },
+      ],
+    });
 
-  const registration = {
-    type: "webinar.registered",
-    data: { starts: "2031-03-01T15:00" },
-    attributes: { name: "Ann" },
-  };
-  await send(api, [{ who: "ann@example.com", ...registration }], workspace);
-  await readFirstEmail(user, workspace, "You are registered", "Thanks for registering, Ann.");
+    const registration = {
+      type: "webinar.registered",
+      data: { starts: "2031-03-01T15:00" },
+      attributes: { name: "Ann" },
+    };
+    await send(api, [{ who: "ann@example.com", ...registration }], workspace);
+    await readFirstEmail(user, workspace, "You are registered", "Thanks for registering, Ann.");
 
-  // The journey's page draws the same rows, with counts.
-  await user.open(`/w/${workspace}/journeys/webinar_2027`);
-  await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
-  await card("registered").getByText("stay", { exact: true }).waitFor();
-  await expect
-    .poll(() => card("registered").locator("[data-count=sent]").allTextContents())
-    .toEqual(["1 sent", "0 sent", "0 sent"]);
-  await select("registered");
-  await expect
-    .poll(async () =>
-      (await group(page, "Email: You are registered").getByRole("definition").allTextContents()).map(Number),
-    )
-    .toEqual([1, 0, 0, 0, 0]);
-  expect(await user.barriers()).toEqual([]);
-  expect(user.errors).toEqual([]);
-}, 240_000);
+    // The journey's page draws the same rows, with counts.
+    await user.open(`/w/${workspace}/journeys/webinar_2027`);
+    await card("registered").getByText("1 day and 1 hour before “starts”").waitFor();
+    await card("registered").getByText("stay", { exact: true }).waitFor();
+    await expect
+      .poll(() => card("registered").locator("[data-count=sent]").allTextContents())
+      .toEqual(["1 sent", "0 sent", "0 sent"]);
+    await select("registered");
+    await expect
+      .poll(async () =>
+        (await group(page, "Email: You are registered").getByRole("definition").allTextContents()).map(Number),
+      )
+      .toEqual([1, 0, 0, 0, 0]);
+    expect(await user.barriers()).toEqual([]);
+    expect(user.errors).toEqual([]);
+  },
+);
 
-test("a loan: entry options, filtered documents, earlier signals and typed values, with fields from the catalogue", async () => {
-  const workspace = `loan-${run}`;
-  const endpoint = { name: "scoring", url: `${inject("console")}/score` };
-  await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
-  const who = "ann@example.com";
-  await send(
-    api,
-    [
-      { who, type: "loan.applied", data: { amount: 900 }, attributes: { income: 5 } },
-      { who, type: "file.uploaded", data: { kind: "passport" } },
-      { who, type: "loan.declined" },
-    ],
-    workspace,
-  );
-  const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
-  const suggested = (input: Locator) =>
-    expect.poll(
-      () => input.evaluate(({ list }: HTMLInputElement) => [...(list?.options ?? [])].map(({ value }) => value)),
-      { timeout: 40_000 },
+test(
+  "a loan: entry options, filtered documents, earlier signals and typed values, with fields from the catalogue",
+  { tags: ["slow"], timeout: 240_000 },
+  async () => {
+    const workspace = `loan-${run}`;
+    const endpoint = { name: "scoring", url: `${inject("console")}/score` };
+    await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
+    const who = "ann@example.com";
+    await send(
+      api,
+      [
+        { who, type: "loan.applied", data: { amount: 900 }, attributes: { income: 5 } },
+        { who, type: "file.uploaded", data: { kind: "passport" } },
+        { who, type: "loan.declined" },
+      ],
+      workspace,
     );
-  await enter(panel, "Name", "Loan");
-  await suggested(field(panel, "Signal")).toContain("loan.applied");
-  await enter(panel, "Signal", "loan.applied");
-  await button(panel, "Add earlier signal").click();
-  await panel.getByText("Enter a signal for each condition.").waitFor();
-  await enter(panel, "Earlier signal", "loan.declined");
-  await choose(panel, "Operator", "did not happen");
-  await enter(panel, "In the last", "30");
+    const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
+    const suggested = (input: Locator) =>
+      expect.poll(
+        () => input.evaluate(({ list }: HTMLInputElement) => [...(list?.options ?? [])].map(({ value }) => value)),
+        { timeout: 40_000 },
+      );
+    await enter(panel, "Name", "Loan");
+    await suggested(field(panel, "Signal")).toContain("loan.applied");
+    await enter(panel, "Signal", "loan.applied");
+    await button(panel, "Add earlier signal").click();
+    await panel.getByText("Enter a signal for each condition.").waitFor();
+    await enter(panel, "Earlier signal", "loan.declined");
+    await choose(panel, "Operator", "did not happen");
+    await enter(panel, "In the last", "30");
 
-  await block("Stage").click();
-  await page.keyboard.type("Documents\n");
-  await block("Signal received").click();
-  await choose(panel, "Trigger", "All signals received");
-  for (const [index, kind] of ["passport", "payslip"].entries()) {
-    await enter(panel, "Add a signal", "file.uploaded");
-    const filter = group(panel, `Filter for signal ${index + 1}`);
-    await button(filter, "Add condition").click();
-    await suggested(field(filter, "Field")).toContain("signal.data.kind");
-    await suggested(field(filter, "Field")).not.toContain("signal.data.amount");
-    await enter(filter, "Field", "kind");
-    await enter(filter, "Value", kind);
-  }
-  await card("documents").getByText("file.uploaded (kind is passport) and file.uploaded (kind is payslip)").waitFor();
-  expect(await user.barriers()).toEqual([]);
-  await choose(panel, "Next stage", "New end stage: converted");
-  await choose(panel, "Add to actions on transition", "Call webhook");
-  await choose(panel, "Endpoint", "scoring");
-  await button(panel, "Add field").click();
-  await enter(panel, "Name of field 1", "income");
-  await enter(panel, "Value of field 1", "{{ customer.income }}");
-  await panel.getByLabel(/^Keep numbers/).check();
+    await block("Stage").click();
+    await page.keyboard.type("Documents\n");
+    await block("Signal received").click();
+    await choose(panel, "Trigger", "All signals received");
+    for (const [index, kind] of ["passport", "payslip"].entries()) {
+      await enter(panel, "Add a signal", "file.uploaded");
+      const filter = group(panel, `Filter for signal ${index + 1}`);
+      await button(filter, "Add condition").click();
+      await suggested(field(filter, "Field")).toContain("signal.data.kind");
+      await suggested(field(filter, "Field")).not.toContain("signal.data.amount");
+      await enter(filter, "Field", "kind");
+      await enter(filter, "Value", kind);
+    }
+    await card("documents").getByText("file.uploaded (kind is passport) and file.uploaded (kind is payslip)").waitFor();
+    expect(await user.barriers()).toEqual([]);
+    await choose(panel, "Next stage", "New end stage: converted");
+    await choose(panel, "Add to actions on transition", "Call webhook");
+    await choose(panel, "Endpoint", "scoring");
+    await button(panel, "Add field").click();
+    await enter(panel, "Name of field 1", "income");
+    await enter(panel, "Value of field 1", "{{ customer.income }}");
+    await panel.getByLabel(/^Keep numbers/).check();
 
-  await button(page, "Journey settings").click();
-  await button(panel, "loan.applied, if loan.declined did not happen in the last 30 days").click();
-  await group(panel, "Entry triggers").getByText("More options").click();
-  await choose(panel, "Start in", "Documents");
-  await enter(panel, "Last day", "2040-12-31");
-  await enter(panel, "Maximum number of entries", "500");
-  await select("documents");
-  await enter(panel, "Name", "Papers");
-  await publish();
+    await button(page, "Journey settings").click();
+    await button(panel, "loan.applied, if loan.declined did not happen in the last 30 days").click();
+    await group(panel, "Entry triggers").getByText("More options").click();
+    await choose(panel, "Start in", "Documents");
+    await enter(panel, "Last day", "2040-12-31");
+    await enter(panel, "Maximum number of entries", "500");
+    await select("documents");
+    await enter(panel, "Name", "Papers");
+    await publish();
 
-  const upload = (kind: string) => ({ on: "file.uploaded", where: `signal.data.kind == "${kind}"` });
-  expect(await liveJourney(workspace, "loan")).toEqual({
-    journey: "loan",
-    title: "Loan",
-    entry: [
-      {
-        on: "loan.applied",
-        when: '!happened("loan.declined", "30d")',
-        stage: "papers",
-        until: "2040-12-31",
-        at_most: 500,
-      },
-    ],
-    stages: [
-      {
-        stage: "papers",
-        title: "Papers",
-        transitions: [
-          {
-            to: "converted",
-            all: [upload("passport"), upload("payslip")],
-            do: [{ webhook: { to: "scoring", body: { income: "{{ customer.income | json }}" } } }],
-          },
-        ],
-      },
-      { stage: "converted", end: "converted" },
-    ],
-  });
-  await user.open(`/w/${workspace}/journeys/loan`);
-  await user.sees("until 31 Dec 2040, 0 of 500");
-  expect(user.errors).toEqual([]);
-}, 240_000);
+    const upload = (kind: string) => ({ on: "file.uploaded", where: `signal.data.kind == "${kind}"` });
+    expect(await liveJourney(workspace, "loan")).toEqual({
+      journey: "loan",
+      title: "Loan",
+      entry: [
+        {
+          on: "loan.applied",
+          when: '!happened("loan.declined", "30d")',
+          stage: "papers",
+          until: "2040-12-31",
+          at_most: 500,
+        },
+      ],
+      stages: [
+        {
+          stage: "papers",
+          title: "Papers",
+          transitions: [
+            {
+              to: "converted",
+              all: [upload("passport"), upload("payslip")],
+              do: [{ webhook: { to: "scoring", body: { income: "{{ customer.income | json }}" } } }],
+            },
+          ],
+        },
+        { stage: "converted", end: "converted" },
+      ],
+    });
+    await user.open(`/w/${workspace}/journeys/loan`);
+    await user.sees("until 31 Dec 2040, 0 of 500");
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test("a new journey is saved as a draft of its own, and never replaces another journey", async () => {
   const workspace = `drafts-${run}`;

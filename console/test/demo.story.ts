@@ -72,7 +72,7 @@ test("the map and the navigation fit the window", async () => {
   expect(user.errors).toEqual([]);
 });
 
-test("no text is under 12 px on dashboards, imports, integrations and settings", async () => {
+test("no text is under 12 px on dashboards, imports, integrations and settings", { tags: ["slow"] }, async () => {
   const user = await visit("signals/types");
   await user.page.getByRole("row", { name: /^Enquiry sent web\.enquiry\.submitted/ }).waitFor();
   const pages = {

@@ -33,7 +33,7 @@ test("two clicks from Home show where customers are in a journey, and who", asyn
   expect(user.errors).toEqual([]);
 });
 
-test("500 stages with 1,000 arrows are moved without being drawn again", async () => {
+test("500 stages with 1,000 arrows are moved without being drawn again", { tags: ["slow"] }, async () => {
   const workspace = "large";
   await apiOf(inject("server")).journeys.publish({ workspace, text: large(500), actor: "Ada" });
   const user = await User.with(browser, inject("console"), { width: 1500, height: 900 });

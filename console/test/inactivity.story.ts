@@ -42,7 +42,7 @@ test("a customer who stops logging in leaves the stage, and their timeline says 
   expect(user.errors).toEqual([]);
 });
 
-test("delays and dates use the customer's time zone and chosen weekdays", async () => {
+test("delays and dates use the customer's time zone and chosen weekdays", { tags: ["slow"] }, async () => {
   const workspace = `local-${run}`;
   const { user, page, panel, card, block, select, publish } = await blankCanvas(workspace);
   const inCustomersZone = () => field(panel, "Use the customer’s time zone").check();

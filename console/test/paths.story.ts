@@ -405,7 +405,7 @@ test("paths are those that began in a time, and where there are none the page sa
   expect(user.errors).toEqual([]);
 });
 
-test("every view fits a narrow screen", async () => {
+test("every view fits a narrow screen", { tags: ["slow"] }, async () => {
   const user = await User.with(browser, inject("console"), { width: 320, height: 640 });
   for (const view of [
     "map",

@@ -9,7 +9,7 @@ const browser = await sharedBrowser();
 let server: Sojourn;
 
 beforeAll(async () => {
-  server = await startSojourn();
+  server = await startSojourn("--shards", "2");
 });
 afterEach(everybodyLeaves);
 afterAll(() => server.stop());

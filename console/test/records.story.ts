@@ -113,29 +113,33 @@ test("executions are filtered by period, and a file has all of them with their i
   expect(user.errors).toEqual([]);
 });
 
-test("paths are listed with their start, counted apart from customers, and saved completely", async () => {
-  const user = await User.with(browser, server.page);
-  await user.open("/w/default/executions");
-  await user.click(user.button("In paths"));
-  await user.sees(/^250 customers; showing the 100/);
-  await user.pick("Data source", "sessions");
-  await user.sees(/^260 paths of 250 customers/);
-  await user.page.getByRole("columnheader", { name: "Started" }).waitFor();
-  expect(await user.barriers()).toEqual([]);
-  await picture(user, "records-paths");
-  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(260);
+test(
+  "paths are listed with their start, counted apart from customers, and saved completely",
+  { tags: ["slow"] },
+  async () => {
+    const user = await User.with(browser, server.page);
+    await user.open("/w/default/executions");
+    await user.click(user.button("In paths"));
+    await user.sees(/^250 customers; showing the 100/);
+    await user.pick("Data source", "sessions");
+    await user.sees(/^260 paths of 250 customers/);
+    await user.page.getByRole("columnheader", { name: "Started" }).waitFor();
+    expect(await user.barriers()).toEqual([]);
+    await picture(user, "records-paths");
+    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(260);
 
-  await user.open("/w/default/records#of=sessions&since=2026-03-05");
-  await user.sees(/^10 customers$/);
-  await user.open("/w/default/paths#of=sessions&view=paths");
-  await user.sees(/^250 distinct paths/);
-  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(250);
-  await user.open("/w/default/paths#view=conformance");
-  await user.page.getByRole("columnheader", { name: "Deviations" }).waitFor();
-  const deviations = await user.page.locator("tbody tr").count();
-  expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(deviations);
-  expect(user.errors).toEqual([]);
-});
+    await user.open("/w/default/records#of=sessions&since=2026-03-05");
+    await user.sees(/^10 customers$/);
+    await user.open("/w/default/paths#of=sessions&view=paths");
+    await user.sees(/^250 distinct paths/);
+    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(250);
+    await user.open("/w/default/paths#view=conformance");
+    await user.page.getByRole("columnheader", { name: "Deviations" }).waitFor();
+    const deviations = await user.page.locator("tbody tr").count();
+    expect(await rowsIn(await saved(user, "Export CSV"))).toHaveLength(deviations);
+    expect(user.errors).toEqual([]);
+  },
+);
 
 test("history is exported in every format, and continues from a position", async () => {
   const user = await User.with(browser, server.page);

@@ -176,53 +176,57 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   expect(user.errors).toEqual([]);
 }, 180_000);
 
-test("retention, time to convert, channels, emails and entries in progress open the records that they count", async () => {
-  const cards: Card[] = [
-    { title: "Retention", type: "cohort", by: "week", periods: 3, start: "shop.visit", return: "shop.paid" },
-    { title: "Speed", type: "time_to_convert", steps: ["shop.visit", "shop.paid"] },
-    { title: "Channels", type: "attribution", goals: ["shop.paid"], channel: "event.source" },
-    { title: "Stages", type: "funnel", stages_of: "shop", steps: ["browsing", "bought"] },
-  ];
-  await api.dashboards.put({ workspace, text: JSON.stringify({ dashboard: "more", cards }), actor: "Ada" });
-  const user = await User.with(browser, inject("console"));
-  const row = (title: string, name: RegExp) => card(user, title).getByRole("row", { name }).getByRole("link");
-  await user.open(`${here}/analytics/more`);
-  await card(user, "Retention")
-    .getByRole("group", { name: /as a curve/ })
-    .waitFor();
-  await looksRight(user, "revenue-cards");
-  await opens(user, row("Retention", /^Average/).first(), ["ann", "bo", "cy", "di", "ed"]);
-  await opens(user, card(user, "Speed").locator("dl > div", { hasText: "1 h to 3 h" }).getByRole("link"), ["bo"]);
-  await opens(user, row("Channels", /^ads/).first(), ["ann", "cy"]);
-  await opens(user, card(user, "Stages").getByText("In progress:").getByRole("link"), ["di"]);
-  await opens(user, card(user, "Stages").getByText("Dropped off:").getByRole("link"), ["ed"]);
-  await user.click(user.button("Edit cards"));
-  await user.click(user.button("Edit Retention"));
-  await user.page.getByRole("dialog").getByRole("group", { name: "Return event" }).waitFor();
-  await picture(user, "revenue-retention");
-  await fitsPhone(user, "revenue-retention");
-  await user.click(user.button("Cancel"));
+test(
+  "retention, time to convert, channels, emails and entries in progress open the records that they count",
+  { tags: ["slow"], timeout: 180_000 },
+  async () => {
+    const cards: Card[] = [
+      { title: "Retention", type: "cohort", by: "week", periods: 3, start: "shop.visit", return: "shop.paid" },
+      { title: "Speed", type: "time_to_convert", steps: ["shop.visit", "shop.paid"] },
+      { title: "Channels", type: "attribution", goals: ["shop.paid"], channel: "event.source" },
+      { title: "Stages", type: "funnel", stages_of: "shop", steps: ["browsing", "bought"] },
+    ];
+    await api.dashboards.put({ workspace, text: JSON.stringify({ dashboard: "more", cards }), actor: "Ada" });
+    const user = await User.with(browser, inject("console"));
+    const row = (title: string, name: RegExp) => card(user, title).getByRole("row", { name }).getByRole("link");
+    await user.open(`${here}/analytics/more`);
+    await card(user, "Retention")
+      .getByRole("group", { name: /as a curve/ })
+      .waitFor();
+    await looksRight(user, "revenue-cards");
+    await opens(user, row("Retention", /^Average/).first(), ["ann", "bo", "cy", "di", "ed"]);
+    await opens(user, card(user, "Speed").locator("dl > div", { hasText: "1 h to 3 h" }).getByRole("link"), ["bo"]);
+    await opens(user, row("Channels", /^ads/).first(), ["ann", "cy"]);
+    await opens(user, card(user, "Stages").getByText("In progress:").getByRole("link"), ["di"]);
+    await opens(user, card(user, "Stages").getByText("Dropped off:").getByRole("link"), ["ed"]);
+    await user.click(user.button("Edit cards"));
+    await user.click(user.button("Edit Retention"));
+    await user.page.getByRole("dialog").getByRole("group", { name: "Return event" }).waitFor();
+    await picture(user, "revenue-retention");
+    await fitsPhone(user, "revenue-retention");
+    await user.click(user.button("Cancel"));
 
-  await user.click(user.button("Add email dashboard"));
-  await card(user, "By message")
-    .getByRole("row", { name: /Welcome 2 / })
-    .waitFor();
-  await looksRight(user, "revenue-emails");
-  await opens(user, row("By message", /Welcome/).first(), ["ann", "di"]);
-  await opens(user, card(user, "Sent").getByRole("link"), ["ann", "di"]);
+    await user.click(user.button("Add email dashboard"));
+    await card(user, "By message")
+      .getByRole("row", { name: /Welcome 2 / })
+      .waitFor();
+    await looksRight(user, "revenue-emails");
+    await opens(user, row("By message", /Welcome/).first(), ["ann", "di"]);
+    await opens(user, card(user, "Sent").getByRole("link"), ["ann", "di"]);
 
-  // With that end hidden, those who have left and those who are still there have the same last step.
-  await user.open(`${here}/paths#stages=shop&hide=left&view=waits`);
-  const last = user.page.getByRole("row", { name: /^Browsing 1 1 20 % 20 %$/ }).getByRole("link", { name: "1" });
-  await last.first().waitFor();
-  await looksRight(user, "revenue-drop-off");
-  await opens(user, last.first(), ["di"]);
-  await opens(user, last.last(), ["ed"]);
-  await user.click(user.button("Sankey"));
-  await user.sees("In progress");
-  await picture(user, "revenue-sankey");
-  await user.click(user.button("Table"));
-  await opens(user, user.page.getByRole("row", { name: /Browsing in progress/ }).getByRole("link"), ["di"]);
-  await opens(user, user.page.getByRole("row", { name: /Browsing path ends/ }).getByRole("link"), ["ed"]);
-  expect(user.errors).toEqual([]);
-}, 180_000);
+    // With that end hidden, those who have left and those who are still there have the same last step.
+    await user.open(`${here}/paths#stages=shop&hide=left&view=waits`);
+    const last = user.page.getByRole("row", { name: /^Browsing 1 1 20 % 20 %$/ }).getByRole("link", { name: "1" });
+    await last.first().waitFor();
+    await looksRight(user, "revenue-drop-off");
+    await opens(user, last.first(), ["di"]);
+    await opens(user, last.last(), ["ed"]);
+    await user.click(user.button("Sankey"));
+    await user.sees("In progress");
+    await picture(user, "revenue-sankey");
+    await user.click(user.button("Table"));
+    await opens(user, user.page.getByRole("row", { name: /Browsing in progress/ }).getByRole("link"), ["di"]);
+    await opens(user, user.page.getByRole("row", { name: /Browsing path ends/ }).getByRole("link"), ["ed"]);
+    expect(user.errors).toEqual([]);
+  },
+);

@@ -194,62 +194,66 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("an administrator secures their login, connects Stripe, and invites and removes a colleague", async () => {
-  const code = join(data, "first-administrator");
-  await vi.waitUntil(() => existsSync(code), 30_000);
-  const kim = await visit("/login/invitation");
-  await field(kim, "Invitation code").fill(readFileSync(code, "utf8"));
-  await kim.button("Continue").click();
-  await field(kim, "Email").fill("kim@example.com");
-  await createAccount(kim, "Kim");
-  await kim.button("Account: Kim").waitFor();
-  await setUpCodes(kim);
-  await connectStripe(kim);
+test(
+  "an administrator secures their login, connects Stripe, and invites and removes a colleague",
+  { tags: ["slow"] },
+  async () => {
+    const code = join(data, "first-administrator");
+    await vi.waitUntil(() => existsSync(code), 30_000);
+    const kim = await visit("/login/invitation");
+    await field(kim, "Invitation code").fill(readFileSync(code, "utf8"));
+    await kim.button("Continue").click();
+    await field(kim, "Email").fill("kim@example.com");
+    await createAccount(kim, "Kim");
+    await kim.button("Account: Kim").waitFor();
+    await setUpCodes(kim);
+    await connectStripe(kim);
 
-  // Ada has to set up codes too. She then collects everything that could outlive her account.
-  const ada = await visit(await invite(kim, "ada@example.com"));
-  await createAccount(ada, "Ada");
-  await enterFirstCode(ada);
-  await ada.button("Verify").click();
-  await ada.sees("Save your recovery codes");
-  await ada.button("Continue").click();
-  await ada.button("Account: Ada").waitFor();
-  await logInTerminal(ada, "ada");
-  await cli("ada", "account create script --profile admin");
-  const token = (await cli("ada", "token new script --expires never")).trim();
-  await cli("ada", "alert recipient add --email ada@example.com");
-  await cli("ada", "secret set crm_token", "confidential");
-  const friendsLink = await invite(ada, "friend@example.org");
-  expect(await cli(token, "secret list")).toContain("crm_token");
+    // Ada has to set up codes too. She then collects everything that could outlive her account.
+    const ada = await visit(await invite(kim, "ada@example.com"));
+    await createAccount(ada, "Ada");
+    await enterFirstCode(ada);
+    await ada.button("Verify").click();
+    await ada.sees("Save your recovery codes");
+    await ada.button("Continue").click();
+    await ada.button("Account: Ada").waitFor();
+    await logInTerminal(ada, "ada");
+    await cli("ada", "account create script --profile admin");
+    const token = (await cli("ada", "token new script --expires never")).trim();
+    await cli("ada", "alert recipient add --email ada@example.com");
+    await cli("ada", "secret set crm_token", "confidential");
+    const friendsLink = await invite(ada, "friend@example.org");
+    expect(await cli(token, "secret list")).toContain("crm_token");
 
-  const row = kim.page.getByRole("row", { name: /^Ada|^ada@example.com/ });
-  await row.getByRole("button", { name: "Reset password…" }).waitFor();
-  await row.getByRole("button", { name: "Remove…" }).click();
-  await kim.page.getByRole("checkbox", { name: /Revoke the tokens that they created/ }).check();
-  await review(kim, "remove");
-  await inDialog(kim, "Remove").click();
-  await row.waitFor({ state: "detached" });
+    const row = kim.page.getByRole("row", { name: /^Ada|^ada@example.com/ });
+    await row.getByRole("button", { name: "Reset password…" }).waitFor();
+    await row.getByRole("button", { name: "Remove…" }).click();
+    await kim.page.getByRole("checkbox", { name: /Revoke the tokens that they created/ }).check();
+    await review(kim, "remove");
+    await inDialog(kim, "Remove").click();
+    await row.waitFor({ state: "detached" });
 
-  await ada.sees("Your session has ended.");
-  await logIn(ada, "ada@example.com");
-  await ada.sees("The email address or password is incorrect.");
-  await ada.open(friendsLink);
-  await ada.sees("This link doesn’t work");
-  await expect(cli("ada", "secret list")).rejects.toThrow(/session|log in/);
-  await expect(cli(token, "secret list")).rejects.toThrow("revoked");
-  expect(await cli("kim", "alert settings")).not.toContain("ada@example.com");
+    await ada.sees("Your session has ended.");
+    await logIn(ada, "ada@example.com");
+    await ada.sees("The email address or password is incorrect.");
+    await ada.open(friendsLink);
+    await ada.sees("This link doesn’t work");
+    await expect(cli("ada", "secret list")).rejects.toThrow(/session|log in/);
+    await expect(cli(token, "secret list")).rejects.toThrow("revoked");
+    expect(await cli("kim", "alert settings")).not.toContain("ada@example.com");
 
-  await kim.link("Audit trail").click();
-  await field(kim, "Who").fill("ada@example.com");
-  await kim.page.keyboard.press("Enter");
-  await kim.page.getByRole("row", { name: /ada@example.com.*Secrets: set.*crm_token/ }).waitFor();
-  await kim.page
-    .getByRole("row", { name: /kim@example.com/ })
-    .first()
-    .waitFor({ state: "detached" });
-  await review(kim, "audit");
-  const trail = await cli("kim", "audit export --all");
-  expect(trail).toContain("stripe_webhook_secret");
-  expect(trail).not.toMatch(/confidential|former user/);
-  expect(kim.errors).toEqual([]);
-});
+    await kim.link("Audit trail").click();
+    await field(kim, "Who").fill("ada@example.com");
+    await kim.page.keyboard.press("Enter");
+    await kim.page.getByRole("row", { name: /ada@example.com.*Secrets: set.*crm_token/ }).waitFor();
+    await kim.page
+      .getByRole("row", { name: /kim@example.com/ })
+      .first()
+      .waitFor({ state: "detached" });
+    await review(kim, "audit");
+    const trail = await cli("kim", "audit export --all");
+    expect(trail).toContain("stripe_webhook_secret");
+    expect(trail).not.toMatch(/confidential|former user/);
+    expect(kim.errors).toEqual([]);
+  },
+);

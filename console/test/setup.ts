@@ -12,7 +12,7 @@ declare module "vitest" {
 
 /** Starts the shared servers, and returns their addresses and a function that stops them. */
 export async function startWorld() {
-  const sojourn = await startSojourn();
+  const sojourn = await startSojourn("--shards", "4");
   // Without the console, every story would wait for its timeout.
   const page = await fetch(sojourn.page);
   const text = await page.text();

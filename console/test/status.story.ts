@@ -90,7 +90,7 @@ test("sending is paused from the top bar, and discarded and resumed from the ban
   await banner.waitFor({ state: "detached" });
 });
 
-test("without an email provider, Home names the journeys whose email is skipped", async () => {
+test("without an email provider, Home names the journeys whose email is skipped", { tags: ["slow"] }, async () => {
   const { api, user, attention } = await serve();
   await user.sees("Not configured");
   await user.sees("No issues");
@@ -100,7 +100,7 @@ test("without an email provider, Home names the journeys whose email is skipped"
   expect(await user.barriers()).toEqual([]);
 });
 
-test("a failing email provider needs attention until it accepts mail again", async () => {
+test("a failing email provider needs attention until it accepts mail again", { tags: ["slow"] }, async () => {
   const relay = await startRelay();
   const { api, user, attention } = await serve({
     env: { SOJOURN_EMAIL__RELAY: relay.url, SOJOURN_EMAIL__FROM: "shop@example.com" },

@@ -6,7 +6,7 @@ use sojourn_chaos_tests::simulation::seed::Plan;
 use sojourn_chaos_tests::simulation::{self, Verdict};
 
 /// Seeds that once broke something, and do not any more. A new one is added at the end of the short list, and its first one moves
-/// to the long list, whose worlds take a minute more: `cargo test --test chaos -- --ignored worlds`.
+/// to the long list, which `.ci/slow simulation` runs.
 const KEPT: [u64; 3] = [24809, 50197, 50518];
 const KEPT_LONG: [u64; 18] = [
     1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247,
@@ -27,7 +27,7 @@ fn no_world_breaks_a_promise() -> Result<()> {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "slow"]
 fn no_world_of_the_long_list_breaks_a_promise() -> Result<()> {
     no_list_breaks_a_promise(&KEPT_LONG)?;
     no_shards_break_a_promise(&KEPT_OF_SHARDS_LONG, &WITH_COMMANDS_LONG)
@@ -67,6 +67,7 @@ fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn merges_lose_and_duplicate_nothing() -> Result<()> {
     let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
     let (mut claimed, mut crashes) = (0, [0, 0]);
@@ -102,6 +103,7 @@ fn merges_lose_and_duplicate_nothing() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
     let ended = simulation::run(&Plan {
         merges: 30,
@@ -117,6 +119,7 @@ fn batches_change_each_execution_once_while_customers_merge() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
     let wanted = [
         "notice or date",
@@ -165,6 +168,7 @@ fn no_timer_is_early_while_clocks_jump() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_batch_finishes_although_an_actor_has_missed_a_decision() -> Result<()> {
     ends_clean(&Plan {
         clock_jumps: 0,
@@ -178,7 +182,7 @@ fn a_voter_that_missed_a_membership_change_does_not_block_elections() -> Result<
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "slow"]
 fn replicas_of_a_busy_shard_are_seen_to_converge() -> Result<()> {
     ends_clean(&Plan {
         clock_jumps: 0,
@@ -218,6 +222,7 @@ fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_world_of_shards_breaks_a_promise() -> Result<()> {
     no_shards_break_a_promise(&KEPT_OF_SHARDS, &WITH_COMMANDS)
 }
@@ -275,6 +280,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
     not(tokio_unstable),
     ignore = "tokio's select! is seeded with --cfg tokio_unstable only, see .cargo/config.toml"
 )]
+#[ignore = "slow"]
 fn the_same_seed_is_the_same_world() -> Result<()> {
     for plan in [Plan::of(11), Plan::of_shards(14)] {
         let (seed, plan) = (

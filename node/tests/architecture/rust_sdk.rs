@@ -31,7 +31,7 @@ fn without_the_commands_the_sdk_is_small() {
 
 /// With the last commit, not the work tree: that is what a git URL gives.
 #[test]
-#[ignore = "it compiles the SDK twice: cargo test --test architecture -- --ignored rust_sdk"]
+#[ignore = "slow: compiles the SDK twice"]
 fn the_program_compiles_from_git_with_and_without_the_commands() {
     let page = read("docs/rust-sdk.md");
     let needs = &blocks(&page, "toml")[0].text;

@@ -196,6 +196,7 @@ fn without(dir: &Path, folder: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn they_come_back_after_kill_and_without_checkpoints() {
     let folder = tempfile::tempdir().unwrap();
     let dir = folder.path().join("data");

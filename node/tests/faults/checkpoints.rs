@@ -50,6 +50,7 @@ fn is_purged(dir: &Path) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");
@@ -94,6 +95,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
 
 /// One bit may be in what sled does not need any more; noticed or not, nothing is lost.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_turned_bit_is_noticed_or_was_not_needed() {
     let folder = tempfile::tempdir().unwrap();
     let template = folder.path().join("template");

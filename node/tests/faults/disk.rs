@@ -172,6 +172,7 @@ async fn send_until_the_end(client: &Client) -> Acknowledged {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_full_disk_stops_the_node_and_loses_nothing() {
     for checkpoints in ["3600", "1"] {
         let Some(disk) = Mounted::new("96m") else {

@@ -13,6 +13,7 @@ const DAMAGES: [(&str, Damage); 4] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_kind_of_file_may_be_damaged_in_every_way() {
     damage_files(false).await;
 }

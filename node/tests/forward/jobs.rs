@@ -110,6 +110,7 @@ async fn an_essential_job_that_panics_stops_the_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_replica_that_cannot_be_opened_is_reported_until_it_is() {
     let member = start(None, |_| ()).await;
     // A replica that closes again soon after it was reopened stays closed for a while.

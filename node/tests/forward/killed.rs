@@ -60,6 +60,7 @@ async fn ready(http: SocketAddr) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again() {
     const CUSTOMERS: usize = 40;
     const EACH: usize = 12;

@@ -77,6 +77,7 @@ async fn export_verifies(server: &Server) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;

@@ -543,6 +543,7 @@ async fn the_cookie_works_only_from_the_console_and_until_it_is_idle() -> Result
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn without_a_majority_sessions_work_and_a_login_says_why_it_does_not() -> Result<()> {
     let mut guarded = Guarded::start_with(3, Setup::default()).await?;
     join(&guarded, "default", "ada@example.com", "standard").await?;

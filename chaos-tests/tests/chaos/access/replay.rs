@@ -59,6 +59,7 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_that_crashes_as_access_is_enabled_does_not_come_back_open() -> Result<()> {
     // The window is a few milliseconds long, so a single kill often misses it.
     for _ in 0..5 {

@@ -112,6 +112,7 @@ async fn both_ports_require_tls_and_pick_up_new_certificates() -> Result<()> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     let (ca, addresses) = (Authority::new("nodes")?, Addresses::free());
     let files = ca.issue(&addresses.grpc.ip().to_string())?;

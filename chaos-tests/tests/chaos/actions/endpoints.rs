@@ -107,6 +107,7 @@ async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn more_than_the_queue_holds_waits_in_order_all_the_same() -> Result<()> {
     // the first is sent, and no other within the hour
     let shut = Endpoint {

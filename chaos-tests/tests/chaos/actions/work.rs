@@ -233,6 +233,7 @@ async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn workers_at_one_node_do_the_calls_of_all_while_owners_die() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;

@@ -325,6 +325,7 @@ async fn files_are_validated_and_listed_in_order() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_scheduled_report_arrives_once_despite_refusals_and_restarts() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut cluster = Cluster::start(3, with_relay(Setup::default(), &relay.url())).await?;

@@ -33,6 +33,7 @@ async fn totals(client: &Client) -> Result<[u64; 4]> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn days_start_at_midnight_in_the_time_zone_and_survive_a_restart() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());

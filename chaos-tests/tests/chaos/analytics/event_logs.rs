@@ -214,6 +214,7 @@ async fn stay(client: &sojourn_client::Client, who: &str) -> Result<Sent> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() -> Result<()> {
     let mut chance = chance("late and repeated events")?;
     let mut server = Server::start(Setup::default()).await?;

@@ -106,6 +106,7 @@ fn counts(period: &ExperimentPeriod) -> Vec<(usize, usize)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?.with_workspace("shop");

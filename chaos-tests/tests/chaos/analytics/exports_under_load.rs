@@ -165,6 +165,7 @@ async fn reproduces(directory: &Path, report: &Value, signals: &BTreeSet<String>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed() -> Result<()> {
     if python("DuckDB reads exports", "read_export.py").is_none() {
         return Ok(());
@@ -247,6 +248,7 @@ async fn duckdb_reproduces_the_report_from_exports_that_were_killed_and_resumed(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_export_that_starts_during_merges_has_each_execution_once() -> Result<()> {
     let server = Server::start(Setup::default().many_checkpoints()).await?;
     let (client, count) = (server.client()?, scaled(40));

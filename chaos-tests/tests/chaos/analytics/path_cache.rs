@@ -149,6 +149,7 @@ async fn agrees_with_traces(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn incremental_reports_equal_a_complete_scan() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let patient = |client: Client| client.with_deadline(Duration::from_secs(60));

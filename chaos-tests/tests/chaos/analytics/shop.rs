@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use sojourn_chaos_tests::binary::sojourn;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_number_equals_sql_over_the_truth() -> Result<()> {
     let Some(mut script) = python("every_number_equals_sql_over_the_truth", "shop/check.py") else {
         return Ok(());

@@ -67,6 +67,7 @@ fn purges(cluster: &Cluster) -> Option<Vec<(String, String)>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     let setup = Setup::default().with_faults();
     let setup = setup.env("SOJOURN_LOG", "warn,sojourn_node_admin::privacy=info");

@@ -9,6 +9,7 @@ use sojourn_chaos_tests::scale::scaled;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_chaos_run_violates_no_invariant() -> Result<()> {
     let seed = std::env::var("SOJOURN_SEED").ok();
     let seed = seed.map_or(Ok(4), |seed| seed.parse())?;

@@ -104,6 +104,7 @@ async fn a_single_node_ignores_a_jump_and_follows_sleep() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<()> {
     let setup = Setup::default().with_faults();
     let mut cluster = Cluster::start(3, setup).await?;

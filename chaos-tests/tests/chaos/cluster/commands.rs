@@ -37,6 +37,7 @@ async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Cod
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let all: Vec<u64> = (0..3).map(|place| cluster.id(place)).collect();

@@ -179,7 +179,7 @@ impl Mailing {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = ".ci/run runs it alone, because nodes that lack CPU hold unplanned elections"]
+#[ignore = "slow: runs alone, because nodes that lack CPU hold unplanned elections"]
 async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()> {
     let (mut cluster, mut mailing) = Mailing::start().await?;
     let client = mailing.client.clone();
@@ -264,7 +264,7 @@ async fn a_single_node_finishes_its_attempts_before_it_stops() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "waits for a relay that takes 25 seconds"]
+#[ignore = "slow: waits for a relay that takes 25 seconds"]
 async fn a_drain_waits_longer_than_a_stop() -> Result<()> {
     let (mut cluster, mut mailing) = Mailing::start().await?;
     cluster.add().await?;

@@ -91,6 +91,7 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;

@@ -69,6 +69,7 @@ async fn nodes_with_one_start_line_wait_for_init_and_begin_one_cluster() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts() -> Result<()> {
     let mut cluster = Cluster::start(2, small()).await?;
     let advice = format!("--join {}", cluster.node(1).addresses().peer);
@@ -106,6 +107,7 @@ async fn a_cluster_of_its_own_does_not_join_and_its_copy_does_not_run_beside_it(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn copies_are_refused_beside_the_living_and_where_they_do_not_fit_together() -> Result<()> {
     let mut cluster = Cluster::start(3, small()).await?;
     let client = cluster.client()?;
@@ -142,6 +144,7 @@ async fn copies_are_refused_beside_the_living_and_where_they_do_not_fit_together
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn nodes_find_together_after_all_addresses_have_changed() -> Result<()> {
     let mut cluster = Cluster::start(3, small()).await?;
     publish(&cluster.client()?, JOURNEY).await?;

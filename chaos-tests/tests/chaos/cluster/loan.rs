@@ -16,7 +16,7 @@ const LOOK: Closeness = Closeness {
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "the long run: the imports with a kill and a join check the same figures"]
+#[ignore = "slow: the imports with a kill and a join check the same figures"]
 async fn three_nodes_give_what_a_plain_table_gives_and_all_again_are_duplicates() -> Result<()> {
     let mut chance = chance("three nodes")?;
     let part = Part::synthetic(400)?;
@@ -27,6 +27,7 @@ async fn three_nodes_give_what_a_plain_table_gives_and_all_again_are_duplicates(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_killed_in_the_middle_changes_no_figure() -> Result<()> {
     let mut chance = chance("a node killed in the middle")?;
     let part = Part::synthetic(400)?;
@@ -41,6 +42,7 @@ async fn a_node_killed_in_the_middle_changes_no_figure() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_drained_in_the_middle_changes_no_figure() -> Result<()> {
     let mut chance = chance("a node drained in the middle")?;
     let part = Part::synthetic(400)?;
@@ -50,6 +52,7 @@ async fn a_node_drained_in_the_middle_changes_no_figure() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_fourth_node_joining_in_the_middle_changes_no_figure() -> Result<()> {
     let mut chance = chance("a fourth node joining in the middle")?;
     let part = Part::synthetic(400)?;
@@ -59,7 +62,7 @@ async fn a_fourth_node_joining_in_the_middle_changes_no_figure() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "the long run: it takes a minute"]
+#[ignore = "slow"]
 async fn with_all_three_first_nodes_replaced_every_timeline_and_receipt_is_there() -> Result<()> {
     let mut chance = chance("all three first nodes replaced")?;
     let part = Part::synthetic(300)?;

@@ -11,6 +11,7 @@ use sojourn_client::wire::{ChangeState, ControlKind, ControlRequest};
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_change_that_waits_for_a_node_says_so_and_can_be_given_up() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let fourth = cluster.add().await?;

@@ -109,6 +109,7 @@ async fn catalog_owner_first(cluster: &Cluster) -> Result<[usize; 3]> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
     let cluster = Cluster::with_links(3, Setup::default()).await?;
     let (links, [a, b, c]) = (cluster.links()?, catalog_owner_first(&cluster).await?);
@@ -141,6 +142,7 @@ async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its_replicas()
 -> Result<()> {
     let setup = Setup::default()

@@ -99,6 +99,7 @@ pub async fn once(client: &Client, who: &Identifier, id: &str) -> Result<sojourn
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> {
     let cluster = Cluster::with_links(3, Setup::default()).await?;
     // the one that has most to lose

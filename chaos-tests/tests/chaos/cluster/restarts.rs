@@ -14,6 +14,7 @@ use sojourn_client::wire::NodeState;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_rolling_restart_of_all_nodes_under_load_is_seen_by_no_client() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
@@ -78,6 +79,7 @@ async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_that_lost_its_disk_comes_back_as_another() -> Result<()> {
     let mut chance = chance("a node that lost its disk")?;
     let manual = Setup::default().env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0");

@@ -94,6 +94,7 @@ async fn path_lengths(cli: &Cli, flags: &str) -> Result<Vec<u64>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());

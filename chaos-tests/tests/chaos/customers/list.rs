@@ -79,6 +79,7 @@ async fn pages_cover_every_customer_once_and_words_narrow_them() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_customer_who_has_left_memory_is_found() -> Result<()> {
     let setup = Setup::default().many_checkpoints();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;

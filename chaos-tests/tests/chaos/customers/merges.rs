@@ -299,6 +299,7 @@ async fn pipelined_signals_keep_their_order_through_merges() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
     let setup = Setup {
         shards: 1,

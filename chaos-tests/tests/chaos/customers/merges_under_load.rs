@@ -144,6 +144,7 @@ async fn check(client: &Client, receipts: &Receipts) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()> {
     let pairs = scaled(250);
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;

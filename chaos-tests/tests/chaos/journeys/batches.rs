@@ -346,6 +346,7 @@ async fn a_version_cannot_be_deleted_while_a_batch_names_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let client = cluster.client()?;
@@ -376,6 +377,7 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_restored_batch_is_paused_and_then_continues() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());

@@ -243,6 +243,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Result<()> {
     let (_server, client) = begun(&[]).await?;
     let mut refused = 0;

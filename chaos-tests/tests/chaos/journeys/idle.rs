@@ -96,6 +96,7 @@ async fn a_merge_counts_only_the_logins_that_no_run_has_rejected() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
     const DAY: i64 = 86_400_000_000;
     let setup = Setup::default().many_checkpoints();
@@ -151,6 +152,7 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_hold_after_a_restore_lets_resent_activity_count() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let place = folder.path().display().to_string();

@@ -243,6 +243,7 @@ async fn facts_are_filled_from_before_a_merge() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn each_execution_moves_once_although_a_node_is_killed() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let scenario = Scenario {

@@ -131,6 +131,7 @@ async fn reminders_are_sent_once_across_restarts_and_follow_the_date() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_reminder_that_waits_for_the_relay_is_withdrawn_when_the_date_moves() -> Result<()> {
     let (server, client, relay, _hook) = start().await?;
     relay.refuse("ann", "451 try again later");

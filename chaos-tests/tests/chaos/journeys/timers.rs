@@ -8,7 +8,7 @@ use sojourn_chaos_tests::invariants::{
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
 use sojourn_client::wire::event::What;
-use sojourn_client::wire::{Status, TimerKind};
+use sojourn_client::wire::{Execution, Status, TimerKind};
 use std::time::Duration;
 
 /// Every kind of timer, as one journey each: some are due while the server is down, some after it is back.
@@ -76,8 +76,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(1))?;
     server.again().await?;
-    let clock = server.faults()?;
-    clock.skip(Duration::from_hours(7))?;
+    server.faults()?.skip(Duration::from_hours(7))?;
 
     for (name, wanted) in [
         ("soon", "end"),
@@ -106,14 +105,22 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     })
     .await?;
     ensure!(stalled.stage == "one" && stalled.status() == Status::Active);
-    until_execution(
-        &client,
-        &customer("rhythm"),
-        "rhythm",
-        "repeats no more",
-        |e| e.timers.iter().all(|t| t.kind() != TimerKind::Repeat),
-    )
-    .await?;
+    let rhythm = customer("rhythm");
+    let next_repeat = |e: &Execution| {
+        let repeat = e.timers.iter().find(|t| t.kind() == TimerKind::Repeat);
+        repeat.map(|timer| timer.due)
+    };
+    for _round in 0..4 {
+        let now = server.faults()?.now()?;
+        let has_fired = |e: &Execution| next_repeat(e).is_none_or(|due| due > now);
+        let run = until_execution(&client, &rhythm, "rhythm", "has repeated", has_fired).await?;
+        let Some(due) = next_repeat(&run) else { break };
+        server.kill()?;
+        server.faults()?.skip_to(due)?;
+        server.again().await?;
+    }
+    ensure!(next_repeat(&execution(&client, &rhythm, "rhythm").await?).is_none());
+    let clock = server.faults()?;
 
     for (name, _) in JOURNEYS {
         let who = customer(name);
@@ -147,6 +154,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn timers_that_came_due_while_it_was_down_fire_late_and_all_of_them() -> Result<()> {
     let mut server = started().await?;
     let client = server.client()?;

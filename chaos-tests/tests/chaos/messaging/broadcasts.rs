@@ -292,6 +292,7 @@ async fn pausing_and_cancelling_stop_the_emails_of_those_who_have_entered() -> R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn waiting_emails_follow_departures_merges_and_erasures() -> Result<()> {
     let (shop, cli) = shop(setup(), 5).await?;
     let client = &shop.client;
@@ -339,6 +340,7 @@ async fn a_waiting_email_is_withdrawn_by_a_merge_with_someone_who_has_had_it() -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() -> Result<()> {
     let members = scaled(400);
     let relay = MailRelay::listen(0).await?;
@@ -402,6 +404,7 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_restored_broadcast_is_paused_with_its_waiting_emails() -> Result<()> {
     let (shop, cli) = shop(setup(), 30).await?;
     run(&cli, 0, "sending pause --reason test").await?;

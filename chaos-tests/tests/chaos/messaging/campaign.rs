@@ -63,6 +63,7 @@ async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn no_message_is_sent_after_an_acknowledged_opt_out_or_exit_and_all_others_arrive()
 -> Result<()> {
     let count = scaled(1_250);

@@ -154,6 +154,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = Setup {
@@ -219,6 +220,7 @@ async fn a_pause_and_its_discard_survive_a_failover() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() -> Result<()> {
     let setup = Setup::default().with_faults();
     let shop = Shop::open(setup.env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;

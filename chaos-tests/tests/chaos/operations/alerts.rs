@@ -228,6 +228,7 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
     let shop = Shop::open(Setup::default()).await?;
     publish(&shop.client, OFFER).await?;
@@ -247,6 +248,7 @@ async fn a_failing_relay_fires_but_a_bounce_does_not() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli) = (server.client()?, server.commands());
@@ -280,6 +282,7 @@ async fn a_regular_signal_is_missed_without_any_rule() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn frequent_overrides_fire_without_any_settings_and_age_out() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     let (client, cli) = (server.client()?, server.commands());
@@ -309,6 +312,7 @@ async fn frequent_overrides_fire_without_any_settings_and_age_out() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_notification_is_retried_after_a_crash_with_the_same_id() -> Result<()> {
     let status = Arc::new(AtomicU16::new(500));
     let answer = status.clone();
@@ -342,6 +346,7 @@ async fn a_notification_is_retried_after_a_crash_with_the_same_id() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_notification_waits_for_a_pause_and_a_stop_waits_for_it() -> Result<()> {
     let mut shop = Shop::open(Setup::default()).await?;
     let cli = shop.server.commands();

@@ -112,6 +112,7 @@ fn changes(output: &Value) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_directory_with_one_error_changes_nothing() -> Result<()> {
     let bench = Bench::start().await?;
     let (cli, files) = (bench.server.commands(), &bench.files);

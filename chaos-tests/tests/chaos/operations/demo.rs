@@ -194,6 +194,7 @@ async fn a_directory_with_its_own_journeys_gets_no_sample_company() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sample_customers_read_their_email_on_several_nodes() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut demo = command("demo", folder.path())?;

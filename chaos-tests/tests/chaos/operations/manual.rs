@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary;
 
 #[test]
-#[ignore = "takes two minutes and the default ports; needs bash, curl and openssl"]
+#[ignore = "slow: takes two minutes and the default ports; needs bash, curl and openssl"]
 fn the_manual_for_operators_can_be_followed() -> Result<()> {
     let page = std::fs::read_to_string(binary::workspace().join("docs/operate.md"))?;
     let blocks = page

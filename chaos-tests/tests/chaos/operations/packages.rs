@@ -71,7 +71,7 @@ fn start_service(root: &Path, notify: &Path) -> Result<Child> {
 }
 
 #[tokio::test]
-#[ignore = "builds and installs two packages of the large debug binary"]
+#[ignore = "slow: builds and installs two packages of the large debug binary"]
 async fn the_package_installs_starts_upgrades_and_is_purged_without_touching_data() -> Result<()> {
     let tools = "for tool in dpkg-shlibdeps fakeroot systemd-analyze systemd-sysusers; do command -v $tool || exit; done";
     if !works(tools) || !works("unshare --map-root-user --net ip link set lo up") {

@@ -145,6 +145,7 @@ async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());
@@ -193,6 +194,7 @@ async fn turned_away(client: &Client, signal: Signal) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());

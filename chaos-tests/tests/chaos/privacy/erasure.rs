@@ -210,6 +210,7 @@ async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> Result<()> {
     let setup = Setup {
         shards: 2,
@@ -328,6 +329,7 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_that_is_removed_unpurged_needs_an_operator() -> Result<()> {
     let setup = Setup {
         shards: 1,

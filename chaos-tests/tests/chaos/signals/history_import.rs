@@ -51,7 +51,7 @@ fn with_relay(relay: &MailRelay) -> Setup {
 
 async fn start() -> Result<(Server, MailRelay, Client)> {
     let relay = MailRelay::listen(0).await?;
-    let server = Server::start(with_relay(&relay)).await?;
+    let server = Server::start(with_relay(&relay).with_faults()).await?;
     let client = server.client()?;
     publish(&client, TRIAL).await?;
     Ok((server, relay, client))
@@ -112,7 +112,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
     })
     .await?;
     let old = now() - 900 * DAY;
-    let soon = now() + 30 * SECOND;
+    let soon = now() + 600 * SECOND;
     let signups = [
         (old, "web.signup", "quick"),
         (old, "web.signup", "slow"),
@@ -172,6 +172,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
         e.owed.is_empty()
     })
     .await?;
+    server.faults()?.skip_to(soon)?;
     expect_mail(&relay, &["live Welcome", "never Thanks", "recent Lapsed"]).await?;
     let recent = execution(&client, &customer("recent"), "trial").await?;
     ensure!(recent.entered_at >= soon, "{recent:?}");
@@ -286,6 +287,7 @@ async fn importing(cluster: &Cluster, args: &[&str], receipts: u64) -> Result<st
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_import_equals_the_simulation_although_an_owner_and_the_importer_are_killed()
 -> Result<()> {
     let relay = MailRelay::listen(0).await?;

@@ -68,6 +68,7 @@ async fn check_simulation(file: &Path, file_order: bool, expected: &Expected) ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_twentieth_of_the_applications_of_the_bank_gives_what_a_plain_table_gives() -> Result<()>
 {
     if data::find_loan_file()?.is_none() {
@@ -79,7 +80,7 @@ async fn a_twentieth_of_the_applications_of_the_bank_gives_what_a_plain_table_gi
     check_import(&part.file, &part.expected).await
 }
 
-#[ignore = "takes a while"]
+#[ignore = "slow"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_simulation_of_the_whole_file_of_the_bank_gives_the_same() -> Result<()> {
     let Some(file) = data::find_loan_file()? else {
@@ -90,6 +91,7 @@ async fn a_simulation_of_the_whole_file_of_the_bank_gives_the_same() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_import_gives_what_a_plain_table_gives() -> Result<()> {
     let part = Part::synthetic(500)?;
     check_import(&part.file, &part.expected).await
@@ -110,6 +112,7 @@ async fn rows_that_run_backwards_are_imported_by_time_as_they_are_simulated() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_simulation_gives_what_a_plain_table_gives_in_either_order() -> Result<()> {
     let mut chance = chance("simulations")?;
     for _ in 0..scaled(2) {
@@ -127,6 +130,7 @@ async fn a_simulation_gives_what_a_plain_table_gives_in_either_order() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<()> {
     let part = Part::synthetic(600)?;
     let (file, expected) = (&part.file, &part.expected);
@@ -173,6 +177,7 @@ async fn killed_twice_under_an_import_that_goes_on_the_figures_are_exact() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn killed_twice_and_resumed_by_hand_the_figures_are_exact() -> Result<()> {
     let mut chance = chance("killed twice and resumed")?;
     let part = Part::synthetic(600)?;

@@ -136,6 +136,7 @@ async fn large_json_is_refused_before_it_is_parsed() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
     use std::os::unix::fs::PermissionsExt;
     let folder = tempfile::tempdir()?;

@@ -256,6 +256,7 @@ async fn rudderstacks_libraries_work_unchanged() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn segments_libraries_deliver_every_event_once_across_a_kill() -> Result<()> {
     // The long run sends 10,000 with each library.
     let events = scaled(2_500) as u64;

@@ -162,6 +162,7 @@ async fn the_catalogue_is_bounded_and_says_when_it_is_incomplete() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn examples_are_deleted_after_the_retention_period() -> Result<()> {
     let setup = Setup::default()
         .env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")

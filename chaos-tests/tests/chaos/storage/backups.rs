@@ -54,6 +54,7 @@ async fn ticks(server: &Server, name: &str, count: usize) -> Result<Vec<sojourn_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let (client, place) = (cluster.client()?, place(cluster.node(0)));

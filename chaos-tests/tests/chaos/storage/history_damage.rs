@@ -42,6 +42,7 @@ async fn damage(cluster: &mut Cluster, place: usize) -> Result<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_with_damaged_history_hands_over_its_shards_until_it_is_replaced() -> Result<()> {
     let mut cluster = with_tables(3).await?;
     let place = cluster.busiest().await?;

@@ -106,6 +106,7 @@ async fn all_promises(client: &Client, ledger: &Ledger, customers: &[Identifier]
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() -> Result<()> {
     let mut chance = chance("checkpoints, stops and kills")?;
     let customers: Vec<_> = (0..40).map(|n| customer(&format!("c{n}"))).collect();
@@ -204,6 +205,7 @@ fn destroy(folder: &Path) -> Result<u32> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn destroyed_checkpoints_are_set_aside_and_rebuilt_from_history() -> Result<()> {
     destroyed("destroyed checkpoints after a stop", true).await
 }

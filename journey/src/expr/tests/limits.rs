@@ -3,7 +3,15 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the work
 
 use super::*;
-use std::time::Instant;
+use crate::compile::on_large_stack;
+use std::time::{Duration, UNIX_EPOCH};
+
+/// This thread's CPU time, which other work on the machine does not increase. Without Linux's count, it is the wall clock.
+fn cpu_time() -> Duration {
+    let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
+    let nanos = stat.split(' ').next().and_then(|word| word.parse().ok());
+    nanos.map_or_else(|| UNIX_EPOCH.elapsed().unwrap(), Duration::from_nanos)
+}
 
 #[test]
 fn hostile_texts_are_refused_fast() {
@@ -30,10 +38,13 @@ fn hostile_texts_are_refused_fast() {
         "\"\\".repeat(MAX_SOURCE / 2),
     ];
     for text in [terms, columns, macros].iter().chain(&worst) {
-        let began = Instant::now();
-        let result = Expression::parse(text);
+        // `Expression::parse` does the same, but its thread's time could not be read.
+        let timed = on_large_stack(|| {
+            let began = cpu_time();
+            (Expression::read(text), cpu_time().saturating_sub(began))
+        });
+        let (result, took) = timed.expect("the parser does not panic");
         let name = text.chars().take(12).collect::<String>();
-        let took = began.elapsed();
         assert!(result.is_err(), "{name}… was accepted");
         let message = result.map_or_else(|r| r.message, |_| String::new());
         assert!(
@@ -96,7 +107,7 @@ fn evaluation_has_a_budget() {
         ),
     ];
     for (source, expected) in cases {
-        let began = Instant::now();
+        let began = cpu_time();
         let found = Expression::parse(source)
             .unwrap()
             .holds(&Base::default(), &scope);
@@ -107,10 +118,7 @@ fn evaluation_has_a_budget() {
             }
             _ => panic!("{source}: {found:?}"),
         }
-        assert!(
-            began.elapsed().as_millis() < 1_000,
-            "{source} took {:?}",
-            began.elapsed()
-        );
+        let took = cpu_time().saturating_sub(began);
+        assert!(took.as_millis() < 1_000, "{source} took {took:?}");
     }
 }

@@ -46,7 +46,7 @@ fn verdict(case: &Value) -> Result<&'static str, String> {
 }
 
 #[test]
-#[ignore = "needs the suite's file in SOJOURN_GOLDEN_LIQUID"]
+#[ignore = "slow: needs the suite's file in SOJOURN_GOLDEN_LIQUID"]
 #[allow(clippy::disallowed_methods)] // The test reads the file; the rules do not.
 fn golden_liquid_cases_agree_or_are_refused() {
     let Ok(path) = std::env::var("SOJOURN_GOLDEN_LIQUID") else {

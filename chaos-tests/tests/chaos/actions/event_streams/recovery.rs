@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 const CUSTOMERS: usize = 24;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());
@@ -101,6 +102,7 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn history_that_expired_undelivered_is_reported() -> Result<()> {
     let setup = Setup {
         shards: 1,

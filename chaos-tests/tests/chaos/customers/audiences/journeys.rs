@@ -40,13 +40,13 @@ async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Result<()> {
-    let setup = Setup::default().many_checkpoints();
+    let setup = Setup::default().many_checkpoints().with_faults();
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let (client, cli) = (server.client()?, server.commands());
-    ensure!(put(&server, "dormant", "!happened(app.login, 30s)").await? == 0);
+    ensure!(put(&server, "dormant", "!happened(app.login, 10m)").await? == 0);
     publish(&client, &greeting("dormant", 10)).await?;
     send(&client, event("app.login", "ann")).await?;
-    until("the eviction", Duration::from_secs(25), async || {
+    until("the eviction", WHOLE, async || {
         let in_memory = client.find_customers("ann", 0).await?.customers;
         Ok(in_memory.is_empty().then_some(()))
     })
@@ -57,6 +57,7 @@ async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Resul
     has_greeted(&cli, 0).await?;
 
     server.crash().await?;
+    server.faults()?.skip(Duration::from_mins(10))?;
     has_greeted(&cli, 1).await?;
     has_members(&cli, "dormant", &["id=ann"]).await?;
     send(&client, event("app.thanked", "ann")).await?;

@@ -16,6 +16,7 @@ async fn catalog_owner(cluster: &Cluster) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_new_owner_resolves_the_alert_without_firing_it_again() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
@@ -36,6 +37,7 @@ async fn a_new_owner_resolves_the_alert_without_firing_it_again() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Result<()> {
     // With five nodes, the catalog survives the loss of a shard's majority.
     let mut cluster = Cluster::start(5, Setup::default()).await?;

@@ -11,6 +11,7 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::Code;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn the_most_specific_rule_applies_and_mistakes_are_refused() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
