@@ -4,7 +4,7 @@
 //! new as soon as the level has reached the feature's [`Feature::min_level`].
 
 /// The highest feature level that this build supports. New clusters start at it.
-pub const NEWEST_LEVEL: u32 = 9;
+pub const NEWEST_LEVEL: u32 = 10;
 
 /// The last level that a cluster reaches automatically, once all of its nodes support it. Later levels are stored in the
 /// catalog by `sojourn cluster upgrade --finish`.
@@ -203,6 +203,12 @@ pub enum Feature {
     TraceContext,
     /// Claims, which link an identifier that has no record without reading either customer.
     Claims,
+    /// Full opt-outs that are kept by hashed identifier, so that they outlive the customer's record on every channel.
+    LastingOptOuts,
+    /// Erasures that match a person's identifiers and addresses in the same way in every store.
+    ErasureMatching,
+    /// The record of removed staff, who receive no more customer data.
+    FormerStaff,
 }
 
 impl Feature {
@@ -333,6 +339,9 @@ impl Feature {
             Feature::Liquid => (9, "Liquid tags and filters, `language` or `currency`"),
             Feature::Claims => (9, "faster linking of new identifiers"),
             Feature::CatalogPieces => (9, "storing the catalog in pieces"),
+            Feature::LastingOptOuts => (10, "opt-outs by identifier"),
+            Feature::ErasureMatching => (10, "erasing hook events by identifier"),
+            Feature::FormerStaff => (10, "the record of removed staff"),
         }
     }
 }
