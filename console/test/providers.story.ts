@@ -204,6 +204,25 @@ test("invalid responses are refused, and a test login says why", async () => {
   expect(await accounts()).not.toContain("eve@example.com");
 });
 
+test("no rule matches an unverified address", async () => {
+  await configure();
+  const email = "kim@example.com";
+  const rules = [
+    { claim: "groups", value: "marketing", workspace: "default", profile: "viewer" },
+    { claim: "email", value: email, workspace: "default", profile: "admin" },
+  ];
+  const client = { name: "sso", issuer: provider.issuer, clientId: "sojourn", secretEnv: "CLIENT_SECRET" };
+  await people.putProvider({ provider: { ...client, rules } });
+  expect(await logIn("kim")).toMatchObject({ grants: [{ profile: "admin" }] });
+  await logIn("bo");
+
+  const unverified = { claims: { email, email_verified: false } };
+  expect(await logIn("bo", unverified)).toMatchObject({ email: "bo@example.com", grants: [{ profile: "viewer" }] });
+  expect(await testLogin("bo", unverified)).toMatchObject({
+    rules: [{ matches: true }, { matches: false, note: expect.stringContaining("not verified") }],
+  });
+});
+
 test("failing user info takes no access away, and a group overage is explained", async () => {
   await configure();
   await logIn("una");

@@ -1,6 +1,7 @@
 //! What a provider reports about a person. A claim of an unexpected type is ignored, and never fails a login.
 
 use super::http::Object;
+use crate::people::fields::normalise;
 use serde_json::Value;
 use sojourn_proto::v1::{LoginProvider, TestedClaim};
 use std::collections::BTreeMap;
@@ -63,7 +64,7 @@ impl Claims {
     }
 
     /// Whether the provider sent a claim.
-    pub fn has(&self, path: &str) -> bool {
+    fn has(&self, path: &str) -> bool {
         self.get(path).is_some()
     }
 
@@ -82,16 +83,25 @@ impl Claims {
             let hint = hint.unwrap_or_default();
             return Err(format!("the provider sent no `{claim}` claim{hint}"));
         };
-        // `email_verified` says nothing about a different address in another claim.
-        let is_described = (self.text("email")).is_some_and(|own| own.eq_ignore_ascii_case(email));
-        let sources = [&self.id_token, &self.user_info].into_iter();
-        let mut verdicts = sources.filter_map(|claims| find(claims, "email_verified"));
-        if is_described && !verdicts.all(is_true) {
+        if self.is_unverified(claim, email) {
             return Err(format!(
                 "the provider says that {email:?} is not verified (`email_verified`)"
             ));
         }
         Ok(email)
+    }
+
+    /// Whether a claim's value is an address that the provider reports as unverified. Neither accounts nor rules trust one.
+    ///
+    /// `email_verified` describes `email` and its copies in other claims, but says nothing about a different address.
+    fn is_unverified(&self, path: &str, value: &str) -> bool {
+        let sent = |name: &'static str| {
+            let sources = [&self.id_token, &self.user_info].into_iter();
+            sources.filter_map(move |claims| find(claims, name))
+        };
+        let mut addresses = sent("email").flat_map(items).filter_map(Value::as_str);
+        !sent("email_verified").all(is_true)
+            && (path == "email" || addresses.any(|address| normalise(address) == normalise(value)))
     }
 
     /// Whether user info that a real login would not fetch marks the address as unverified.
@@ -107,18 +117,32 @@ impl Claims {
         self.text("name").map_or_else(joined, str::to_owned)
     }
 
-    /// Whether a claim equals `value`, is an object that has it as a key, or is a list with such an item.
+    /// Whether a rule matches: the claim has the value, and that is not an unverified address.
     pub fn matches(&self, path: &str, value: &str) -> bool {
+        // The subject identifies the account, even if it looks like an address.
+        self.has_value(path, value) && (path == "sub" || !self.is_unverified(path, value))
+    }
+
+    /// Explains why a rule does not match.
+    pub fn mismatch(&self, path: &str, value: &str) -> &'static str {
+        if !self.has(path) {
+            "the provider did not send this claim"
+        } else if self.has_value(path, value) {
+            "the provider says that this address is not verified"
+        } else {
+            "the claim does not have this value"
+        }
+    }
+
+    /// Whether a claim equals `value`, is an object that has it as a key, or is a list with such an item.
+    fn has_value(&self, path: &str, value: &str) -> bool {
         let equals = |found: &Value| match found {
             Value::String(text) => text == value,
             Value::Bool(_) | Value::Number(_) => value.parse::<Value>().is_ok_and(|v| v == *found),
             Value::Object(roles) => roles.get(value).is_some_and(is_granted),
             Value::Null | Value::Array(_) => false,
         };
-        match self.get(path) {
-            Some(Value::Array(items)) => items.iter().any(equals),
-            found => found.is_some_and(equals),
-        }
+        self.get(path).into_iter().flat_map(items).any(equals)
     }
 
     /// Explains a claim that a rule needs and that the provider left out for its size, as Entra ID does with groups.
@@ -174,6 +198,14 @@ fn find<'a>(claims: &'a Object, path: &str) -> Option<&'a Value> {
     whole.or_else(nested)
 }
 
+/// The items of a list, or any other value on its own.
+fn items(value: &Value) -> &[Value] {
+    match value {
+        Value::Array(items) => items,
+        one => std::slice::from_ref(one),
+    }
+}
+
 /// Cognito and others write Booleans as text.
 fn is_true(value: &Value) -> bool {
     match value {
@@ -195,10 +227,61 @@ fn is_granted(value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
+
+    const KIM: &str = "kim@example.org";
+
+    fn reported(id_token: &Value, user_info: &Value) -> Claims {
+        let mut claims = Claims::new("1".into(), id_token.as_object().unwrap().clone());
+        claims.user_info = user_info.as_object().unwrap().clone();
+        claims
+    }
+
+    #[test]
+    fn accounts_and_rules_trust_the_same_addresses() {
+        let trusted = [json!(true), json!("True"), json!(1), Value::Null];
+        let untrusted = [json!(false), json!("false"), json!(0), json!(""), json!([])];
+        for verdict in trusted.iter().chain(&untrusted) {
+            #[rustfmt::skip]
+            let cases = [
+                ("email", json!({ "email": KIM, "email_verified": verdict }), json!({})),
+                ("email", json!({ "email": [KIM], "email_verified": verdict }), json!({})),
+                ("email", json!({}), json!({ "email": KIM, "email_verified": verdict })),
+                ("email", json!({ "email_verified": verdict }), json!({ "email": KIM })),
+                ("email", json!({ "email": KIM, "email_verified": true }), json!({ "email_verified": verdict })),
+                ("upn", json!({ "upn": KIM, "email": " Kim@Example.org", "email_verified": verdict }), json!({})),
+                ("upn", json!({ "upn": KIM, "email": ["bo@example.org", KIM], "email_verified": verdict }), json!({})),
+                ("upn", json!({ "upn": KIM, "email": "bo@example.org" }), json!({ "email": KIM, "email_verified": verdict })),
+                ("user.mails", json!({ "user": { "mails": [KIM] }, "email": KIM, "email_verified": verdict }), json!({})),
+            ];
+            for (claim, token, info) in cases {
+                let provider = LoginProvider {
+                    email_claim: claim.to_owned(),
+                    ..Default::default()
+                };
+                let claims = reported(&token, &info);
+                let found = [claims.email(&provider).is_ok(), claims.matches(claim, KIM)];
+                assert_eq!(found, [trusted.contains(verdict); 2], "{token} {info}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_unverified_address_leaves_other_values_trusted() {
+        for email in [json!(KIM), json!(["a", KIM]), json!({ KIM: true })] {
+            let token =
+                json!({ "sub": KIM, "email": email, "upn": "bo@example.org", "groups": ["staff"] });
+            let claims = reported(&token, &json!({ "email_verified": false }));
+            assert!(!claims.matches("email", KIM));
+            assert!(claims.mismatch("email", KIM).contains("not verified"));
+            assert!(claims.matches("groups", "staff") && claims.matches("sub", KIM));
+            assert!(claims.matches("upn", "bo@example.org"));
+        }
+    }
 
     #[test]
     fn rules_match_values_lists_keys_and_nested_claims() {
-        let all = serde_json::json!({
+        let all = json!({
             "groups": ["marketing", "staff"],
             "realm_access": { "roles": ["admin"] },
             "https://example.org/app": { "level": 3 },

@@ -118,10 +118,8 @@ fn explain(
 ) -> v1::TestedRule {
     let matches = claims.matches(&rule.claim, &rule.value);
     let mut assigned = grants.iter().filter(|grant| !grant.external);
-    let note = if !claims.has(&rule.claim) {
-        "the provider did not send this claim".to_owned()
-    } else if !matches {
-        "the claim does not have this value".to_owned()
+    let note = if !matches {
+        claims.mismatch(&rule.claim, &rule.value).to_owned()
     } else if let Some(grant) = assigned.find(|grant| grant.workspace == rule.workspace) {
         let profile = &grant.profile;
         format!("an administrator assigned the profile {profile}, which takes precedence")
