@@ -1,16 +1,17 @@
 //! Reads certificates and keys from PEM files, and reloads them when the files change.
 
 use parking_lot::{Mutex, RwLock};
+use rustls::RootCertStore;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
-use rustls::server::WebPkiClientVerifier;
-use rustls::{CertificateError, RootCertStore};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
+use x509_cert::certificate::{CertificateInner, Raw};
+use x509_cert::der::Decode as _;
 
 /// How often the files are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
@@ -115,20 +116,11 @@ pub fn roots(
     Ok(Arc::new(roots))
 }
 
-/// Returns when a certificate expires. A verifier checks dates first, and reports this one if asked about a later time.
+/// Returns when a certificate expires, in seconds since 1970.
 fn expiry(cert: &CertificateDer<'static>) -> Option<u64> {
-    let roots = roots(vec![cert.clone()], Path::new("")).ok()?;
-    #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
-    let crypto = Arc::new(rustls::crypto::ring::default_provider());
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots, crypto);
-    let never = UnixTime::since_unix_epoch(Duration::from_secs(u64::MAX));
-    match verifier.build().ok()?.verify_client_cert(cert, &[], never) {
-        Err(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext {
-            not_after,
-            ..
-        })) => Some(not_after.as_secs()),
-        _ => None,
-    }
+    let cert = CertificateInner::<Raw>::from_der(cert).ok()?;
+    let expires = cert.tbs_certificate().validity().not_after;
+    Some(expires.to_unix_duration().as_secs())
 }
 
 type Load<T> = Box<dyn Fn(&mut Reader) -> Result<T, String> + Send + Sync>;

@@ -4,6 +4,7 @@ use crate::customers::merges::signal;
 use crate::privacy::erasure::{erase, until_receipt};
 use crate::support::{says, send};
 use anyhow::{Result, ensure};
+use flate2::read::GzDecoder;
 use serde_json::json;
 use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -135,6 +136,32 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
         &cli.ends(0, &["suppression", "list"]).await?,
         "cy@example.org",
     )
+}
+
+/// Release 0.3.0 made the key, a full backup with Ann, Bo and Cy, and an incremental one with Di. It then erased Bo and
+/// unsubscribed Cy, so the location has every kind of encrypted file. One of them spans two of age's chunks.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_that_an_earlier_release_encrypted_is_restored_with_its_key_file() -> Result<()> {
+    let (server, files) = (Server::new(Setup::default())?, tempfile::tempdir()?);
+    let fixture =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/0.3.0/encrypted-backup.tar.gz");
+    tar::Archive::new(GzDecoder::new(std::fs::File::open(fixture)?)).unpack(&files)?;
+    let [place, key] =
+        ["backups", "backup.key"].map(|name| files.path().join(name).display().to_string());
+    let (cli, data) = (server.commands(), server.data().display().to_string());
+    let restore = ["restore", &place, "--data", &data, "--key-file", &key];
+    says(&cli.ends(2, &restore[..4]).await?, "no key was given")?;
+    let summary = cli.json(&restore).await?;
+    ensure!(summary["consent_gaps"] == json!([]), "{summary}");
+
+    let server = started(server).await?;
+    let cli = server.commands();
+    for (name, code) in [("ann", 0), ("bo", 1), ("cy", 0), ("di", 0)] {
+        let customer = format!("email={name}@example.org");
+        cli.ends(code, &["customer", "show", &customer]).await?;
+    }
+    let suppressed = cli.ends(0, &["suppression", "list"]).await?;
+    says(&suppressed, "cy@example.org")
 }
 
 async fn started(mut server: Server) -> Result<Server> {

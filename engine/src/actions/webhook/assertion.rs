@@ -1,7 +1,7 @@
 //! Signs the JSON Web Token that the JWT bearer grant (RFC 7523) exchanges for an access token.
 
 use base64::Engine as _;
-use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
@@ -63,18 +63,34 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
 }
 
 /// Reads a key in PKCS #8 or PKCS #1. Its line breaks may be escaped, as they often are in environment variables.
-fn read_key(pem: &str) -> Result<RsaKeyPair, String> {
-    let pem = pem.replace("\\n", "\n");
-    let block = |label: &str| {
-        let (_, rest) = pem.split_once(&format!("-----BEGIN {label}-----"))?;
-        let (body, _) = rest.split_once("-----END")?;
-        let body: String = body.split_whitespace().collect();
-        BASE64_STANDARD.decode(body).ok()
-    };
+fn read_key(text: &str) -> Result<RsaKeyPair, String> {
+    // Line breaks are dropped, because the reader would take everything before a blank line for headers.
+    let blocks = pem::parse_many(text.replace("\\n", " ").replace('\n', " ")).unwrap_or_default();
+    let block = |label: &str| blocks.iter().find(|block| block.tag() == label);
     let key = match (block("PRIVATE KEY"), block("RSA PRIVATE KEY")) {
-        (Some(der), _) => RsaKeyPair::from_pkcs8(&der),
-        (None, Some(der)) => RsaKeyPair::from_der(&der),
+        (Some(key), _) => RsaKeyPair::from_pkcs8(key.contents()),
+        (None, Some(key)) => RsaKeyPair::from_der(key.contents()),
         (None, None) => return Err("contains no readable key".to_owned()),
     };
     key.map_err(|why| format!("was rejected ({why})"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_found_whatever_happened_to_its_line_breaks() {
+        let block = |label| format!("-----BEGIN {label}-----\nAAAA\nAAAA\n-----END {label}-----\n");
+        for label in ["PRIVATE KEY", "RSA PRIVATE KEY"] {
+            for separator in ["\n", "\r\n", "\\n", "\n\n", "\n  ", " ", ""] {
+                let text = (block("CERTIFICATE") + &block(label)).replace('\n', separator);
+                // Only a block that was found and decoded can be rejected.
+                let why = read_key(&text).unwrap_err();
+                assert!(why.starts_with("was rejected"), "{text:?} {why}");
+            }
+        }
+        let encrypted = read_key(&block("ENCRYPTED PRIVATE KEY"));
+        assert_eq!(encrypted.unwrap_err(), "contains no readable key");
+    }
 }

@@ -132,10 +132,10 @@ impl Archive {
 
     /// Encrypts a file, if this location is encrypted.
     async fn seal(&self, plain: Vec<u8>) -> Result<Vec<u8>, BackupError> {
-        let Some(recipient) = self.recipient else {
+        let Some(recipient) = self.recipient.clone() else {
             return Ok(plain);
         };
-        let sealed = tokio::task::spawn_blocking(move || age::encrypt(recipient, &plain)).await;
+        let sealed = tokio::task::spawn_blocking(move || age::encrypt(&recipient, &plain)).await;
         let sealed = sealed.map_err(BackupError::store)?;
         sealed.ok_or_else(|| self.unusable_key())
     }
@@ -250,7 +250,7 @@ impl Archive {
     /// Writes pages as a new object.
     pub async fn put(&self, stem: &str, pages: Vec<u8>) -> Result<Object, BackupError> {
         let pages = self.seal(pages).await?;
-        let suffix = self.recipient.map_or(PAGES, |_| ENCRYPTED_PAGES);
+        let suffix = self.recipient.as_ref().map_or(PAGES, |_| ENCRYPTED_PAGES);
         let summed = tokio::task::spawn_blocking(|| (hex::encode(Sha256::digest(&pages)), pages));
         let (sha256, pages) = summed.await.map_err(BackupError::store)?;
         let object = Object {

@@ -3,6 +3,8 @@
 use super::BackupError;
 use super::age::{self, DecryptError, Identity, Recipient};
 use super::manifest::Manifest;
+use ::age::secrecy::ExposeSecret as _;
+use ::age::secrecy::zeroize::Zeroizing;
 use std::io::{Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
@@ -22,7 +24,8 @@ impl Keys {
         let Some(path) = path else {
             return Ok(Keys::default());
         };
-        let (file, mut text) = (path.display().to_string(), String::new());
+        let file = path.display().to_string();
+        let mut text = Zeroizing::new(String::with_capacity(FILE_BYTES as usize));
         let opened = std::fs::File::open(path);
         let read = opened.and_then(|opened| opened.take(FILE_BYTES).read_to_string(&mut text));
         read.map_err(|e| BackupError::Key(format!("cannot read the key file {file}: {e}")))?;
@@ -49,11 +52,11 @@ impl Keys {
     /// Writes a new key to a new file that only this user can read, and returns its public key.
     pub fn generate(path: &Path) -> Result<Recipient, BackupError> {
         let identity = Identity::generate();
-        let (public, secret) = (identity.recipient, identity.to_secret_text());
+        let (secret, public) = (identity.to_secret_text(), identity.recipient);
         let mut options = std::fs::OpenOptions::new();
         let opened = options.write(true).create_new(true).mode(0o600).open(path);
         let written = opened.and_then(|mut file| {
-            writeln!(file, "# public key: {public}\n{secret}")?;
+            writeln!(file, "# public key: {public}\n{}", secret.expose_secret())?;
             file.sync_all()
         });
         let failed = |e| BackupError::Key(format!("cannot create {}: {e}", path.display()));
@@ -62,7 +65,7 @@ impl Keys {
 
     /// The public key that new backups are encrypted with.
     pub fn recipient(&self) -> Option<Recipient> {
-        self.identities.first().map(|first| first.recipient)
+        self.identities.first().map(|first| first.recipient.clone())
     }
 
     /// Fails unless a backup is unencrypted or one of these keys opens it.

@@ -290,7 +290,9 @@ impl Attempt<'_> {
             .collect();
         let key = self.archive.keys.recipient();
         Ok(Manifest {
-            format: key.map_or(manifest::FORMAT, |_| manifest::ENCRYPTED_FORMAT),
+            format: key
+                .as_ref()
+                .map_or(manifest::FORMAT, |_| manifest::ENCRYPTED_FORMAT),
             encrypted_for: key.map(|key| key.to_string()),
             level,
             id: self.id.clone(),

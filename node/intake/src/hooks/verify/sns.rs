@@ -72,14 +72,11 @@ fn is_certificate_url(url: &str, service: &str) -> bool {
     })
 }
 
-fn certificate_key(pem: &[u8]) -> Result<Vec<Vec<u8>>, String> {
-    let mut keys = public_key::parse(&String::from_utf8_lossy(pem), Kind::Rsa);
-    // Any further certificates belong to its issuers.
-    keys.truncate(1);
-    match keys.is_empty() {
-        true => Err("the response is not an RSA certificate".to_owned()),
-        false => Ok(keys),
-    }
+fn certificate_key(body: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+    // Any further certificates belong to the issuers of the first.
+    let first = pem::parse(body).ok();
+    let key = first.and_then(|block| public_key::from_der(block.contents(), Kind::Rsa));
+    Ok(vec![key.ok_or("the response is not an RSA certificate")?])
 }
 
 /// Checks the signature of a request's body.
