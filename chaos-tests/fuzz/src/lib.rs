@@ -3,6 +3,10 @@
 //!
 //! A function panics when it does not; who feeds it (`libfuzzer/`, `tests/short.rs`) is not known here.
 
+mod token;
+
+pub use token::token;
+
 use bytes::Bytes;
 use prost::Message;
 use sojourn_client::input::hook as hooks;
@@ -29,12 +33,13 @@ use std::sync::Arc;
 pub type Target = fn(&[u8]);
 
 /// The targets, by the names of their files.
-pub const TARGETS: [(&str, Target); 9] = [
+pub const TARGETS: [(&str, Target); 10] = [
     ("language", language),
     ("expression", expression),
     ("template", template),
     ("mapping", mapping),
     ("hook", hook),
+    ("token", token),
     ("logs", logs),
     ("upload", upload),
     ("stored", stored),

@@ -1,9 +1,16 @@
-//! Parses JSON Web Tokens and verifies their signatures (RFC 7515 and RFC 7518). Callers check the claims, and decide
-//! which algorithms they allow.
+//! The checks of JSON Web Tokens that logins and hooks share: form, signature and lifetime (RFC 7515, 7517, 7518 and
+//! 7519). Callers decide which algorithms they allow, and check the other claims. Errors are clauses about the token.
+
+#[cfg(test)]
+mod tests;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use ring::{hmac, signature};
 use serde_json::{Map, Value};
+
+/// How long a token is still accepted after it has expired, in seconds, because clocks differ.
+const EXPIRY_SKEW: f64 = 60.0;
+const CLOCK_HINT: &str = "check the clocks of this node and the token's issuer";
 
 /// A token whose signature has not been verified yet.
 pub struct Jwt<'a> {
@@ -16,8 +23,23 @@ pub struct Jwt<'a> {
 }
 
 impl<'a> Jwt<'a> {
-    /// Parses the compact form. Returns `None` for anything else, including an encrypted token.
-    pub fn parse(token: &'a str) -> Option<Jwt<'a>> {
+    /// Parses the compact form.
+    ///
+    /// # Errors
+    /// The token is malformed or encrypted, or requires an extension.
+    pub fn parse(token: &'a str) -> Result<Jwt<'a>, &'static str> {
+        if token.split('.').count() == 5 {
+            return Err("it is encrypted; turn off token encryption at its issuer");
+        }
+        let token = Jwt::split(token).ok_or("it is not a JSON Web Token")?;
+        // We support no extension, and an empty list is invalid too.
+        if token.header.contains_key("crit") {
+            return Err("its header requires an unsupported extension (`crit`)");
+        }
+        Ok(token)
+    }
+
+    fn split(token: &'a str) -> Option<Jwt<'a>> {
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, claims) = signed.split_once('.')?;
         Some(Jwt {
@@ -32,6 +54,40 @@ impl<'a> Jwt<'a> {
     pub fn algorithm(&self) -> &str {
         let named = self.header.get("alg").and_then(Value::as_str);
         named.unwrap_or_default()
+    }
+
+    /// Checks `exp`, and `nbf` if there is one, which may be up to `start_skew` ahead of `now`. Both are in seconds.
+    ///
+    /// # Errors
+    /// The token is not valid at this time, has no expiry, or has a time that is not a number.
+    pub fn check_lifetime(&self, now: f64, start_skew: f64) -> Result<(), String> {
+        let overdue = now - self.time("exp")?;
+        if overdue > EXPIRY_SKEW {
+            return Err(format!("it expired {overdue:.0} s ago; {CLOCK_HINT}"));
+        }
+        if self.claims.get("nbf").is_none_or(Value::is_null) {
+            return Ok(());
+        }
+        self.check_start("nbf", now, start_skew)
+    }
+
+    /// Checks that the time in a claim is at most `skew` seconds ahead of `now`.
+    ///
+    /// # Errors
+    /// The time is later, missing or not a number.
+    pub fn check_start(&self, claim: &str, now: f64, skew: f64) -> Result<(), String> {
+        let wait = self.time(claim)? - now;
+        if wait > skew {
+            return Err(format!(
+                "it is not valid for another {wait:.0} s; {CLOCK_HINT}"
+            ));
+        }
+        Ok(())
+    }
+
+    fn time(&self, claim: &str) -> Result<f64, String> {
+        let seconds = self.claims.get(claim).and_then(Value::as_f64);
+        seconds.ok_or_else(|| format!("`{claim}` is missing or not a number"))
     }
 
     /// Whether the token was signed with this secret, using HS256, HS384 or HS512.
@@ -51,7 +107,13 @@ impl<'a> Jwt<'a> {
     pub fn is_signed_with_key(&self, key: &Value) -> bool {
         let allows = |field: &str, wanted: &str| key[field].is_null() || key[field] == wanted;
         let id = self.header.get("kid").and_then(Value::as_str);
-        allows("use", "sig")
+        let may_verify = match &key["key_ops"] {
+            // Some libraries publish an empty list for a key without restrictions.
+            Value::Array(listed) => listed.is_empty() || listed.iter().any(|one| one == "verify"),
+            _ => allows("key_ops", "verify"),
+        };
+        may_verify
+            && allows("use", "sig")
             && allows("alg", self.algorithm())
             && id.is_none_or(|id| allows("kid", id))
             && self.verify(key).is_some()

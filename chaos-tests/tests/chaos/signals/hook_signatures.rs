@@ -1,4 +1,5 @@
-//! Public-key signatures, Basic authentication and Amazon SNS. Python's `cryptography` makes the signatures.
+//! Public-key signatures, tokens, Basic authentication and Amazon SNS. Python's `cryptography` makes the public-key
+//! signatures.
 
 use crate::signals::preset_sequences::{KeyHost, TOPIC};
 use crate::support::mock_api::{Bench, MockApi};
@@ -6,7 +7,8 @@ use crate::support::says;
 use crate::support::senders::{post, put_hook, python, request, run_script};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use ring::hmac;
 use serde_json::{Map, Value, json};
 
 const MAPPING: &str = "type: '\"app.paid\"'\ncustomer: { id: body.id }";
@@ -150,4 +152,51 @@ async fn hooks_verify_public_keys_passwords_and_sns_messages() -> Result<()> {
     each_algorithm_accepts_only_its_own_signature(&bench).await?;
     basic_authentication_is_checked_and_hidden(&bench).await?;
     sns_trusts_only_its_topic_and_service(&bench).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<()> {
+    let bench = Bench::start().await?;
+    bench.files.write("default/key", "shared")?;
+    let sign = |header: &Value, audience: &str| {
+        let claims = json!({ "iss": "shop", "aud": [audience], "exp": 1e11 });
+        let parts = [header, &claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
+        let signed = parts.join(".");
+        let key = hmac::Key::new(hmac::HMAC_SHA256, b"shared");
+        let signature = BASE64_URL_SAFE_NO_PAD.encode(hmac::sign(&key, signed.as_bytes()));
+        format!("{signed}.{signature}")
+    };
+    let plain = json!({ "alg": "HS256" });
+    let extended = json!({ "alg": "HS256", "crit": ["a"], "a": 1 });
+    let (cli, body) = (bench.server.commands(), json!({ "id": "ann" }));
+    for (claims, accepts_any) in [("iss: shop", true), ("aud: app", false)] {
+        let document = format!(
+            "verify: {{ by: jwt, given: headers.token, claims: {{ {claims} }} }}\n{MAPPING}"
+        );
+        let file = bench.files.write("hook.yaml", &document)?;
+        let put = [
+            "hook",
+            "put",
+            "app",
+            "--file",
+            &file,
+            "--secret-file",
+            "key",
+        ];
+        let saved = cli.json(&put).await?;
+        for reply in [&saved, &cli.json(&["hook", "show", "app"]).await?] {
+            let warns = reply["warnings"].to_string().contains("no audience");
+            ensure!(warns == accepts_any, "{reply}");
+        }
+        let url = saved["address"].as_str().context("no URL")?;
+        for (token, status) in [
+            (sign(&plain, "app"), 200),
+            (sign(&extended, "app"), 401),
+            (sign(&plain, "other"), if accepts_any { 200 } else { 401 }),
+        ] {
+            let response = post(url, &[("token", &token)], &body).await?;
+            response.with_status(status).context(token)?;
+        }
+    }
+    Ok(())
 }

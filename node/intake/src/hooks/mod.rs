@@ -189,9 +189,9 @@ impl HooksService {
         if validate::is_general(&hook) {
             is_current.clone()?;
         }
+        let mut warnings = Vec::from_iter(validate::audience_warning(&hook).await);
         let state = self.api.catalog.state();
         let before = state.hooks.get(space, &hook.name).map(|h| definition(h));
-        let mut warnings = Vec::new();
         if before.as_ref().is_some_and(validate::is_verified) && !validate::is_verified(&hook) {
             warnings.push(format!(
                 "hook {} no longer checks signatures, so anyone who knows its URL can send signals; an update replaces \
@@ -368,6 +368,7 @@ impl HooksService {
             }
         }
         let definition = definition(&hook);
+        let any_audience = validate::audience_warning(&definition).await;
         let ours = definition.check.as_ref().is_some_and(|check| {
             [
                 &definition.document,
@@ -386,7 +387,7 @@ impl HooksService {
         let warning = key.and_then(|key| validate::identity_warning(key, view.identity(space)));
         let warning = warning.or_else(|| crate::integrations::outdated::warning(&self.api, &hook));
         Ok(v1::GetHookResponse {
-            warnings: Vec::from_iter(warning),
+            warnings: warning.into_iter().chain(any_audience).collect(),
             old_address: old
                 .filter(|_| write_key.is_empty())
                 .map(|generation| self.credentials(&all, &hook, generation).0)

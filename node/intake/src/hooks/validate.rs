@@ -1,10 +1,10 @@
 //! Checks a hook before it is saved or previewed.
 
 use sojourn_engine::actions::outgoing;
-use sojourn_formats::hook::Definition;
 use sojourn_formats::hook::segment::{
     affects_consent, identifier_names, links_only_visitors, type_prefix,
 };
+use sojourn_formats::hook::{Algorithm, Definition};
 use sojourn_journey::identifier::is_name;
 use sojourn_journey::limits::{ATTRIBUTES, RESERVED_APPLICATIONS, SIGNAL_IDENTIFIERS};
 use sojourn_journey::linking::Settings;
@@ -258,6 +258,25 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
     document.is_ok_and(|root| match root.kind {
         sojourn_journey::document::Kind::Map(keys) => keys.iter().any(|(k, _)| k.name == "verify"),
         _ => false,
+    })
+}
+
+/// A warning if the hook accepts JSON Web Tokens for any audience.
+pub(super) async fn audience_warning(hook: &v1::Hook) -> Option<String> {
+    // Most documents need not be parsed.
+    let document = hook
+        .document
+        .contains("jwt")
+        .then(|| hook.document.clone())?;
+    let parsed = tokio::task::spawn_blocking(move || Definition::parse(&document)).await;
+    let verify = parsed.ok()?.ok()?.verify?;
+    let has_audience = verify.claims.iter().any(|(name, _)| name == "aud");
+    (verify.by == Algorithm::Jwt && !has_audience).then(|| {
+        format!(
+            "hook {} checks no audience, so it also accepts tokens that the sender issued for other receivers; add `aud` \
+             to `verify.claims` in its document",
+            hook.name
+        )
     })
 }
 

@@ -1,13 +1,14 @@
 //! The strict part of a login: the checks of OpenID Connect Core, section 3.1.3.7.
 
+#[cfg(test)]
+mod tests;
+
 use super::http::Object;
 use super::{Claims, Configuration};
 use serde_json::Value;
 use sojourn_engine::access::jws::Jwt;
 use sojourn_proto::v1::LoginProvider;
 
-/// How long a token is still accepted after it has expired, in seconds, because clocks differ.
-const EXPIRY_SKEW: f64 = 60.0;
 /// How far a token's `iat` and `nbf` may be in the future, in seconds.
 const START_SKEW: f64 = 300.0;
 /// The longest subject.
@@ -22,10 +23,12 @@ pub(super) struct Verifier<'a> {
 impl Verifier<'_> {
     /// Verifies an ID token. `now` is in seconds since 1970.
     pub fn id_token(&self, token: &str, nonce: &str, now: f64) -> Result<Claims, String> {
-        let claims = self.signed_claims(token, "id_token_signing_alg_values_supported")?;
-        self.check_issuer(&claims)?;
-        self.check_audience(&claims)?;
-        check_lifetime(&claims, now)?;
+        let token = self.signed(token, "id_token_signing_alg_values_supported")?;
+        self.check_issuer(&token.claims)?;
+        self.check_audience(&token.claims)?;
+        token.check_lifetime(now, START_SKEW)?;
+        token.check_start("iat", now, START_SKEW)?;
+        let claims = token.claims;
         if text(&claims, "nonce")? != nonce {
             return Err("its nonce belongs to another login".to_owned());
         }
@@ -38,7 +41,7 @@ impl Verifier<'_> {
 
     /// Verifies user info that came as a signed token.
     pub fn user_info(&self, token: &str) -> Result<Object, String> {
-        let claims = self.signed_claims(token, "userinfo_signing_alg_values_supported")?;
+        let Jwt { claims, .. } = self.signed(token, "userinfo_signing_alg_values_supported")?;
         if claims.contains_key("iss") {
             self.check_issuer(&claims)?;
         }
@@ -49,19 +52,13 @@ impl Verifier<'_> {
     }
 
     /// Checks the signature, whose algorithm must be in the named list of the discovery document.
-    fn signed_claims(&self, token: &str, algorithms: &str) -> Result<Object, String> {
-        if token.split('.').count() == 5 {
-            return Err("it is encrypted; turn off token encryption at the provider".to_owned());
-        }
-        let token = Jwt::parse(token).ok_or("it is not a JSON Web Token")?;
+    fn signed<'t>(&self, token: &'t str, algorithms: &str) -> Result<Jwt<'t>, String> {
+        let token = Jwt::parse(token)?;
         let (algorithm, configuration) = (token.algorithm(), self.configuration);
         if !configuration.supports(algorithms, algorithm, "RS256") {
             return Err(format!(
                 "its algorithm {algorithm:?} is not one that the provider lists"
             ));
-        }
-        if token.header.contains_key("crit") {
-            return Err("its header requires an unsupported extension".to_owned());
         }
         // Access tokens (`at+jwt`) and logout tokens are signed with the same keys.
         let kind = token.header.get("typ").and_then(Value::as_str);
@@ -73,7 +70,7 @@ impl Verifier<'_> {
         if token.is_signed_with_secret(secret.as_bytes())
             || keys.any(|key| token.is_signed_with_key(key))
         {
-            return Ok(token.claims);
+            return Ok(token);
         }
         Err(format!(
             "its signature ({algorithm:?}) matches none of the provider's keys, or uses an unsupported algorithm or an \
@@ -120,26 +117,6 @@ impl Verifier<'_> {
             untrusted.join(", ")
         ))
     }
-}
-
-fn check_lifetime(claims: &Object, now: f64) -> Result<(), String> {
-    const HINT: &str = "check the clocks of this node and the provider";
-    let time = |name: &str| {
-        let seconds = claims.get(name).and_then(Value::as_f64);
-        seconds.ok_or_else(|| format!("`{name}` is missing or not a number"))
-    };
-    let (expires, mut starts) = (time("exp")?, time("iat")?);
-    if claims.get("nbf").is_some_and(|nbf| !nbf.is_null()) {
-        starts = starts.max(time("nbf")?);
-    }
-    if now > expires + EXPIRY_SKEW {
-        return Err(format!("it expired {:.0} s ago; {HINT}", now - expires));
-    }
-    if now < starts - START_SKEW {
-        let wait = starts - now;
-        return Err(format!("it is not valid for another {wait:.0} s; {HINT}"));
-    }
-    Ok(())
 }
 
 fn text<'a>(claims: &'a Object, name: &str) -> Result<&'a str, String> {

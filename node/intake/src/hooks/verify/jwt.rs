@@ -6,8 +6,8 @@ use serde::Deserialize;
 use serde_json::Value;
 use sojourn_engine::access::jws::Jwt;
 
-/// How far the sender's clock may be off, in seconds.
-const LEEWAY: f64 = 60.0;
+/// How far a token's `nbf` may be in the future, in seconds.
+const START_SKEW: f64 = 60.0;
 
 /// The keys that may have signed a token. They decide the algorithm, which the token's header must match.
 pub(super) enum Keys<'a> {
@@ -36,8 +36,8 @@ pub(super) async fn verify(
     claims: &[(String, String)],
     now: i64,
 ) -> Result<(), Refusal> {
-    let token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token));
-    let token = token.ok_or_else(|| Refusal::unauthorized("the token is not a JWT"))?;
+    let invalid = |why: &str| Refusal::unauthorized(format!("the token is invalid: {why}"));
+    let token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token)).map_err(invalid)?;
     let is_signed = match (keys, token.algorithm()) {
         (Keys::Shared(secrets), "HS256") => {
             (secrets.iter()).any(|secret| token.is_signed_with_secret(secret.as_bytes()))
@@ -57,16 +57,8 @@ pub(super) async fn verify(
             "the token is not signed by a known key; expected HS256 with a secret, or RS256 or ES256 with `jwks`",
         ));
     }
-    let now = now as f64 / 1e6;
-    let time = |name: &str| token.claims.get(name).and_then(Value::as_f64);
-    if time("exp").is_none_or(|expires| expires + LEEWAY < now) {
-        return Err(Refusal::unauthorized(
-            "the token has expired, or has no `exp`",
-        ));
-    }
-    if time("nbf").is_some_and(|starts| starts - LEEWAY > now) {
-        return Err(Refusal::unauthorized("the token is not valid yet"));
-    }
+    let lifetime = token.check_lifetime(now as f64 / 1e6, START_SKEW);
+    lifetime.map_err(|why| invalid(&why))?;
     for (name, expected) in claims {
         let found = token.claims.get(name).unwrap_or(&Value::Null);
         let values = found
