@@ -9,6 +9,7 @@ use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::restore::restored;
 use sojourn_chaos_tests::wait::until;
+use sojourn_journey::feature::{LAST_AUTOMATIC_LEVEL, NEWEST_LEVEL};
 use sojourn_proto::cluster::identity_client::IdentityClient;
 use sojourn_proto::cluster::{self as wire, nodes_client::NodesClient};
 use std::path::Path;
@@ -16,9 +17,8 @@ use std::time::Duration;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Code, Request, Response, Status};
 
-/// The only `FORMAT` file that the released binaries accept.
+/// The only `FORMAT` file that releases before level 8 accept.
 const UNMARKED: &str = "sojourn 1\n";
-const MARKED: &str = "sojourn 1 level 9\n";
 const CHECK: &[&str] = &["cluster", "upgrade", "--check"];
 const FINISH: &[&str] = &["cluster", "upgrade", "--finish"];
 const PUT_HOOK: &str = "hook put shop --type web.signup --customer email=/email";
@@ -48,6 +48,10 @@ pub async fn start_on_kept_with(name: &str, setup: Setup) -> Result<Server> {
     Ok(server)
 }
 
+fn marked(level: u32) -> String {
+    format!("sojourn 1 level {level}\n")
+}
+
 fn format_of(server: &Server) -> Result<String> {
     Ok(std::fs::read_to_string(server.data().join("FORMAT"))?)
 }
@@ -55,7 +59,7 @@ fn format_of(server: &Server) -> Result<String> {
 /// Checks the level that a node reports, and whether its folder locks out the released binaries.
 async fn is_at_level(server: &Server, level: u32) -> Result<()> {
     let status = server.commands().json(&["cluster", "status"]).await?;
-    let pending = level < 9;
+    let pending = level < NEWEST_LEVEL;
     ensure!(
         status["feature_level"] == level && status["upgrade_pending"] == pending,
         "{status}"
@@ -65,10 +69,11 @@ async fn is_at_level(server: &Server, level: u32) -> Result<()> {
     let pending_metric = format!("\nsojourn_upgrade_pending {}\n", u8::from(pending));
     says(&metrics, &pending_metric)?;
     let format = format_of(server)?;
-    ensure!(
-        format == if pending { UNMARKED } else { MARKED },
-        "{format}"
-    );
+    let expected = match level {
+        LAST_AUTOMATIC_LEVEL => UNMARKED.to_owned(),
+        _ => marked(level),
+    };
+    ensure!(format == expected, "{format}");
     Ok(())
 }
 
@@ -116,13 +121,19 @@ async fn backup_keeps_level(cluster: &Cluster, level: u32) -> Result<()> {
 async fn a_new_cluster_has_the_newest_level_and_keeps_it_while_a_node_is_down() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let cli = cluster.node(0).commands();
-    says(&cli.ends(0, &["--version"]).await?, " (feature level 9)")?;
-    is_at_level(cluster.node(2), 9).await?;
-    says(&cli.ends(0, FINISH).await?, "already at feature level 9")?;
+    says(
+        &cli.ends(0, &["--version"]).await?,
+        &format!(" (feature level {NEWEST_LEVEL})"),
+    )?;
+    is_at_level(cluster.node(2), NEWEST_LEVEL).await?;
+    says(
+        &cli.ends(0, FINISH).await?,
+        &format!("already at feature level {NEWEST_LEVEL}"),
+    )?;
     succeeds(&cli, PUT_HOOK).await?;
     restart_without_the_third(&mut cluster, |_| Ok(())).await?;
     succeeds(&cli, "hook renew shop --now").await?;
-    is_at_level(cluster.node(0), 9).await
+    is_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -181,9 +192,15 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
         Ok((cli.json(CHECK).await?["can_finish"] == true).then_some(()))
     })
     .await?;
-    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
+    says(
+        &cli.ends(0, FINISH).await?,
+        &format!("rose from 7 to {NEWEST_LEVEL}"),
+    )?;
     for place in 0..3 {
-        ensure!(format_of(cluster.node(place))? == MARKED, "place {place}");
+        ensure!(
+            format_of(cluster.node(place))? == marked(NEWEST_LEVEL),
+            "place {place}"
+        );
     }
     for command in &level_8_commands {
         cli.ends(0, command).await?;
@@ -191,7 +208,7 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     for command in level_9_commands {
         succeeds(&cli, command).await?;
     }
-    backup_keeps_level(&cluster, 9).await?;
+    backup_keeps_level(&cluster, NEWEST_LEVEL).await?;
 
     // The catalog has the level, even if every node loses its own record of it.
     restart_without_the_third(&mut cluster, |data| {
@@ -199,7 +216,7 @@ async fn an_upgraded_cluster_stays_at_level_7_until_the_upgrade_is_finished() ->
     })
     .await?;
     for place in [0, 1] {
-        is_at_level(cluster.node(place), 9).await?;
+        is_at_level(cluster.node(place), NEWEST_LEVEL).await?;
     }
     Ok(())
 }
@@ -210,16 +227,44 @@ async fn a_folder_of_the_first_release_reaches_level_7_and_locks_that_release_ou
     let cli = server.commands();
     succeeds(&cli, PUT_HOOK).await?;
     ensure!(format_of(&server)? == "sojourn 1 level 7\n");
-    says(&cli.ends(0, FINISH).await?, "rose from 7 to 9")?;
-    is_at_level(&server, 9).await
+    says(
+        &cli.ends(0, FINISH).await?,
+        &format!("rose from 7 to {NEWEST_LEVEL}"),
+    )?;
+    is_at_level(&server, NEWEST_LEVEL).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_at_level_9_keeps_its_features_and_its_level_until_the_upgrade_is_finished()
+-> Result<()> {
+    let cluster = Cluster::grow(start_on_kept("0.3.0").await?, 1, Setup::default()).await?;
+    let cli = cluster.commands();
+    for command in [
+        "execution daily",
+        "template put brand examples/brand.md",
+        "template put cart_saved examples/cart/cart_saved.md",
+        "template put cart_reminder examples/cart/cart_reminder.md",
+        "template put cart_price_drop examples/cart/cart_price_drop.md",
+        "journey publish examples/cart/journey.yaml",
+        "sending pause --reason upgrade",
+    ] {
+        succeeds(&cli, command).await?;
+    }
+    is_at_level(cluster.node(0), 9).await?;
+    backup_keeps_level(&cluster, 9).await?;
+    says(&cli.ends(0, FINISH).await?, "rose from 9 to")?;
+    is_at_level(cluster.node(0), NEWEST_LEVEL).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_of_a_later_level_is_refused() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     server.stop().await?;
-    std::fs::write(server.data().join("FORMAT"), "sojourn 1 level 10\n")?;
-    server.is_refused("it is at feature level 10").await
+    let later = NEWEST_LEVEL + 1;
+    std::fs::write(server.data().join("FORMAT"), marked(later))?;
+    server
+        .is_refused(&format!("it is at feature level {later}"))
+        .await
 }
 
 /// The status service of a node that runs the level 7 release.
@@ -293,7 +338,7 @@ async fn the_upgrade_cannot_be_finished_while_a_node_runs_the_previous_release()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
-    const REFUSAL: &str = "the cluster is at feature level 9";
+    let expected = format!("the cluster is at feature level {NEWEST_LEVEL}");
     let server = Server::start(Setup::default()).await?;
     let cluster = server.client()?.cluster_status().await?.cluster;
     // held by this test, so that no other process can be contacted there
@@ -311,7 +356,7 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
         // the code on which the released binaries exit
         let refusal = refusal.context("the request was accepted")?;
         ensure!(refusal.code() == Code::FailedPrecondition, "{refusal}");
-        says(refusal.message(), REFUSAL)?;
+        says(refusal.message(), &expected)?;
     }
     let introduction = wire::Introduction {
         cluster,
@@ -326,7 +371,7 @@ async fn a_cluster_refuses_nodes_below_its_level() -> Result<()> {
     };
     let mut identity = IdentityClient::connect(peer_url(&server)).await?;
     let answer = identity.introduce(introduction).await?.into_inner();
-    says(&answer.refusal, REFUSAL)?;
+    says(&answer.refusal, &expected)?;
     ensure!(server.client()?.cluster_status().await?.nodes.len() == 1);
     Ok(())
 }
