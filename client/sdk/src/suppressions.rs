@@ -1,7 +1,7 @@
 //! The suppression list and customers' consent.
 
 use crate::client::Client;
-use crate::error::Error;
+use crate::error::{Code, Error};
 use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
 
@@ -22,6 +22,30 @@ impl Client {
         };
         let answer = self.call_patiently(rpc::suppressions::Add, request);
         answer.await
+    }
+
+    /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list, and returns the invalid ones. This needs
+    /// only the permission `signals.send`, but `executions.act` on a node that runs 0.3.0 or earlier.
+    ///
+    /// # Errors
+    /// An entry is manual, or the cluster has not reached feature level 8.
+    pub async fn add_opt_outs(
+        &self,
+        suppressions: Vec<v1::Suppression>,
+        actor: &str,
+    ) -> Result<Vec<v1::RejectedSuppression>, Error> {
+        let request = v1::AddSuppressionsRequest {
+            workspace: self.workspace.to_string(),
+            suppressions: suppressions.clone(),
+            actor: actor.to_owned(),
+        };
+        let response = self.call_patiently(rpc::suppressions::AddOptOuts, request);
+        match response.await {
+            Err(error) if error.code() == Code::Unsupported => {
+                Ok(self.add_suppressions(suppressions, actor).await?.rejected)
+            }
+            response => Ok(response?.rejected),
+        }
     }
 
     /// Removes an address's entry for one reason, or all of its entries. Returns how many were removed.

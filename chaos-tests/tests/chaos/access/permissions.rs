@@ -239,6 +239,30 @@ async fn every_row_holds() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
+    use v1::SuppressionReason::{Complaint, HardBounce, Manual, Unsubscribed};
+    let guarded = Guarded::start().await?;
+    let token = guarded.token("default", "sender").await?;
+    let sender = guarded.client(&token)?;
+    for reason in [Unsubscribed, HardBounce, Complaint, Manual] {
+        let entries = ["ann@example.org", "nobody"].map(|address| v1::Suppression {
+            address: address.to_owned(),
+            reason: reason.into(),
+            ..Default::default()
+        });
+        let rejected = sender.add_opt_outs(entries.into(), "import").await;
+        ensure!(rejected.ok().map(|all| all.len()) == (reason != Manual).then_some(1));
+    }
+    let remove = ["suppression", "remove", "ann@example.org"];
+    says(&guarded.ends(&token, 1, &remove).await?, "executions.act")?;
+    let trail = guarded.ends(&guarded.root, 0, &["audit", "list"]).await?;
+    says(&trail, "Suppressions.AddOptOuts")?;
+    let admin = guarded.admin()?;
+    ensure!(admin.remove_suppression(remove[2], None, "test").await? == 3);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_route_holds() -> Result<()> {
     let guarded = Guarded::start().await?;
     guarded.workspace("acme").await?;

@@ -4,7 +4,7 @@ use super::wake::Unwoken;
 use crate::Output;
 use crate::exit::CliError;
 use sojourn_formats::SignalConsent;
-use sojourn_sdk::{Client, Code, History, Outcome};
+use sojourn_sdk::{Client, History, Outcome};
 
 /// The most entries or signals that are sent at once.
 const BATCH: usize = 1_000;
@@ -51,16 +51,12 @@ impl OptOuts {
             if entries.is_empty() {
                 return Ok(());
             }
-            let response = self.client.add_suppressions(entries, ACTOR).await.map_err(|error| {
-                let is_denied = error.code() == Code::Denied;
+            let invalid = self.client.add_opt_outs(entries, ACTOR).await.map_err(|error| {
                 let mut error = CliError::from(error);
                 error.text = format!("the file's SMS opt-outs, bounces and complaints could not be suppressed: {}", error.text);
-                if is_denied {
-                    error.text += "; if they are already on the suppression list, add --consent 'COLUMN=ignore'";
-                }
                 error
             })?;
-            for rejected in response.rejected {
+            for rejected in invalid {
                 self.failures += 1;
                 output.talk(format_args!(
                     "warning: an address was not suppressed: {}",

@@ -58,7 +58,9 @@ export async function send(workspace: string, batch: Uint8Array, totals: Totals)
   const { signals, optOuts, suppressions } = fromBinary(ConvertEventLogResponseSchema, batch);
   const request = { workspace, suppressions, actor: myName() || "import" };
   const { rejected } =
-    suppressions.length > 0 ? await call(Suppressions.method.add, request, undefined, timeout) : { rejected: [] };
+    suppressions.length > 0
+      ? await call(Suppressions.method.addOptOuts, request, undefined, timeout)
+      : { rejected: [] };
   const { reason } = await sendSignals(workspace, optOuts, { imported: 0, duplicates: 0, refused: 0 });
   return sendSignals(workspace, signals, {
     ...totals,

@@ -99,6 +99,20 @@ impl SuppressionsService {
         )
     }
 
+    pub(crate) async fn add_opt_outs(
+        &self,
+        call: CallContext,
+        request: v1::AddSuppressionsRequest,
+    ) -> Result<v1::AddOptOutsResponse, Status> {
+        let mut reasons = request.suppressions.iter().map(v1::Suppression::reason);
+        if reasons.any(|reason| reason == v1::SuppressionReason::Manual) {
+            let why = "a manual entry is not an opt-out; add it with Suppressions.Add";
+            return Err(errors::invalid_field("suppressions", why));
+        }
+        let rejected = add(&self.api, &call, &request).await?.rejected;
+        Ok(v1::AddOptOutsResponse { rejected })
+    }
+
     pub(crate) async fn check_remove(
         &self,
         _: &CallContext,

@@ -7,6 +7,7 @@ use sojourn_node_runtime::rpcs;
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, SuppressionsService::from(registry.api.clone()) => suppressions {
         Add => entries::add, CatalogOwner, ExecutionsAct, needs Suppressions, check SuppressionsService::check_add;
+        AddOptOuts => SuppressionsService::add_opt_outs, Receiver, SignalsSend;
         Import => SuppressionsService::import, Receiver, ExecutionsAct;
         Remove => entries::remove, CatalogOwner, ExecutionsAct, needs Suppressions, check SuppressionsService::check_remove;
         List => SuppressionsService::list, Receiver, ExecutionsRead;
