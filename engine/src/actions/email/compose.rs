@@ -278,7 +278,8 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
         .message_id(Some(format!("<{id}@{}>", from.email.domain())))
-        .raw_header(address_header::<header::From>(from))
+        // The builder parses this header again and would refuse `_` in its domain, so the sender is filled in afterwards.
+        .raw_header(header("From", "sender@invalid"))
         .raw_header(address_header::<header::To>(to))
         .subject(email.subject)
         .date_now()
@@ -305,7 +306,10 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
         (None, Some(html)) => message.singlepart(SinglePart::html(html)),
         (text, None) => message.singlepart(SinglePart::plain(text.unwrap_or_default())),
     };
-    built.map_err(|error| error.to_string())
+    let mut built = built.map_err(|error| error.to_string())?;
+    let from = address_header::<header::From>(from);
+    built.headers_mut().insert_raw(from);
+    Ok(built)
 }
 
 /// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
@@ -339,12 +343,22 @@ pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
         Some((name, email)) => named_mailbox(&one_line(name), email.trim()),
         // Each email's address is read several times, and the general parser is slow.
         None if address.bytes().all(is_plain) => named_mailbox("", address),
+        None if address.contains('_') => {
+            address.parse().ok().or_else(|| named_mailbox("", address))
+        }
         None => address.parse().ok(),
     };
     parsed.and_then(with_ascii_domain).ok_or_else(|| {
         let shown: String = address.chars().take(100).collect();
         format!("`{key}` is {shown:?}: expected one email address")
     })
+}
+
+/// Parses an address without a name. A host name cannot contain `_`, but some mail domains do, so the relay decides.
+pub(super) fn bare_address(text: &str) -> Option<Address> {
+    let (user, domain) = text.rsplit_once('@')?;
+    Address::new(user, domain.replace('_', "x")).ok()?;
+    Some(Address::new_dangerous(user, domain))
 }
 
 /// Converts an international domain to its ASCII form (IDNA), which every relay accepts.
@@ -354,7 +368,7 @@ fn with_ascii_domain(mailbox: Mailbox) -> Option<Mailbox> {
         return Some(mailbox);
     }
     let url = reqwest::Url::parse(&format!("http://{domain}")).ok()?;
-    let email = Address::new(mailbox.email.user(), url.domain()?).ok()?;
+    let email = bare_address(&format!("{}@{}", mailbox.email.user(), url.domain()?))?;
     Some(Mailbox::new(mailbox.name, email))
 }
 
@@ -365,7 +379,7 @@ fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
         None => name.to_owned(),
     };
     let name = Some(name).filter(|name| !name.trim().is_empty());
-    Some(Mailbox::new(name, email.parse().ok()?))
+    Some(Mailbox::new(name, bare_address(email)?))
 }
 
 /// Whether the text before the last address holds another recipient. Taking that for a name would drop them silently.
@@ -444,12 +458,26 @@ mod tests {
     }
 
     #[test]
+    fn a_domain_may_contain_an_underscore() {
+        for (written, sent) in [
+            ("a@x_y.test", "a@x_y.test"),
+            ("o'neil@x_y.test", "o'neil@x_y.test"),
+            ("Ann <a@x_y.müller.test>", "a@x_y.xn--mller-kva.test"),
+        ] {
+            let email = mailbox("to", written).expect(written).email;
+            assert_eq!(email.to_string(), sent);
+        }
+    }
+
+    #[test]
     fn several_addresses_are_refused() {
         for written in [
             "",
             "Ann",
             "a@x.test@y.test",
             "a..b@x.test",
+            "a@x_y.test, b@x_y.test",
+            "a@x_y.test\r\nDATA",
             "a@x.test, b@x.test",
             "a@x.test; Bob <b@x.test>",
             "Ann <a@x.test>, Bob <b@x.test>",

@@ -2,7 +2,7 @@
 
 use super::colour::Colour;
 use super::{button, document, gaps};
-use lettre::Address;
+use crate::actions::email::compose::bare_address;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeStream, html};
 use sojourn_journey::template::html::{Token, tokens};
 use sojourn_journey::template::{
@@ -176,7 +176,7 @@ fn push_autolinks<'a>(marked: &Marked, text: &str, events: &mut Vec<Event<'a>>) 
         let label = escape_html(inner);
         let href = if url::is_link(&marked.fill_url(inner)) {
             label.clone()
-        } else if marked.fill_verbatim(inner).parse::<Address>().is_ok() {
+        } else if bare_address(&marked.fill_verbatim(inner)).is_some() {
             format!("mailto:{label}")
         } else {
             continue;
