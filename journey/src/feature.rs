@@ -203,6 +203,8 @@ pub enum Feature {
     TraceContext,
     /// Claims, which link an identifier that has no record without reading either customer.
     Claims,
+    /// Tags that are sent as written, for a relay or a receiver to fill in. Level 9 cannot parse them as Liquid.
+    RelayTags,
     /// Full opt-outs that are kept by hashed identifier, so that they outlive the customer's record on every channel.
     LastingOptOuts,
     /// Erasures that match a person's identifiers and addresses in the same way in every store.
@@ -339,6 +341,7 @@ impl Feature {
             Feature::Liquid => (9, "Liquid tags and filters, `language` or `currency`"),
             Feature::Claims => (9, "faster linking of new identifiers"),
             Feature::CatalogPieces => (9, "storing the catalog in pieces"),
+            Feature::RelayTags => (10, "tags that a relay or receiver fills in"),
             Feature::LastingOptOuts => (10, "opt-outs by identifier"),
             Feature::ErasureMatching => (10, "erasing hook events by identifier"),
             Feature::FormerStaff => (10, "the record of removed staff"),

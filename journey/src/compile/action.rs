@@ -34,7 +34,11 @@ impl Builder<'_> {
             .enumerate()
             .map(|(i, action)| {
                 self.texts.in_email = action.kind.goes_to(Destination::Relay);
-                let mut compiled = self.action(format!("{place}/{i}"), action)?;
+                self.texts.has_receiver = action.kind.goes_to(Destination::Endpoint)
+                    || action.kind.goes_to(Destination::Worker);
+                let compiled = self.action(format!("{place}/{i}"), action);
+                self.texts.has_receiver = false;
+                let mut compiled = compiled?;
                 self.address_to_owner(&mut compiled, &action.place);
                 self.check_operation(&compiled, &action.place);
                 Some(compiled)

@@ -24,6 +24,8 @@ pub(super) struct Texts {
     pub(super) has_literal_tags: bool,
     /// Whether the action being compiled is an email.
     pub(super) in_email: bool,
+    /// Whether it goes to another program, which may have tags of its own.
+    pub(super) has_receiver: bool,
     count: usize,
     bytes: usize,
 }
@@ -104,13 +106,16 @@ impl Builder<'_> {
 
     pub(super) fn template(&mut self, prose: &Prose) -> Option<Template> {
         let (syntax, has_tags) = (self.known.syntax, has_tags(&prose.text));
-        self.texts.has_literal_tags |= has_tags && syntax == Syntax::Placeholders;
+        if has_tags && syntax == Syntax::Placeholders {
+            self.texts.has_literal_tags = true;
+            self.problems.warning(&prose.place, "the text is not read as Liquid, because this file was first published without it", "any edit to the file turns Liquid on, so first put tags for the receiver in `{% raw %}`");
+        }
         let is_computed = prose.text.contains("{{") || (has_tags && syntax == Syntax::Liquid);
         // a text without expressions costs nothing to speak of
         if is_computed && !self.room(prose.text.len(), &prose.place) {
             return None;
         }
-        match Template::read(&prose.text, syntax, &[]) {
+        match self.parse_text(prose) {
             Ok(template) => {
                 template
                     .expressions()
@@ -126,6 +131,14 @@ impl Builder<'_> {
                 }
                 if let Some((message, help)) = template.ambiguous_hyphen() {
                     self.problems.warning(&prose.place, message, help);
+                }
+                if let Some((message, help)) = template.relay_tag() {
+                    self.problems.warning(&prose.place, message, help);
+                    // Level 9 accepts the tag everywhere else.
+                    if syntax == Syntax::Liquid && (self.texts.in_email || template.needs_liquid())
+                    {
+                        self.features.insert(Feature::RelayTags);
+                    }
                 }
                 if let Some(merge_tag) = &template.merge_tag {
                     let (place, message) = self.locate(prose, merge_tag);
@@ -143,6 +156,22 @@ impl Builder<'_> {
                 None
             }
         }
+    }
+
+    /// Parses a text. If it is for another program and none of its tags is Liquid's, they are left for that program.
+    fn parse_text(&mut self, prose: &Prose) -> Result<Template, Refused> {
+        let refused = match Template::read(&prose.text, self.known.syntax, &[]) {
+            Err(refused) if self.texts.has_receiver => refused,
+            result => return result,
+        };
+        let template = Template::read_for_receiver(&prose.text).ok_or(refused)?;
+        self.features.insert(Feature::RelayTags);
+        self.problems.warning(
+            &prose.place,
+            "the text has a `{% … %}` tag that Sojourn does not know, which is sent as written",
+            "ignore this if the receiver fills in the tag",
+        );
+        Ok(template)
     }
 
     /// Finds a text's mistake in the document. If YAML has folded or unescaped its line, the message names the line instead.

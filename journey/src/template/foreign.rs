@@ -1,7 +1,7 @@
 //! Recognises the merge tags of other products, which would otherwise reach customers as they are written.
 
 use crate::problem::short;
-use regex::Regex;
+use regex::{Match, Regex};
 use std::sync::LazyLock;
 
 const PATTERNS: [&str; 11] = [
@@ -31,12 +31,38 @@ const PATTERNS: [&str; 11] = [
 static MERGE_TAG: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(&PATTERNS.join("|")).expect("the patterns are valid"));
 
-/// The offset of the first merge tag in an author's text, and what to write instead.
-pub(super) fn find(text: &str) -> Option<(usize, String)> {
+/// The starts of the merge tags that an SMTP relay replaces.
+const RELAY_TAGS: [&str; 6] = [
+    // Mailgun
+    "%recipient",
+    "%unsubscribe_url%",
+    // SendGrid
+    "<%asm_",
+    // Mailjet
+    "[[UNSUB_",
+    "[[data:",
+    // Mandrill
+    "*|UNSUB:",
+];
+
+fn first(text: &str, for_relay: bool) -> Option<Match<'_>> {
     if !text.contains(['|', '%', '{', '[']) {
         return None;
     }
-    let found = MERGE_TAG.find(text)?;
+    MERGE_TAG.find_iter(text).find(|found| {
+        let tag = found.as_str().replace(' ', "");
+        RELAY_TAGS.iter().any(|start| tag.starts_with(start)) == for_relay
+    })
+}
+
+/// The first tag in an author's text that a relay replaces.
+pub(super) fn relay_tag(text: &str) -> Option<&str> {
+    first(text, true).map(|found| found.as_str())
+}
+
+/// The offset of the first merge tag in an author's text that no relay replaces, and what to write instead.
+pub(super) fn find(text: &str) -> Option<(usize, String)> {
+    let found = first(text, false)?;
     let message = format!(
         "has `{}`, a merge tag of another product; write {}, or put it between `{{% raw %}}` and `{{% endraw %}}` to send it unchanged",
         short(found.as_str()),
@@ -56,7 +82,7 @@ pub(super) fn in_braces(content: &str) -> Option<String> {
     })
 }
 
-fn alternative(tag: &str) -> &'static str {
+pub(super) fn alternative(tag: &str) -> &'static str {
     let tag = tag.to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| tag.contains(word));
     if has(&["#each", "/each"]) {

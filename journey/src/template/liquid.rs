@@ -18,7 +18,7 @@ mod values;
 pub(super) use evaluate::Fragment;
 pub use filters::amount;
 pub(super) use operand::{is_liquid_path, quoted_name};
-pub(super) use parse::{parse, starts_with_tag_name};
+pub(super) use parse::{parse, relay_tag, resembles_tag_name, starts_with_tag_name};
 pub(super) use tree::Program;
 
 /// The maximum number of loop iterations in one text, and of numbers in a range.

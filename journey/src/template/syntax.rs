@@ -99,6 +99,36 @@ impl Template {
         Ok(template(content, false, merge_tag))
     }
 
+    /// Parses a text whose tags are all unknown to Liquid, such as `{% unsubscribe %}`, so that they are sent as written.
+    pub(crate) fn read_for_receiver(source: &str) -> Option<Template> {
+        let is_liquid = |span: Span<'_>| {
+            span.text
+                .split("{%")
+                .skip(1)
+                .any(liquid::resembles_tag_name)
+                || span.braces.is_some_and(|inner| inner.starts_with('-'))
+        };
+        if !has_tags(source) || spans(source).any(is_liquid) {
+            return None;
+        }
+        Template::read(source, Syntax::Placeholders, &[]).ok()
+    }
+
+    /// A warning and its advice, if the text has a tag that only some relays replace.
+    pub fn relay_tag(&self) -> Option<(String, String)> {
+        let tag = match self.needs_liquid {
+            true => liquid::relay_tag(&self.source),
+            false => spans(&self.source).find_map(|span| foreign::relay_tag(span.text)),
+        }?;
+        Some((
+            format!("`{}` is sent as written", crate::problem::short(tag)),
+            format!(
+                "check that your relay replaces it, or write {}",
+                foreign::alternative(tag)
+            ),
+        ))
+    }
+
     /// A warning and its advice, if a text without tags has a hyphen that could be a minus sign or whitespace control.
     pub(crate) fn ambiguous_hyphen(&self) -> Option<(String, String)> {
         let is_ambiguous =

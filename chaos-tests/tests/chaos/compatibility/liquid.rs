@@ -1,10 +1,12 @@
-//! Journeys from before Liquid keep their parser until they are published again, and formats follow the workspace.
+//! Journeys and templates from before Liquid keep their parser until they are edited, and formats follow the workspace.
 
+use super::upgrade::start_on_kept;
 use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{publish, says};
 use anyhow::{Context, Result, ensure};
 use flate2::read::GzDecoder;
 use sojourn_chaos_tests::cluster::WHOLE;
+use sojourn_chaos_tests::hook::Hook;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
@@ -23,7 +25,7 @@ async fn sends(shop: &Shop, kind: &str, who: &str, subject: &str) -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn tags_run_once_an_earlier_journey_is_published_again() -> Result<()> {
+async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let mut server = Server::new(with_relay(Setup::default(), &relay.url()))?;
     tar::Archive::new(GzDecoder::new(EARLIER)).unpack(server.data())?;
@@ -37,7 +39,9 @@ async fn tags_run_once_an_earlier_journey_is_published_again() -> Result<()> {
     sends(&shop, "web.left", "ann", BROKEN).await?;
     let offer = shop.client.journey("offer", None).await?;
     ensure!(offer.literal_tags);
-    let refused = shop.client.publish(&offer.text, "test").await.err();
+    ensure!(shop.client.publish(&offer.text, "test").await?.unchanged);
+    let edited = format!("{}\n# edited", offer.text);
+    let refused = shop.client.publish(&edited, "test").await.err();
     says(
         &refused.context("a refusal")?.to_string(),
         "feature level 9",
@@ -57,10 +61,17 @@ async fn tags_run_once_an_earlier_journey_is_published_again() -> Result<()> {
         Ok(finished.status.success().then_some(()))
     })
     .await?;
+    for name in ["offer", "broken"] {
+        let text = shop.client.journey(name, None).await?.text;
+        ensure!(shop.client.validate(&text).await?.valid);
+        let again = shop.client.publish(&text, "test").await?;
+        ensure!(again.unchanged, "{again:?}");
+        says(&format!("{:?}", again.problems), "not read as Liquid")?;
+    }
     sends(&shop, "web.joined", "bo", OFFER).await?;
     ensure!(shop.client.publish(&without_tags, "test").await?.unchanged);
-    publish(&shop.client, &offer.text).await?;
-    let again = shop.client.publish(&offer.text, "test").await?;
+    publish(&shop.client, &edited).await?;
+    let again = shop.client.publish(&edited, "test").await?;
     ensure!(again.unchanged && again.version == 2, "{again:?}");
 
     shop.server.kill()?;
@@ -77,4 +88,50 @@ async fn tags_run_once_an_earlier_journey_is_published_again() -> Result<()> {
     // Publishing waits until every shard has caught up with the catalog.
     publish(&shop.client, &offer.text.replace(OFFER, "Hello")).await?;
     sends(&shop, "web.booked", "ed", "Januar 01:00").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_earlier_template_keeps_its_meaning_when_it_is_saved_or_restored() -> Result<()> {
+    const TEXT: &str = "Subject: {{ vars.items.size | default: 'some' }} items\n\nHello";
+    let server = start_on_kept("586e3ea5").await?;
+    let (client, cli) = (server.client()?, server.commands());
+    client.put_template("cart", TEXT, None, "test").await?;
+    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    let preview = [
+        "template",
+        "preview",
+        "cart",
+        "--vars",
+        r#"{"items":[1,2]}"#,
+    ];
+    for (edit, subject) in [("", "some items"), ("!", "2 items"), ("", "some items")] {
+        let text = format!("{TEXT}{edit}");
+        client.put_template("cart", &text, None, "test").await?;
+        says(&cli.ends(0, &preview).await?, subject)?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
+    const JOURNEY: &str = include_str!("fixtures/programs/relay.yaml");
+    const TEMPLATE: &str = include_str!("fixtures/programs/relay.txt");
+    for (release, is_refused) in [("586e3ea5", false), ("0.3.0", true)] {
+        let server = start_on_kept(release).await?;
+        let (client, cli) = (server.client()?, server.commands());
+        let receiver = Hook::listen(b"").await?;
+        cli.ends(0, &["endpoint", "put", "crm", "--url", receiver.url()])
+            .await?;
+        client
+            .put_template("relay", "Subject: Hi\n\nHi", None, "test")
+            .await?;
+        let saved = client.put_template("relay", TEMPLATE, None, "test").await;
+        for refusal in [saved.err(), client.publish(JOURNEY, "test").await.err()] {
+            let names_level = refusal
+                .as_ref()
+                .map(|why| why.to_string().contains("feature level 10"));
+            ensure!(names_level == is_refused.then_some(true), "{refusal:?}");
+        }
+    }
+    Ok(())
 }

@@ -135,9 +135,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
           updatePlace({ try: testing ? undefined : 1 });
         }}
         publish={
-          journey && !source.unreadable && problems.errors === 0 && (isChanged || live.data?.literalTags)
-            ? () => setDialog("publish")
-            : undefined
+          journey && !source.unreadable && problems.errors === 0 && isChanged ? () => setDialog("publish") : undefined
         }
       >
         <Saved

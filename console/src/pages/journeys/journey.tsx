@@ -152,8 +152,8 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
       {read.data?.literalTags && (
         <Notice tone="warn">
           Version {read.data.version} was published before Sojourn supported Liquid, so it sends tags such as{" "}
-          <code>{"{% if %}"}</code> as text, along with everything between them. To run the tags, publish the journey
-          again and migrate the customers who are in it.
+          <code>{"{% if %}"}</code> as text, along with everything between them. To run the tags, edit and publish the
+          journey, then migrate the customers who are in it.
         </Notice>
       )}
       <div className={style.bar}>

@@ -122,7 +122,7 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
       {outdated.length > 0 && (
         <Notice tone="warn">
           An earlier version of Sojourn saved these templates, so their Liquid tags or HTML are not sent as intended.
-          Review and save each one:{" "}
+          Edit and save each one:{" "}
           {outdated.map(({ name }, at) => (
             <span key={name}>
               {at > 0 && ", "}

@@ -161,9 +161,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
               replace={() => keep({ ...shown, revision: newer.revision })}
             />
           )}
-          {saved?.outdated && (
-            <Notice tone="warn">{sentence(saved.warnings[0] ?? "")} The preview shows the result of saving it.</Notice>
-          )}
+          {saved?.outdated && <Notice tone="warn">{sentence(saved.warnings[0] ?? "")}</Notice>}
           <Fields
             workspace={workspace}
             variant={splitName(name)[1]}
@@ -178,13 +176,7 @@ function Editor({ workspace, name, saved }: EditorProps) {
               needs="journeys.publish"
               type="submit"
               look="primary"
-              disabled={
-                busy ||
-                !(changed || saved?.outdated) ||
-                newer !== undefined ||
-                shown.subject?.trim() === "" ||
-                who.needs.length > 0
-              }
+              disabled={busy || !changed || newer !== undefined || shown.subject?.trim() === "" || who.needs.length > 0}
             >
               {error?.unknown ? "Try again" : `Save ${kind}`}
             </Button>

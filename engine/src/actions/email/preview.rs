@@ -52,7 +52,10 @@ pub fn render(
         .filter(|_| text.is_none());
     let (name, source) = match saved {
         Some(saved) => (saved.journey.as_str(), templates.parsed(saved)),
-        None => (name, Source::read(text.unwrap_or_default(), Syntax::Liquid)),
+        None => {
+            let text = text.unwrap_or_default();
+            (name, Source::read(text, templates.syntax_for(name, text)))
+        }
     };
     let rendered = source.and_then(|source| Ok((fill(templates, name, &source, &to)?, source)));
     let (content, source) = match rendered {

@@ -100,6 +100,21 @@ pub(in crate::template) fn parse<'s>(
     }
 }
 
+/// The first tag that a relay replaces, outside `raw`, comments and strings.
+pub(in crate::template) fn relay_tag(source: &str) -> Option<&str> {
+    let tokens = lex::tokens(source, true).ok()?;
+    let mut texts = tokens.iter().filter(|token| token.kind == Kind::Text);
+    texts.find_map(|token| foreign::relay_tag(token.content))
+}
+
+/// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt one.
+pub(in crate::template) fn resembles_tag_name(text: &str) -> bool {
+    let text = text.trim_start_matches('-').trim_start();
+    let name = scan::name(text).map_or("", |(name, _)| name.trim_start_matches("end"));
+    let known = BLOCKS.into_iter().chain(OTHER_TAGS).chain(["doc"]);
+    text.starts_with('#') || nearest(name, known).is_some()
+}
+
 impl<'s> Parser<'s> {
     /// The nodes up to the next tag that divides or ends a block, and that tag.
     fn nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), Mistake> {

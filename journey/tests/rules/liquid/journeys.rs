@@ -68,6 +68,42 @@ fn a_merge_tag_is_refused_in_an_email_but_may_be_meant_for_an_endpoint() {
 }
 
 #[test]
+fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
+    let table = "
+        email: { to: a@b.c, subject: Hi, text: 'TAG' } => %unsubscribe_url%
+        email: { to: a@b.c, subject: 'TAG', text: Hi } => %recipient.name%
+        email: { to: a@b.c, subject: Hi, text: '{{ 1 | plus: 1 }} TAG' } => [[UNSUB_LINK_EN]]
+        email: { to: a@b.c, subject: Hi, text: 'TAG' } => <%asm_group_unsubscribe_raw_url%>
+        webhook: { to: mailer, body: '{{ 1 }} TAG' } => {% unsubscribe %}
+        call: { to: mailer, text: 'TAG' } => {% web_view %}
+    ";
+    for (action, tag) in rows(table) {
+        let text = journey(&action.replace("TAG", &tag));
+        assert!(problems(&text).contains("sent as written"), "{text}");
+        assert!(compile(&text).features.contains(&Feature::RelayTags));
+        let mut world = World::new(&[&text]);
+        world.step("0s", "shop.cart.left");
+        assert!(world.bodies().concat().contains(&tag), "{text}");
+    }
+    for valid_at_level_9 in [
+        "webhook: { to: mailer, body: '%unsubscribe_url%' }",
+        "email: { to: a@b.c, subject: Hi, text: '{% raw %}%unsubscribe_url%{% endraw %}' }",
+    ] {
+        let text = journey(valid_at_level_9);
+        assert!(!compile(&text).features.contains(&Feature::RelayTags));
+    }
+    for mistake in [
+        "email: { to: a@b.c, subject: Hi, text: '%unsubscribe_url% *|FNAME|*' }",
+        "email: { to: a@b.c, subject: Hi, text: '{% unsubscribe %}' }",
+        "webhook: { to: mailer, body: '{% asign a = 1 %}' }",
+        "webhook: { to: mailer, body: '{% if true %}{% unsubscribe %}{% endif %}' }",
+    ] {
+        let compiled = Journey::compile(&journey(mistake), &Known::default());
+        assert!(compiled.is_err(), "{mistake}");
+    }
+}
+
+#[test]
 fn only_the_customer_reads_the_customers_formats() {
     let table = "
         email: { to: '{{ customer.address }}', subject: TEXT, text: Hi } => janvier 09

@@ -39,6 +39,7 @@ use sojourn_journey::compile::{Checked, Journey, Known};
 use sojourn_journey::document;
 use sojourn_journey::problem::Problem;
 use sojourn_journey::tally::Tally;
+use sojourn_journey::template::Syntax;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::actor;
@@ -87,6 +88,22 @@ impl JourneysService {
         }
     }
 
+    /// A file keeps the syntax of its newest published version, so that publishing it again does not change its meaning.
+    fn syntax_of(&self, space: &str, text: &str) -> Syntax {
+        let view = self.api.catalog.newest();
+        let journeys = view
+            .workspace(space)
+            .into_iter()
+            .flat_map(|w| w.journeys.values());
+        let same = journeys
+            .flat_map(|j| j.versions.values())
+            .filter(|v| v.text == text);
+        match same.max_by_key(|v| v.version) {
+            Some(version) if !version.liquid => Syntax::Placeholders,
+            _ => Syntax::Liquid,
+        }
+    }
+
     pub(crate) async fn compile(
         &self,
         space: &str,
@@ -96,6 +113,7 @@ impl JourneysService {
         let mut known = Known {
             seen: Some(self.api.shards.signal_types.names(space)),
             now: Some(sojourn_engine::clock::wall()),
+            syntax: self.syntax_of(space, &text),
             ..self.known(space)
         };
         let templates = self.api.actions.templates(space);
@@ -397,7 +415,10 @@ impl JourneysService {
         request: v1::TryRequest,
     ) -> Result<v1::TryResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        let known = self.known(&space);
+        let known = Known {
+            syntax: self.syntax_of(&space, &request.text),
+            ..self.known(&space)
+        };
         let tried = trial::try_out_text(&self.api, &call, &space, known, request);
         tried.await
     }

@@ -7,7 +7,6 @@ use sojourn_engine::convert::api::problem_to;
 use sojourn_journey::changes::{Change, ChangeKind, Changes, changes};
 use sojourn_journey::compile::Checked;
 use sojourn_journey::execution::Status;
-use sojourn_journey::feature::Feature;
 use sojourn_journey::tally::Tally;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -22,20 +21,18 @@ pub(crate) struct Numbered {
     pub(crate) unchanged: bool,
 }
 
-/// Numbers a text among the published `versions`, each with its hash and whether it is Liquid. The same text is the same
-/// version, unless it has tags that that version sends as they are written.
+/// Numbers a text among the published `versions`, each with its hash. The same text is the same version. If 0.3.0 published
+/// it a second time, as Liquid, the later version counts.
 pub(crate) fn numbered<'a>(
-    versions: impl Iterator<Item = (u32, &'a [u8], bool)>,
+    versions: impl Iterator<Item = (u32, &'a [u8])>,
     live: u32,
     sha256: &[u8],
-    checked: &Checked,
 ) -> Numbered {
-    let needs_liquid = checked.compiled.features.contains(&Feature::Liquid);
     let (mut last, mut same) = (0, None);
-    for (version, published, is_liquid) in versions {
+    for (version, published) in versions {
         last = last.max(version);
-        if same.is_none() && published == sha256 && (is_liquid || !needs_liquid) {
-            same = Some(version);
+        if published == sha256 {
+            same = same.max(Some(version));
         }
     }
     Numbered {
@@ -62,8 +59,8 @@ pub(crate) async fn plan(
     let live = journey.map_or(0, |j| j.live);
     let sha = sha2::Sha256::digest(text.as_bytes());
     let versions = journey.into_iter().flat_map(|j| j.versions.values());
-    let versions = versions.map(|v| (v.version, v.sha256.as_slice(), v.liquid));
-    let number = numbered(versions, live, &sha, checked);
+    let versions = versions.map(|v| (v.version, v.sha256.as_slice()));
+    let number = numbered(versions, live, &sha);
     let (inside, missing) = match journey {
         None => (Inside::default(), Vec::new()),
         Some(journey) => {

@@ -64,7 +64,10 @@ impl JourneysService {
     }
 
     fn require_features(&self, journey: &Compiled) -> Result<(), Status> {
-        let mut features = journey.features.iter();
+        // A cluster without Liquid sends every tag as written anyway.
+        let has_liquid = self.api.require(Feature::Liquid).is_ok();
+        let is_needed = |feature: &&Feature| has_liquid || **feature != Feature::RelayTags;
+        let mut features = journey.features.iter().filter(is_needed);
         features.try_for_each(|feature| self.api.require(*feature))
     }
 
@@ -91,8 +94,8 @@ impl JourneysService {
                 let journey = now.journeys.get(&key);
                 let versions = journey.map_or(&[][..], |j| &j.versions);
                 let live = journey.map_or(0, |j| j.live);
-                let known = versions.iter().map(|v| (v.version, &*v.sha256, v.liquid));
-                let number = numbered(known, live, &sha, &checked);
+                let known = versions.iter().map(|v| (v.version, &*v.sha256));
+                let number = numbered(known, live, &sha);
                 let deleted = journey.is_some_and(|j| j.deleted);
                 version = number.version;
                 rollout = rollout::after_publishing(journey, version, request.share)?;

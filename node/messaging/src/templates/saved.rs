@@ -28,10 +28,15 @@ impl TemplatesService {
             })?;
             self.api.require(Feature::TemplateLanguages)?;
         }
+        let library = self.api.actions.templates(workspace(&request.workspace)?);
+        if library.syntax_for(&request.name, &request.text) == Syntax::Placeholders {
+            return Ok(false);
+        }
         let read = |syntax| {
             Source::read(&request.text, syntax).map_err(|why| errors::invalid_field("text", why))
         };
-        if let Some(feature) = read(Syntax::Liquid)?.feature() {
+        let source = read(Syntax::Liquid)?;
+        if let Some(feature) = source.feature() {
             self.api.require(feature)?;
         }
         if has_preferences_link(&request.text) {
@@ -40,6 +45,8 @@ impl TemplatesService {
         let liquid = self.api.require(Feature::Liquid).is_ok();
         if !liquid {
             read(Syntax::Placeholders)?;
+        } else if source.relay_tag().is_some() {
+            self.api.require(Feature::RelayTags)?;
         }
         Ok(liquid)
     }

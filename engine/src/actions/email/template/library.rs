@@ -8,6 +8,7 @@ use crate::actions::email::entities::decode;
 use crate::catalog::Texts;
 use parking_lot::Mutex;
 use sojourn_journey::contact::message::has_unsubscribe_link;
+use sojourn_journey::template::Syntax;
 use sojourn_journey::template::html::{self, Token};
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeMap;
@@ -76,6 +77,14 @@ impl Library {
     ) -> impl Iterator<Item = &'a Arc<CatalogDraft>> {
         self.all()
             .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
+    }
+
+    /// The syntax of `text` if it is saved as `name`. Saving or restoring an unchanged text keeps its meaning.
+    pub fn syntax_for(&self, name: &str, text: &str) -> Syntax {
+        let saved = self.get(name).into_iter();
+        let mut revisions = saved.flat_map(|now| std::iter::once(&**now).chain(&now.earlier));
+        let same = revisions.find(|revision| revision.text == text);
+        same.map_or(Syntax::Liquid, syntax_of)
     }
 
     /// The parsed form of a saved text.

@@ -68,6 +68,19 @@ impl Source {
             .find_map(|(is_needed, feature)| is_needed.then_some(feature))
     }
 
+    /// A warning if the text has a tag that only some relays replace.
+    pub fn relay_tag(&self) -> Option<String> {
+        let mut parts = match self {
+            Source::Template(t) => {
+                Vec::from_iter([&t.subject, &t.body].into_iter().chain(&t.preheader))
+            }
+            Source::Layout(layout) => Vec::from_iter(layout.parts()),
+        };
+        parts.extend(self.addresses().lines());
+        let (message, help) = parts.into_iter().find_map(template::Template::relay_tag)?;
+        Some(format!("{message}: {help}"))
+    }
+
     fn addresses(&self) -> &Addresses {
         match self {
             Source::Template(template) => &template.addresses,
@@ -100,6 +113,7 @@ impl Source {
             Source::Layout(layout) => (layout.parts(), layout.format, None),
         };
         let mut warnings = Vec::from_iter(misplaced);
+        warnings.extend(self.relay_tag());
         let subject = match self {
             Source::Template(t) => Some(&t.subject),
             Source::Layout(_) => None,
@@ -186,13 +200,13 @@ pub fn outdated(saved: &CatalogDraft) -> Option<&'static str> {
     }
     if has_tags(&saved.text) {
         return Some(
-            "the tags are sent as text, along with everything between them, because an earlier version of Sojourn saved this template: save it again to make them work",
+            "the tags are sent as text, along with everything between them, because an earlier version of Sojourn saved this template: edit and save it to make them work",
         );
     }
     let body = Sections::split(&saved.text, Syntax::Placeholders)
         .ok()?
         .body();
     (!is_layout(saved) && document::is_document(&body) && !is_only_html(&body)).then_some(
-        "the HTML document is read as Markdown, because an earlier version of Sojourn saved this template: save it again to send it intact",
+        "the HTML document is read as Markdown, because an earlier version of Sojourn saved this template: edit and save it to send it intact",
     )
 }
