@@ -1,6 +1,7 @@
 //! This version reads what earlier ones wrote. Each keeps a data directory as it was when its node was killed, with a
 //! checkpoint and a later log, and a backup of it. They are never edited; [`what_this_version_writes_is_read`] adds one.
 
+mod programs;
 mod scenarios;
 mod steps;
 
