@@ -36,6 +36,7 @@ test("an administrator exports a customer, erases them and gets a receipt", asyn
 
   await user.click(user.button("Erase…"));
   await user.sees(/crm_id=7 and email=ada@example\.com/);
+  await user.sees(/Erase crm_id=7 \(identifier crm_id\)/);
   await user.page.getByLabel("Reason").fill("Ticket 4711");
   await user.page.getByLabel("Purge the servers’ files now").check();
   expect(await user.button("Erase customer").isDisabled()).toBe(true);
@@ -94,8 +95,15 @@ test("an administrator erases the people in a file, sets a retention period and 
   await user.click(user.button("Dry run"));
   await user.sees(/1 row will be erased.*2 rows need attention/);
   expect(await user.barriers()).toEqual([]);
+  // This record arrives after the dry run, so nobody has reviewed it.
+  const order = [{ name: "order", value: "late" }, ...identifiers];
+  await server.api.signals.send({
+    signal: { id: "late", source: "shop", type: "shop.order", identifiers: order, attributes },
+  });
   await user.click(user.button("Erase customers"));
   await user.page.getByRole("row", { name: /di@example\.com Erased/ }).waitFor();
+  await user.open("/w/default/customers#order=late");
+  await user.sees("Gent");
 
   await user.open("/w/default/settings/protection");
   await user.page.getByLabel("Days without activity").fill("730");

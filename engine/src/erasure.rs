@@ -3,7 +3,8 @@
 //! One decision replaces a record with a [`tombstone`]. That decision names the record by its [`RecordId`] and is stored
 //! in history like any other, so lagging replicas and backups learn of it. Each replica deletes the history before it.
 //! [`carriers`] and [`inspect`] find a customer's other records, and [`addresses`] where their messages went. [`mentions`]
-//! removes the customer from other customers' conflicts, and [`offline`] erases them from a restore.
+//! removes the customer from other customers' conflicts, and [`offline`] erases them from a restore. [`matcher`]
+//! recognises them in any other data.
 
 pub mod addresses;
 pub mod carriers;
@@ -12,10 +13,13 @@ mod fields;
 pub mod inactivity;
 pub mod inspect;
 pub mod late;
+pub mod matcher;
 pub mod mentions;
 pub mod offline;
 pub mod quotes;
 pub mod tombstone;
+
+pub use fields::is_thing;
 
 use sha2::{Digest, Sha256};
 use sojourn_journey::identifier::customer_hash;

@@ -4,6 +4,7 @@ pub mod erasure;
 mod erasure_by_address;
 mod erasure_from_file;
 mod erasure_marker;
+mod erasure_matching;
 mod inactive_customers;
 mod requests;
 mod retention;

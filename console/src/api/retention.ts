@@ -22,7 +22,7 @@ export type RetentionPreview = Awaited<ReturnType<typeof previewRetention>>;
 
 /** Erases one row's customer, or says why not. Rejects with `Failed`. */
 export async function eraseRow(request: MessageInitShape<typeof EraseRowRequestSchema>) {
-  for (let pageToken = ""; ;) {
+  for (let pageToken = request.pageToken ?? ""; ;) {
     const page = await change(ErasureLists.method.erase, { ...request, pageToken });
     if (page.nextPageToken === "") return page;
     pageToken = page.nextPageToken;

@@ -6,8 +6,11 @@
 mod erase;
 mod events;
 mod records;
+mod search;
 
+pub use erase::covered_until;
 pub use events::{EventList, events_in};
+pub use search::Kept;
 
 use super::erasures::Erasures;
 use super::hooks::Hooks;

@@ -194,7 +194,7 @@ impl CatalogState {
                 let is_unswept =
                     |id: &str| self.erasures.get(id).is_none_or(|old| old.erased_at == 0);
                 let unswept: Vec<_> = erasures.filter(|e| is_unswept(&e.id)).collect();
-                self.hook_data.erase(&unswept);
+                self.hook_data.erase(&unswept, self.cluster.level);
                 self.erasures.change(change, &mut self.suppressions);
                 return None;
             }

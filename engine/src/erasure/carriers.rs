@@ -4,6 +4,7 @@ use super::addresses::{AddressBook, Definitions};
 use super::details::{Details, WANTED};
 use super::fields::{self, Field, Holder};
 use super::inspect::each_decision;
+use super::matcher::{Content, Person};
 use crate::catalog::address::normalize;
 use crate::convert::value::identifier_to;
 use crate::shard::customer::CustomerState;
@@ -14,7 +15,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::value::Value;
-use sojourn_proto::cluster::Carrier;
+use sojourn_proto::cluster::{Carrier, CarrierIdentity};
 use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::{self, RecordMatch};
 use std::collections::BTreeSet;
@@ -41,6 +42,7 @@ pub struct Wanted<'a> {
     forms: BTreeSet<String>,
     /// Finds the history that may hold the address, without decoding it.
     hint: Option<Regex>,
+    person: Person,
 }
 
 impl<'a> Wanted<'a> {
@@ -54,7 +56,13 @@ impl<'a> Wanted<'a> {
         let forms = address
             .iter()
             .flat_map(|one| state.matching_forms(workspace, one));
+        let mut person = Person::new(workspace);
+        person.add_identifier(identifier);
+        if let Some(address) = &address {
+            person.add_address(address);
+        }
         Wanted {
+            person,
             definitions,
             identifier,
             forms: forms.collect(),
@@ -131,7 +139,54 @@ impl<'a> Wanted<'a> {
             is_pointer: record.pointer().is_some(),
             since: since.0,
             details: self.details(customer),
+            identity: Some(self.identity_of(customer)),
         }))
+    }
+
+    /// Whether a signal has the address anywhere, even in a key or a URL.
+    fn is_mentioned_in(&self, signal: &v1::Signal) -> bool {
+        let mut content = Content::of(
+            self.definitions.workspace,
+            &String::from_utf8_lossy(&signal.data),
+        );
+        content.add(&String::from_utf8_lossy(&signal.attributes));
+        self.person.find_in(&content).is_some()
+    }
+
+    fn identity_of(&self, customer: &Customer) -> CarrierIdentity {
+        let is_stronger = |one: &&Identifier| {
+            self.identity().is_some_and(|settings| {
+                let wanted = settings.rank(&self.identifier.name);
+                settings
+                    .rank(&one.name)
+                    .is_some_and(|rank| wanted.is_none_or(|wanted| rank < wanted))
+                    && !settings.shared.contains(&one.name)
+                    && !settings.is_junk(one)
+                    && address_of(one).is_none()
+            })
+        };
+        // A record that linking leaves alone, such as an order, owns only its key but may name its customer.
+        let is_linked = self.is_linked(&customer.key.name);
+        let carried = customer.identifiers.iter().filter(|_| !is_linked);
+        let rivals = customer
+            .links
+            .conflicts
+            .iter()
+            .map(|conflict| &conflict.owner);
+        CarrierIdentity {
+            owned: customer.owned().map(identifier_to).collect(),
+            stronger: customer
+                .owned()
+                .chain(carried)
+                .filter(is_stronger)
+                .map(identifier_to)
+                .collect(),
+            apart: rivals
+                .chain(&customer.links.separated)
+                .map(identifier_to)
+                .collect(),
+            is_keyed_by_address: address_of(&customer.key).is_some(),
+        }
     }
 
     /// Whether a signal that created no record is this person's.
@@ -271,6 +326,12 @@ impl<'a> Wanted<'a> {
                 let all = fields::within("", &data);
                 let matching = all.iter().filter(|field| self.find_in(field).is_some());
                 closest = matching.map(relation).chain(closest).min();
+                if closest.is_none()
+                    && self.identifier.value.contains('@')
+                    && self.is_mentioned_in(signal)
+                {
+                    closest = Some(RecordMatch::Mention);
+                }
             }
         })?;
         Ok(closest.map(|relation| (relation, "the data of a signal".to_owned())))

@@ -91,6 +91,30 @@ pub(super) fn is_qualified_phone(name: &str) -> bool {
             .all(|word| is_among(word, &[PHONE, NEUTRAL, PURPOSE, OWN]))
 }
 
+/// The words of a name that say what it identifies: `member` for `memberId`, and nothing for `id`.
+pub(super) fn stem(name: &str) -> Option<String> {
+    let mut words = words(name);
+    words.retain(|word| !is_among(word, &["id no nr number key ref uuid"]));
+    (!words.is_empty()).then(|| words.join(" "))
+}
+
+/// Whether a field with this [`stem`] holds a person.
+pub(super) fn is_person(stem: &str) -> bool {
+    const PERSON: &str =
+        "by who customer user username member contact person client buyer requester subscriber";
+    stem.rsplit(' ')
+        .next()
+        .is_some_and(|word| is_among(word, &[PERSON]))
+}
+
+/// Whether an identifier names something of which one person can have several, such as an order.
+pub fn is_thing(name: &str) -> bool {
+    const THING: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
+                         appointment ticket case claim loan application quote deal lead subscription contract policy \
+                         visit visitor session device cookie anonymous";
+    words(name).iter().any(|word| is_among(word, &[THING]))
+}
+
 /// Which personal detail a field holds, if any.
 pub(super) fn personal_detail(name: &str) -> Option<&'static str> {
     const NAME: &str = "name fullname displayname firstname fname forename givenname lastname lname familyname surname";

@@ -1,6 +1,7 @@
 //! Reads what an erasure must know about a record before it is gone.
 
 use super::addresses::{AddressBook, Definitions};
+use super::matcher::Person;
 use super::{RecordId, hashed_address, inactivity, tombstone};
 use crate::catalog::address::Recipients;
 use crate::history::id_hash;
@@ -105,6 +106,17 @@ pub fn inspect(
         found.opted_out = addresses.union(&current).map(hashed).collect();
         found.opted_out_at = at.0;
     }
+    let mut person = Person::new(workspace);
+    customer.owned().for_each(|one| person.add_identifier(one));
+    customer
+        .identifiers
+        .iter()
+        .for_each(|one| person.add_doubtful(one));
+    for address in &addresses {
+        let listed = definitions.state.listed_form(workspace, address);
+        person.add_address(listed.as_ref().unwrap_or(address));
+    }
+    found.terms = person.terms();
     found.readable = addresses.into_iter().collect();
     found.destinations = destinations.into_iter().take(LISTED).collect();
     found.passed = passed.into();

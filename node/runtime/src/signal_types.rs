@@ -18,6 +18,7 @@ use sojourn_engine::request::{ReceiptObserver, Receipted};
 use sojourn_journey::seen::{Fields, Seen};
 use sojourn_journey::time::Span;
 use sojourn_proto::{stored, v1};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -147,6 +148,17 @@ impl SignalTypes {
     pub fn forget_values(&self, space: &str, until: i64) {
         self.store.lock().forget_examples(space, until);
         self.feed.forget(space, until);
+    }
+
+    /// Drops the data fields and attributes whose names identify an erased customer.
+    pub fn forget_fields(&self, space: &str, is_theirs: impl Fn(&v1::SignalField) -> bool) {
+        // Signals wait for the lock, so the matching runs on a copy.
+        let types = self.types(space).types.into_iter();
+        let fields = types.flat_map(|seen| seen.data.into_iter().chain(seen.attributes));
+        let paths: BTreeSet<String> = fields.filter(is_theirs).map(|field| field.path).collect();
+        if !paths.is_empty() {
+            self.store.lock().remove_fields(space, &paths);
+        }
     }
 
     /// The entries that have changed since a revision, for another node.

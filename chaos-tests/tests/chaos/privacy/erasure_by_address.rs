@@ -78,12 +78,12 @@ pub async fn run(shop: &Shop, code: i32, command: &str) -> Result<String> {
     shop.server.commands().ends(code, &args).await
 }
 
-async fn erase(shop: &Shop, arguments: &str) -> Result<Value> {
+pub async fn erase(shop: &Shop, arguments: &str) -> Result<Value> {
     let command = format!("customer erase {arguments} --reason request --json");
     Ok(serde_json::from_str(&run(shop, 0, &command).await?)?)
 }
 
-fn keys(found: &Value, relation: &str) -> String {
+pub fn keys(found: &Value, relation: &str) -> String {
     let records = found["records"].as_array().into_iter().flatten();
     let matching = records.filter(|record| record["relation"] == relation);
     let keys =
@@ -91,7 +91,7 @@ fn keys(found: &Value, relation: &str) -> String {
     keys.collect::<Vec<_>>().join(" ").replace('"', "")
 }
 
-async fn open(setup: Setup) -> Result<(Shop, MockApi)> {
+pub async fn open(setup: Setup) -> Result<(Shop, MockApi)> {
     let shop = Shop::open(Setup { shards: 2, ..setup }).await?;
     let sms = MockApi::start(|_| (200, json!({}))).await?;
     run(&shop, 0, &format!("endpoint put sms --url {}", sms.url)).await?;

@@ -86,7 +86,7 @@ signal import DIR/past.csv --id id --time time --type type --customer visitor=vi
 signal send crm.synced --customer crm=MARK --attributes {"email":"MARK.old@example.org"}
 signal send sale.opened --id MARK --customer crm=MARK --customer email=MARK@example.org --data {"deal":"MARK"} --attributes {"name":"MARK","work_email":"work.MARK@example.org"}
 signal send news.joined --customer order=1 --customer email=MARK@example.org
-signal send nobody.listens --customer session=MARK --data {"text":"MARK"}
+signal send nobody.listens --customer session=MARK --data {"text":"MARK","seen":{"MARK@example.org":{"at":1},"MARK":2}}
 signal send news.joined --customer crm=bob"#;
 
 const LATER_STEPS: &str = r#"customer merge visitor=MARK --into crm=MARK --reason MARK

@@ -283,6 +283,7 @@ fn print(erasure: &v1::Erasure, searches: &[v1::ErasureSearch], output: &mut Out
                 "mentions": search.mentions,
                 "error": search.error,
                 "records": records::to_json(&search.records),
+                "notes": search.notes,
             })
         });
         receipt["searches"] = each.collect();
@@ -430,7 +431,12 @@ fn text(erasure: &v1::Erasure, searches: &[v1::ErasureSearch]) -> String {
         line("search", result);
     }
     let remaining = searches.iter().flat_map(|search| &search.records);
-    for record in remaining.map(records::describe).collect::<BTreeSet<_>>() {
+    let notes = searches.iter().flat_map(|search| search.notes.clone());
+    for record in remaining
+        .map(records::describe)
+        .chain(notes)
+        .collect::<BTreeSet<_>>()
+    {
         line("remains", record);
     }
     text

@@ -31,11 +31,11 @@ const remarks: Partial<Record<RecordMatch, string>> = {
 
 const isPossible = ({ relation }: FoundRecord) => relation === RecordMatch.POSSIBLE;
 
-/** The results of a search, unless it found only the customer whose key or linked identifier it is. */
+/** The results of a search. */
 function Records({ found, label }: { found: Found; label: (record: FoundRecord) => string }) {
   return (
     <>
-      {found.records.some(({ relation }) => relation !== RecordMatch.KEY) && (
+      {found.records.length > 0 && (
         <ul className={style.records} aria-label="Records with this identifier">
           {found.records.map((record) => (
             <li key={identifierText(record.key)}>
@@ -62,13 +62,15 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
   const [all, setAll] = useState(false);
   const search = useRecords(workspace, customer, id);
   const key = identifierText(customer);
+  const chosen = all ? RecordScope.ALL : RecordScope.UNSPECIFIED;
   const erase = async () => {
     const request = {
       workspace,
       customer: { name: customer.name, value: customer.value },
       id,
       now: atOnce,
-      scope: all ? RecordScope.ALL : RecordScope.UNSPECIFIED,
+      // Without a list on screen, the server must not search for more records.
+      scope: search.data ? chosen : RecordScope.KEY_ONLY,
       searchToken: search.data?.searchToken,
     };
     const receipt = await change(Privacy.method.erase, { ...request, actor: who.actor(), reason: who.reason });
@@ -91,7 +93,10 @@ function Erase({ workspace, customer, linked, close }: Props & { close: () => vo
         will not bring them back.
       </Notice>
       {search.error && <ErrorBox error={search.error} again={search.again} />}
-      {search.error && <Quiet>If you continue, other records with this identifier may be erased too.</Quiet>}
+      {search.error && !search.data && (
+        <Quiet>If you continue, only this customer is erased. Other records with this identifier are kept.</Quiet>
+      )}
+      {search.data?.records.length === 0 && <Quiet>No customer record has this identifier.</Quiet>}
       {!search.error && !search.data && <Quiet>Searching for records with this identifier…</Quiet>}
       {search.data && (
         <Records

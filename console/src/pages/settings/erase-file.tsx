@@ -32,6 +32,7 @@ interface Result {
   detail: string;
   receipt?: string;
   outcome?: RowOutcome;
+  searchToken?: string;
 }
 
 const outcomes: Record<RowOutcome, [string, Tone]> = {
@@ -81,10 +82,13 @@ const columns: Column<Result>[] = [
 async function resultOf(row: ErasureRow, request: Parameters<typeof eraseRow>[0]): Promise<Result> {
   if (!row.customer) return { row, label: "Invalid", tone: "warn", detail: row.error };
   if (row.repeats > 0n) return { row, label: "Duplicate", tone: "quiet", detail: `same as line ${row.repeats}` };
-  const { outcome, receipt, detail, records, needsReview } = await eraseRow(request);
+  const { outcome, receipt, detail, records, needsReview, searchToken } = await eraseRow(request);
   const [label, tone] = outcomes[outcome];
-  const others = records.filter(({ covered, key }) => covered && nameOf(key) !== nameOf(row.customer));
-  const details = [...others.map(({ key, why }) => `covers ${nameOf(key)} (${why})`), detail];
+  const others = records.filter(({ key }) => nameOf(key) !== nameOf(row.customer));
+  const details = [
+    ...others.map(({ covered, key, why }) => `${covered ? "covers" : "keeps"} ${nameOf(key)} (${why})`),
+    detail,
+  ];
   return {
     row,
     label,
@@ -92,6 +96,7 @@ async function resultOf(row: ErasureRow, request: Parameters<typeof eraseRow>[0]
     detail: details.filter(Boolean).join("; "),
     receipt,
     outcome,
+    searchToken,
   };
 }
 
@@ -102,6 +107,7 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
   const [progress, setProgress] = useState<{ results: Result[]; total: number; notes: string[] }>();
   // Erasing uses the rows that were checked, even if the file has changed on disk since.
   const checked = useRef<{ rows: ErasureRow[]; notes: string[] }>({ rows: [], notes: [] });
+  const shown = useRef<Result[]>([]);
   const isOpen = useRef(true);
   useEffect(() => {
     isOpen.current = true;
@@ -124,13 +130,18 @@ export default function EraseFile({ workspace, close }: { workspace: string; clo
     let results: Result[] = [];
     for (let at = 0; at < rows.length && isOpen.current; at += rowsAtOnce) {
       const some = rows.slice(at, at + rowsAtOnce);
-      const each = some.map((row) =>
-        resultOf(row, { workspace, customer: row.customer, actor, reason, dryRun, scope }),
-      );
+      const each = some.map(async (row, index) => {
+        // Only the rows and records that the dry run showed are erased.
+        const before = dryRun ? undefined : shown.current[at + index];
+        if (before && before.outcome !== RowOutcome.WOULD_ERASE) return before;
+        const pageToken = before?.searchToken;
+        return resultOf(row, { workspace, customer: row.customer, actor, reason, dryRun, scope, pageToken });
+      });
       results = results.concat(await Promise.all(each));
       setProgress({ results, total: rows.length, notes });
     }
-    if (!dryRun) void refreshAll();
+    if (dryRun) shown.current = results;
+    else void refreshAll();
   });
   const restart = () => {
     run.reset();

@@ -1,24 +1,27 @@
 //! Removes erased customers from the data of hooks.
 //!
 //! Nobody knows whom a dropped event is about, so an erasure deletes all of its workspace's. Waiting events would normally
-//! be delivered moments later, so they go only if they lead to the customer or name one of their addresses. The others
-//! are deleted instead of dropped if their wait ends.
+//! be delivered moments later, so they go only if they lead to the customer, or if [`HookData::plan_erasure`] finds the
+//! customer in them. The others are deleted instead of dropped if their wait ends.
 
 use super::{HookData, OfHook};
 use crate::erasure::{RecordId, hashed_address};
+use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, KeptEvent};
 use std::collections::BTreeSet;
 
 /// The time up to which data can belong to an erasure's customer, rather than to the same person after a return.
-fn covered_until(erasure: &Erasure) -> i64 {
-    match erasure.removed_at {
-        0 => i64::MAX,
-        at => at,
+pub fn covered_until(erasure: &Erasure) -> i64 {
+    match (erasure.inactive_before, erasure.removed_at) {
+        // A retention period erases every day, but only customers from whom nothing has been heard since its cutoff.
+        (Some(cutoff), _) => cutoff,
+        (None, 0) => i64::MAX,
+        (None, at) => at,
     }
 }
 
-/// Whether an event has an email address or phone number among these hashes.
-fn mentions(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
+/// The test that release 0.3.0 applies. Its replicas must agree with ours, so this cannot change.
+fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
     let mut texts = event.signal.iter().flat_map(|s| [&s.data, &s.attributes]);
     texts.any(|json| {
         let text = String::from_utf8_lossy(json);
@@ -31,10 +34,8 @@ fn mentions(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> b
 }
 
 impl OfHook {
-    fn erase(&mut self, workspace: &str, erasures: &[&Erasure]) {
-        // A retention period erases every day, but only customers from whom nothing has been heard since its cutoff.
-        let last_event = |e: &&Erasure| e.inactive_before.unwrap_or_else(|| covered_until(e));
-        let Some(until) = erasures.iter().map(last_event).max() else {
+    fn erase(&mut self, workspace: &str, erasures: &[&Erasure], level: u32) {
+        let Some(until) = erasures.iter().map(|e| covered_until(e)).max() else {
             return;
         };
         let mut everyone_until = i64::MIN;
@@ -43,7 +44,7 @@ impl OfHook {
                 everyone_until = everyone_until.max(covered_until(erasure));
             }
             for id in erasure.records.iter().filter_map(|id| RecordId::parse(id)) {
-                self.records.erase(workspace, id, last_event(erasure));
+                self.records.erase(workspace, id, covered_until(erasure));
             }
         }
         while (self.records.oldest_time()).is_some_and(|time| time <= everyone_until) {
@@ -58,7 +59,8 @@ impl OfHook {
         for mut event in waiting.after(0).filter(|event| event.at <= until) {
             let route = self.route(&event);
             let is_theirs = match route.is_empty() {
-                true => mentions(&event, workspace, &hashes),
+                true if Feature::ErasureMatching.is_available_at(level) => false,
+                true => matches_at_level_9(&event, workspace, &hashes),
                 false => route.iter().all(|link| link.customer.is_none()),
             };
             if is_theirs || event.at <= everyone_until {
@@ -74,10 +76,25 @@ impl OfHook {
 
 impl HookData {
     /// Applies erasures. Repeating one is safe.
-    pub fn erase(&mut self, erasures: &[&Erasure]) {
+    pub fn erase(&mut self, erasures: &[&Erasure], level: u32) {
         for ((workspace, _), data) in &mut self.0 {
             let own = erasures.iter().filter(|e| e.workspace == *workspace);
-            data.erase(workspace, &own.copied().collect::<Vec<_>>());
+            data.erase(workspace, &own.copied().collect::<Vec<_>>(), level);
+        }
+    }
+
+    /// Applies erasures to a catalog that is being restored, and deletes the events that match them. Blocks.
+    pub fn erase_offline(&mut self, erasures: &[Erasure]) {
+        self.erase(
+            &Vec::from_iter(erasures),
+            Feature::ErasureMatching.min_level(),
+        );
+        for change in self.plan_erasure(erasures).0 {
+            if let Some(data) = self.0.get_mut(&(change.workspace, change.hook)) {
+                for number in change.remove {
+                    data.waiting.remove(number);
+                }
+            }
         }
     }
 }

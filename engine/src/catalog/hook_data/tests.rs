@@ -189,11 +189,14 @@ fn an_erasure_leaves_nothing_of_its_customer_and_spares_other_waiting_events() {
         ..erasure.clone()
     };
     store.apply(link(8, "=ann", 9), 9);
-    store.data.erase(&[&retention]);
+    store.data.erase(&[&retention], 9);
     assert_eq!(store.recipients(8, 30), "ann", "an order after the cutoff");
     assert_eq!(store.lists(), (3, 1));
     assert_eq!(store.recipients(1, 5), "erased");
-    store.data.erase(&[&erasure]);
+    let mut restored = store.data.clone();
+    restored.erase_offline(std::slice::from_ref(&erasure));
+    store.data.erase(&[&erasure], 9);
+    assert_eq!(restored.to_stored(), store.data.to_stored());
     store.erasures.put(erasure);
     store.apply(link(6, "=ann", 9), 12);
     assert_eq!(store.lists(), (1, 0));

@@ -131,10 +131,15 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     let mut due: Vec<Erasure> = known.chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
     for erasure in &due {
-        erasures.put(restart(erasure.clone()));
+        let mut erasure = restart(erasure.clone());
+        if !Feature::ErasureMatching.is_available_at(rest.level) {
+            (erasure.terms, erasure.separate) = (Vec::new(), Vec::new());
+            (erasure.others, erasure.doubtful_events) = (0, 0);
+        }
+        erasures.put(erasure);
     }
     let mut hook_data = HookData::from_stored(std::mem::take(&mut rest.hook_data));
-    hook_data.erase(&due.iter().collect::<Vec<_>>());
+    hook_data.erase_offline(&due);
     rest.hook_data = hook_data.to_stored();
     if due.iter().any(|erasure| erasure.inactive_before.is_some()) {
         // The original cluster has reached this level since the backup.

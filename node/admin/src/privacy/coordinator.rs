@@ -1,7 +1,7 @@
 //! Advances erasures on the catalog's owner. Each stage reads what is left to do from the catalog and is safe to repeat, so
 //! a new owner continues where the last one stopped.
 
-use super::{last_change, peer, purged_at, records, retention};
+use super::{copies, last_change, peer, purged_at, records, retention};
 use crate::backups::erasures;
 use crate::limits;
 use crate::privacy::service::PrivacyService;
@@ -9,6 +9,7 @@ use futures::StreamExt;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::quotes;
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
@@ -114,9 +115,14 @@ async fn remove(api: &PrivacyService, mut erasure: Erasure) -> Result<(), Status
         let workspace = erasure.workspace.clone();
         let found = records::find(api, &call, &workspace, &erasure.records, erasure.at).await?;
         let is_done = records::due(&found, erasure.at).is_empty();
+        if is_done {
+            let stored = api.catalog.state().erasures.get(&erasure.id);
+            copies::erase_events(api, Vec::from_iter(stored)).await?;
+        }
         // A record's links must be in the catalog before the record is gone.
         let absorb = |stored: &mut Erasure, state: &CatalogState| {
             records::absorb(stored, &found, state);
+            copies::note_terms(stored, &found, state);
             if is_done && stored.removed_at == 0 {
                 stored.removed_at = clock::wall().0.max(stored.at);
             }
@@ -184,6 +190,7 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
     }
     let (workspace, is_whole) = (first.workspace.as_str(), first.pseudonym.is_empty());
     unquote_endpoints(api, workspace).await?;
+    let doubtful = copies::erase_events(api, batch.to_vec()).await?;
     let links = api.catalog.state().identities.contains_key(workspace);
     let until = clock::wall().0;
     let conflicts = (links && !is_whole).then(|| stored::ForgetConflicts {
@@ -215,7 +222,10 @@ async fn sweep(api: &PrivacyService, batch: &[Erasure]) -> Result<(), Status> {
         // Only a pass that finds nothing shows that no merge has carried something past this one.
         return Err(merging());
     }
-    let finish = |erasure: &mut Erasure, _: &CatalogState| {
+    let finish = |erasure: &mut Erasure, state: &CatalogState| {
+        if Feature::ErasureMatching.is_available_at(state.cluster.level) {
+            erasure.doubtful_events = doubtful.get(&erasure.id).copied().unwrap_or(0);
+        }
         if erasure.erased_at == 0 {
             erasure.erased_at = until;
             erasure.positions.clone_from(&positions);

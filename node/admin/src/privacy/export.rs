@@ -1,6 +1,7 @@
 //! Exports a person as JSON Lines: each of their customers in turn, and each customer's linked records.
 
 mod audiences;
+mod hook_events;
 pub(super) mod lines;
 pub(super) mod record;
 
@@ -8,9 +9,11 @@ use super::peer;
 use super::subject::Subject;
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::erasure::matcher::Person;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::linking::{customer_or_empty, is_on};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -100,6 +103,20 @@ async fn first_page(
         ));
     }
     let found = subject.inspect(call, &selection).await?;
+    let mut hooks = hook_events::HookExport {
+        workspace: subject.workspace.to_owned(),
+        person: Person::new(subject.workspace),
+        is_shared: selection.is_shared,
+    };
+    for record in found.values() {
+        hooks.person.extend(&record.terms, &record.addresses);
+        record
+            .readable
+            .iter()
+            .for_each(|address| hooks.person.add_address(address));
+    }
+    let state = catalog.state();
+    let (events, notes) = reading(move || Ok(hooks.run(&state))).await?;
     let queue = Queue {
         customers: List(selection.covered.clone()),
         position: None,
@@ -114,6 +131,8 @@ async fn first_page(
     page.lines.splice(after_customer..after_customer, listed);
     page.notes = selection.notes();
     page.lines.extend(selection.signals);
+    page.lines.extend(events);
+    page.notes.extend(notes);
     page.records = selection.records;
     Ok(page)
 }

@@ -58,7 +58,7 @@ pub(super) async fn erase(
             now: false,
             allow_unknown: row.allow_unknown,
             scope: row.scope,
-            search_token,
+            search_token: search_token.clone(),
         };
         let erasure = Box::pin(request::erase(api, call, &one)).await?;
         outcome = match erasure.state() {
@@ -71,9 +71,12 @@ pub(super) async fn erase(
         outcome: outcome.into(),
         receipt,
         detail: detail.or_else(|| omissions(&selection)).unwrap_or_default(),
-        needs_review: selection.left_out() > 0 || selection.is_partial,
+        needs_review: outcome == RowOutcome::Ambiguous
+            || selection.left_out() > selection.separate.len()
+            || selection.is_partial,
         records: selection.records,
         next_page_token: String::new(),
+        search_token,
     })
 }
 

@@ -4,11 +4,14 @@
 //! An erasure starts as an entry in the catalog ([`request`]). The catalog's owner then finds and erases the customer's
 //! records ([`records`], [`coordinator`]) through their shards' owners ([`peer`], [`shard`]). Each node clears its memory
 //! and rewrites its files ([`purge`]), and the [`receipt`] reports how far all of this has come.
+//! [`copies`] covers the data outside customers' records.
 //! [`lists`] erases the rows of a file, and [`retention`] erases inactive customers.
 
 mod coordinator;
+mod copies;
 mod downloads;
 pub(crate) mod export;
+mod households;
 mod lists;
 pub(crate) mod peer;
 mod purge;

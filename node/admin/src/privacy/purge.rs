@@ -1,7 +1,7 @@
 //! Removes erased customers from this node's memory at once, and from its files when a purge is due.
 
 use super::coordinator::first_batch;
-use super::{PURGE_AFTER, last_change, peer, purge_turn, purged_at};
+use super::{PURGE_AFTER, copies, last_change, peer, purge_turn, purged_at};
 use crate::privacy::service::PrivacyService;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::mentions::Mentions;
@@ -73,6 +73,12 @@ pub(super) async fn clear_memory(service: PrivacyService) {
                 current.insert(stage);
             }
         }
+        // This includes erasures that have just settled, because a node that was behind may have sent the names again.
+        let changed = cleared.symmetric_difference(&current);
+        let changed: Vec<Erasure> = changed
+            .filter_map(|(id, _)| api.catalog.state().erasures.get(id))
+            .collect();
+        copies::forget_fields(api, &changed);
         cleared = current;
         tokio::time::sleep(TICK).await;
     }
@@ -190,6 +196,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     for erasure in erasures {
         forget(api, erasure);
     }
+    copies::forget_fields(api, erasures);
     let saved = api.shards.signal_types.save().await;
     saved.map_err(|error| format!("the signal catalogue cannot be saved: {error}"))?;
     let host = &api.membership.host;

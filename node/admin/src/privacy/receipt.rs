@@ -100,6 +100,27 @@ fn todo(erasure: &Erasure, nodes: &[v1::ErasureNode]) -> Vec<String> {
 
 fn notes(erasure: &Erasure, cluster: &ClusterState, nodes: &[v1::ErasureNode]) -> Vec<String> {
     let mut notes = Vec::from_iter(other_records(erasure).filter(|_| !erasure.needs_review));
+    if erasure.others > 0 {
+        let kept = match erasure.others {
+            1 => "1 other customer shares or mentions the identifier, and was kept".to_owned(),
+            count => {
+                format!(
+                    "At least {count} other customers share or mention the identifier, and were kept"
+                )
+            }
+        };
+        notes.push(format!(
+            "{kept}. To list them, run `sojourn customer erasure {} --verify NAME=VALUE`.",
+            erasure.id
+        ));
+    }
+    if erasure.doubtful_events > 0 {
+        notes.push(format!(
+            "The erasure kept {} of the waiting hook events that contain one of the customer's values, because they may \
+             be about someone else. They are delivered or deleted within 3 days.",
+            erasure.doubtful_events
+        ));
+    }
     let removed = cluster.nodes.values().filter(|node| {
         state_of(node) == v1::NodeState::Removed
             && node.joined_at < erasure.at

@@ -2,7 +2,7 @@
 
 use super::service::PrivacyService;
 use super::subject::{Selection, Subject};
-use super::{receipt, records};
+use super::{copies, receipt, records};
 use crate::backups::archive::Location;
 use sojourn_engine::audit::pseudonym_text;
 use sojourn_engine::catalog::CatalogState;
@@ -163,6 +163,17 @@ async fn select(
 
 fn note_omissions(erasure: &mut Erasure, subject: &Subject<'_>, selection: &Selection) {
     erasure.left_out = selection.left_out() as u32;
+    if subject.api.catalog.level().has(Feature::ErasureMatching) {
+        // Separate people need no review, so the receipt only notes them.
+        let separate = selection.separate.len() as u32;
+        let mentions = selection
+            .records
+            .iter()
+            .filter(|one| one.relation() == v1::RecordMatch::Mention);
+        erasure.left_out -= separate;
+        erasure.others = separate + mentions.count() as u32;
+        erasure.separate = selection.separate.concat();
+    }
     erasure.unsearched = selection.is_partial;
     // Erasing an ID by its key is about that record, but anything else is about a person, wherever they are.
     let has_key = selection.covered.contains(&subject.id());
@@ -267,6 +278,7 @@ async fn start(
             return Ok(None);
         }
         schedule(api, &mut erasure, state);
+        copies::note_terms(&mut erasure, found, state);
         records::absorb(&mut erasure, found, state);
         let change = records::hide_addresses(&mut erasure, state);
         Ok(Some(Change::Erasure(ErasureChange {

@@ -1,10 +1,12 @@
 //! Searches this node's replicas for an erased customer.
 
+use super::copies;
 use super::scan::{CARRIERS, scan_replica};
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::convert::value::identifier_from;
 use sojourn_engine::erasure::addresses::Definitions;
 use sojourn_engine::erasure::carriers::Wanted;
+use sojourn_engine::erasure::matcher::Person;
 use sojourn_engine::erasure::{RecordId, tombstone};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::decision::Decision;
@@ -29,6 +31,7 @@ pub(super) async fn here(
     let view = api.catalog.newest();
     let (shards, state, node) = (api.shards.clone(), api.catalog.state(), api.membership.me);
     let until = Instant::now() + call.left() * 3 / 4;
+    let types = shards.signal_types.types(&erasure.workspace).types;
     reading(move || {
         let workspace = erasure.workspace.as_str();
         let addresses: BTreeSet<&str> = erasure.addresses.iter().map(String::as_str).collect();
@@ -39,6 +42,15 @@ pub(super) async fn here(
             remains: listed.len() as u64,
             ..Default::default()
         };
+        if !listed.is_empty() {
+            found.notes.push(format!(
+                "readable entries of the suppression list: {}",
+                listed.len()
+            ));
+        }
+        let mut person = Person::erased_by(&erasure);
+        person.add_identifier(&identifier);
+        copies::verify(&state, &types, &erasure, &person, &mut found);
         let carried = Wanted::new(
             Definitions {
                 workspace,
@@ -54,14 +66,28 @@ pub(super) async fn here(
             if scanned.next.is_some() {
                 found.error = "the search stopped before it had read all records".to_owned();
             }
-            for record in scanned.carriers.into_iter().filter_map(|one| one.record) {
+            for mut record in scanned.carriers.into_iter().filter_map(|one| one.record) {
+                let id = RecordId::of_stored(workspace, record.key.as_ref());
                 // An erased key may have a new customer, and `search` tells them from the old one.
                 let remains = match record.relation() {
-                    v1::RecordMatch::Mention => false,
+                    v1::RecordMatch::Mention => {
+                        if found.notes.len() < CARRIERS {
+                            found.notes.push(format!(
+                                "{} (only a mention: {})",
+                                super::subject::name(&record),
+                                record.why
+                            ));
+                        }
+                        false
+                    }
                     v1::RecordMatch::Key => !is_erased(RecordId::of(workspace, &identifier)),
-                    _ => !is_erased(RecordId::of_stored(workspace, record.key.as_ref())),
+                    _ => !is_erased(id),
                 };
-                found.remains += u64::from(remains);
+                if erasure.separate.contains(&id.to_string()) {
+                    record.set_relation(v1::RecordMatch::Possible);
+                } else {
+                    found.remains += u64::from(remains);
+                }
                 if remains && found.records.len() < CARRIERS {
                     found.records.push(record);
                 }
@@ -70,6 +96,7 @@ pub(super) async fn here(
             let records: Vec<RecordId> = records
                 .filter(|id| shards.of(id.hash) == shard.number)
                 .collect();
+            let before = found.remains;
             let searched = search(
                 &shard,
                 (&erasure, &records),
@@ -78,6 +105,12 @@ pub(super) async fn here(
                 &mut found,
             );
             searched.map_err(|e| unreadable(&e))?;
+            if found.remains > before {
+                found.notes.push(format!(
+                    "history in shard {} that has not been purged",
+                    shard.number
+                ));
+            }
         }
         Ok(found)
     })

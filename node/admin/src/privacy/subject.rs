@@ -1,21 +1,24 @@
 //! Chooses the records that an export or erasure covers. A record that may be someone else's is named, but is covered
 //! only on request.
 
+use super::households::Member;
 use super::records::{self, Found};
 use super::scan::{CARRIERS, Scan};
 use super::service::PrivacyService;
 use sojourn_engine::convert::value::{identifier_from, identifier_to};
 use sojourn_engine::erasure::carriers::address_of;
 use sojourn_engine::erasure::details::Details;
+use sojourn_engine::erasure::matcher::{Match, Person};
 use sojourn_engine::erasure::{RecordId, is_hashed};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::cluster::CarriersFound;
+use sojourn_proto::cluster::{CarrierIdentity, CarriersFound};
 use sojourn_proto::v1::{self, FoundRecord, RecordMatch, RecordScope};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tonic::{Code, Status};
 
 /// An address that more customers have is likely to be a placeholder.
@@ -42,6 +45,14 @@ pub(super) struct Selection {
     pub signals: Vec<String>,
     /// Whether the search left part of the workspace unread.
     pub is_partial: bool,
+    /// The record IDs of each customer who is left out as a separate person.
+    pub separate: Vec<Vec<String>>,
+    /// Whether people who are not covered seem to have the identifier too.
+    pub is_shared: bool,
+    /// The keys of those people.
+    others: Vec<Identifier>,
+    /// Whether no record is covered, but a hook has an event about the person.
+    has_only_events: bool,
 }
 
 struct Candidate {
@@ -109,14 +120,19 @@ impl<'a> Subject<'a> {
         is_partial: bool,
     ) -> Result<Selection, Status> {
         let mut candidates = Vec::from_iter(self.keyed(call).await?);
+        let (mut identities, mut ids) = (BTreeMap::new(), BTreeMap::<String, Vec<String>>::new());
         for carrier in found.carriers {
             let mut record = carrier.record.unwrap_or_default();
             let key = identifier_from(record.key.clone().unwrap_or_default());
             if carrier.is_pointer {
                 record.key = Some(self.key_behind(call, &key).await?);
+            } else {
+                identities.insert(name(&record), carrier.identity.unwrap_or_default());
             }
+            let id = RecordId::of(self.workspace, &key).to_string();
+            ids.entry(name(&record)).or_default().push(id.clone());
             candidates.push(Candidate {
-                id: RecordId::of(self.workspace, &key).to_string(),
+                id,
                 record,
                 since: carrier.since,
                 details: if carrier.is_pointer {
@@ -140,12 +156,22 @@ impl<'a> Subject<'a> {
             .next()
             .map(|earlier| earlier.at);
         let holder_erased_at = self.holder_erased_at();
+        let separate = separate(&candidates, &identities, holder_erased_at);
+        let named = candidates
+            .iter()
+            .find(|one| one.record.relation() == RecordMatch::Key);
+        let named = named.and_then(|one| identities.get(&name(&one.record)));
+        let is_rival = |record: &FoundRecord| {
+            let both = named.zip(identities.get(&name(record)));
+            both.is_some_and(|(named, own)| own.apart.iter().any(|key| named.owned.contains(key)))
+        };
         let mut selection = Selection {
             signals: found.signals,
             is_partial,
             ..Selection::default()
         };
-        if doubt.is_some() && self.scope != RecordScope::All {
+        if (doubt.is_some() || !separate.is_empty()) && self.scope != RecordScope::All {
+            selection.is_shared = true;
             selection.signals.clear();
         }
         for Candidate {
@@ -162,16 +188,47 @@ impl<'a> Subject<'a> {
             let doubt = doubt
                 .as_deref()
                 .or(was_left.then_some("an earlier erasure left it"));
-            if let (RecordMatch::Own, Some(doubt)) = (record.relation(), doubt) {
+            let apart = separate.get(&id).map(String::as_str);
+            if doubt.is_none() && apart.is_some() && self.scope != RecordScope::All {
+                selection.separate.extend(ids.remove(&name(&record)));
+            }
+            let has_it_too = record.relation() == RecordMatch::Own || is_rival(&record);
+            if let (RecordMatch::Own, Some(doubt)) = (record.relation(), doubt.or(apart)) {
                 record.set_relation(RecordMatch::Possible);
                 record.why = format!("{}, but {doubt}", record.why);
             }
             record.covered = is_certain(&record)
                 || (record.relation() == RecordMatch::Possible && self.scope == RecordScope::All);
+            if has_it_too && !record.covered {
+                selection.is_shared = true;
+                selection
+                    .others
+                    .extend(record.key.clone().map(identifier_from));
+            }
             selection.covered.extend(record.covered.then_some(id));
             selection.records.push(record);
         }
+        selection.has_only_events = selection.covered.is_empty() && self.has_events().await?;
         Ok(selection)
+    }
+
+    fn person(&self) -> Person {
+        let mut person = Person::new(self.workspace);
+        person.add_identifier(&self.identifier);
+        person
+    }
+
+    async fn has_events(&self) -> Result<bool, Status> {
+        let (state, person, workspace) = (
+            self.api.catalog.state(),
+            self.person(),
+            self.workspace.to_owned(),
+        );
+        reading(move || {
+            let mut events = state.hook_data.events(&workspace);
+            Ok(events.any(|kept| kept.concerns(&person).is_some_and(Match::is_certain)))
+        })
+        .await
     }
 
     /// When a customer who had this address was last erased.
@@ -236,11 +293,14 @@ impl<'a> Subject<'a> {
     ) -> Result<Found, Status> {
         let start = [selection.covered.as_slice(), &[self.id()]].concat();
         let mut found = records::find(self.api, call, self.workspace, &start, i64::MAX).await?;
-        found
-            .entry(self.id())
-            .or_default()
-            .readable
-            .extend(address_of(&self.identifier));
+        let mut person = self.person();
+        selection
+            .others
+            .iter()
+            .for_each(|key| person.add_other(key));
+        let own = found.entry(self.id()).or_default();
+        own.readable.extend(address_of(&self.identifier));
+        own.terms.extend(person.terms());
         Ok(found)
     }
 
@@ -270,6 +330,7 @@ impl<'a> Subject<'a> {
         let id = RecordId::of(self.workspace, &self.identifier);
         let state = self.api.catalog.state();
         Ok(is_listed
+            || selection.has_only_events
             || !selection.covered.is_empty()
             || !selection.signals.is_empty()
             || state.hook_data.has_customer(self.workspace, id))
@@ -322,9 +383,38 @@ fn is_certain(record: &FoundRecord) -> bool {
     matches!(record.relation(), RecordMatch::Key | RecordMatch::Own)
 }
 
-fn name(record: &FoundRecord) -> String {
+pub(super) fn name(record: &FoundRecord) -> String {
     let key = record.key.clone().unwrap_or_default();
     format!("{}={}", key.name, key.value)
+}
+
+/// The candidates who have the identifier as their own but are separate people, with the reason, by record ID.
+fn separate(
+    candidates: &[Candidate],
+    identities: &BTreeMap<String, CarrierIdentity>,
+    holder_erased_at: Option<i64>,
+) -> BTreeMap<String, String> {
+    let unknown = CarrierIdentity::default();
+    let certain = candidates.iter().filter(|one| is_certain(&one.record));
+    // With more customers than this, all of them are in doubt anyway.
+    let each = certain.take(CUSTOMERS_PER_ADDRESS).filter_map(|one| {
+        let member = Member {
+            key: one.record.key.as_ref()?,
+            is_named: one.record.relation() == RecordMatch::Key,
+            identity: identities.get(&name(&one.record)).unwrap_or(&unknown),
+        };
+        Some((one, member))
+    });
+    let (certain, members): (Vec<_>, Vec<_>) = each.unzip();
+    let others = certain
+        .iter()
+        .zip(&members)
+        .filter(|(_, member)| !member.is_named);
+    let reasons = others.filter_map(|(one, member)| {
+        let has_lost_one = holder_erased_at.is_some_and(|at| one.since < at);
+        Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
+    });
+    reasons.collect()
 }
 
 /// A detail that suggests that the customers who have the identifier are not one person.

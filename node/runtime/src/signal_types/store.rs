@@ -3,8 +3,9 @@
 use super::describe::NULL;
 use crate::limits;
 use prost::Message;
+use sojourn_engine::erasure::matcher::has_address;
 use sojourn_proto::{stored, v1};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a list counts as incomplete after something was dropped from it, in microseconds.
 const INCOMPLETE_FOR: i64 = 7 * 86_400 * 1_000_000;
@@ -79,6 +80,10 @@ impl Store {
 
     pub fn add(&mut self, space: &str, new: stored::SeenType) {
         let Some(mut seen) = new.seen else { return };
+        // An address that is used as a key is a customer's data. Older files and nodes may still list it.
+        for fields in lists(&mut seen) {
+            fields.retain(|field| !has_address(&field.path));
+        }
         if let Some(until) = self.forgotten.get(space) {
             drop_examples(&mut seen, *until);
         }
@@ -125,6 +130,19 @@ impl Store {
             workspace.bytes = workspace.types.values().map(Entry::bytes).sum();
         }
         self.bytes = self.workspaces.values().map(|w| w.bytes).sum();
+    }
+
+    pub fn remove_fields(&mut self, space: &str, paths: &BTreeSet<String>) {
+        if let Some(workspace) = self.workspaces.get_mut(space) {
+            for Entry { seen, .. } in workspace.types.values_mut() {
+                seen.data.retain(|field| !paths.contains(&field.path));
+                seen.attributes.retain(|field| !paths.contains(&field.path));
+            }
+            workspace.bytes = workspace.types.values().map(Entry::bytes).sum();
+        }
+        self.bytes = self.workspaces.values().map(|w| w.bytes).sum();
+        self.revision += 1;
+        self.layout += 1;
     }
 
     /// Removes the types and fields that were last seen before a time.

@@ -90,8 +90,11 @@ impl Report {
             parts.push(format!("receipt {}", response.receipt));
         }
         let others = response.records.iter();
-        let others = others.filter(|one| one.covered && one.key != row.customer);
-        parts.extend(others.map(|one| format!("covers {}", records::describe(one))));
+        let others = others.filter(|one| one.key != row.customer);
+        parts.extend(others.map(|one| {
+            let verb = if one.covered { "covers" } else { "keeps" };
+            format!("{verb} {}", records::describe(one))
+        }));
         parts.extend(Some(response.detail.clone()).filter(|text| !text.is_empty()));
         let text = parts.join("; ").replace(char::is_control, " ");
         let (line, word) = (row.line, word.replace('_', " "));

@@ -1,0 +1,120 @@
+//! Finds the events that concern a person. This reads every event, so it blocks, and apply never calls it.
+
+use super::{HookData, covered_until};
+use crate::erasure::matcher::{Content, Match, Person};
+use sojourn_proto::stored::{Erasure, HookDataChange, KeptEvent};
+use std::collections::BTreeMap;
+
+/// A waiting or dropped event, ready to be matched.
+pub struct Kept<'a> {
+    /// The name of its hook.
+    pub hook: &'a str,
+    /// Whether it waits for its record's customer, rather than for a replay.
+    pub is_waiting: bool,
+    /// The event.
+    pub event: KeptEvent,
+    content: Content,
+    /// The keys of the customers to whom its records lead.
+    recipients: Vec<Content>,
+}
+
+impl Kept<'_> {
+    /// Whether and how the event concerns a person. An event for another customer only mentions them.
+    pub fn concerns(&self, person: &Person) -> Option<Match> {
+        let found = person.find_in(&self.content);
+        let mut recipients = self.recipients.iter().filter_map(|key| person.find_in(key));
+        match self.recipients.len() {
+            0 => found,
+            1 if recipients.any(Match::is_certain) => Some(Match::Identifier),
+            _ => found.map(|_| Match::Possible),
+        }
+    }
+}
+
+fn content_of(workspace: &str, event: &KeptEvent) -> Content {
+    let mut content = Content::of(workspace, &event.reason);
+    if let Some(signal) = &event.signal {
+        content.add(&signal.id);
+        content.add(&String::from_utf8_lossy(&signal.data));
+        content.add(&String::from_utf8_lossy(&signal.attributes));
+    }
+    if let Some(request) = &event.request {
+        content.add(&String::from_utf8_lossy(&request.body));
+        for text in request
+            .headers
+            .values()
+            .chain([&request.path, &request.query])
+        {
+            content.add(text);
+        }
+    }
+    content
+}
+
+impl HookData {
+    /// The events of a workspace, hook by hook.
+    pub fn events<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = Kept<'a>> {
+        let hooks = self.all().filter(move |(own, ..)| *own == workspace);
+        hooks.flat_map(move |(_, hook, data)| {
+            let waiting = data.waiting.after(0).map(|event| (true, event));
+            let dropped = data.dropped.after(0).map(|event| (false, event));
+            waiting.chain(dropped).map(move |(is_waiting, event)| {
+                let keys = data
+                    .route(&event)
+                    .into_iter()
+                    .filter_map(|link| link.customer);
+                let keys = keys.map(|key| serde_json::json!({ key.name: key.value }).to_string());
+                Kept {
+                    hook,
+                    is_waiting,
+                    content: content_of(workspace, &event),
+                    recipients: keys.map(|key| Content::of(workspace, &key)).collect(),
+                    event,
+                }
+            })
+        })
+    }
+
+    /// The changes that delete erased people's events, and how many doubtful events each erasure leaves, by its ID.
+    pub fn plan_erasure(
+        &self,
+        erasures: &[Erasure],
+    ) -> (Vec<HookDataChange>, BTreeMap<String, u32>) {
+        let mut workspaces: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        for erasure in erasures {
+            workspaces
+                .entry(&erasure.workspace)
+                .or_default()
+                .push((erasure, Person::erased_by(erasure)));
+        }
+        let (mut changes, mut doubtful) = (Vec::new(), BTreeMap::new());
+        for (workspace, people) in workspaces {
+            let mut numbers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
+            for kept in self.events(workspace) {
+                let due = people
+                    .iter()
+                    .filter(|(erasure, _)| kept.event.at <= covered_until(erasure));
+                let found: Vec<_> = due
+                    .filter_map(|(erasure, person)| Some((&erasure.id, kept.concerns(person)?)))
+                    .collect();
+                if found.iter().any(|(_, how)| how.is_certain()) {
+                    numbers
+                        .entry(kept.hook)
+                        .or_default()
+                        .push(kept.event.number);
+                } else {
+                    for (id, _) in found {
+                        *doubtful.entry(id.clone()).or_default() += 1;
+                    }
+                }
+            }
+            changes.extend(numbers.into_iter().map(|(hook, remove)| HookDataChange {
+                workspace: workspace.to_owned(),
+                hook: hook.to_owned(),
+                remove,
+                ..HookDataChange::default()
+            }));
+        }
+        (changes, doubtful)
+    }
+}

@@ -1,0 +1,303 @@
+//! Decides whether data concerns a person. Exports, erasures, verification and restores all ask here.
+//!
+//! A [`Person`] is only hashes, because an erasure must recognise them after their records are gone. The rules may change
+//! between releases, so replicas never run them while applying an entry.
+
+mod content;
+
+pub use content::{Content, has_address};
+
+use super::carriers::address_of;
+use super::{fields, hashed_address};
+use crate::catalog::address::dialling;
+use sojourn_journey::phone::Phone;
+use sojourn_journey::signal::Identifier;
+use sojourn_proto::stored::Erasure;
+use std::collections::BTreeSet;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// A shorter value is recognised only under its name.
+const NOTABLE_BYTES: usize = 4;
+
+/// The ways to recognise a person. Erasures store their hashes, so the numbers must not change.
+#[derive(Clone, Copy)]
+enum Term {
+    /// An identifier's value that does not occur by chance.
+    Unique = 1,
+    /// A value under its name, as in `member_id: 7`.
+    Named = 2,
+    /// A value in a field for a person, as in `requested_by: 70412`.
+    Personal = 3,
+    /// A value anywhere, which may be a coincidence.
+    Loose = 4,
+    /// A spelling of a phone number.
+    Phone = 5,
+    /// The name of an identifier, under which any other value is someone else's.
+    Name = 6,
+}
+
+impl Term {
+    fn of(self, workspace: &str, parts: &[&str]) -> u64 {
+        let parts = std::iter::once(&workspace).chain(parts);
+        parts.fold(self as u64, |hash, part| {
+            xxh3_64_with_seed(part.as_bytes(), hash)
+        })
+    }
+}
+
+/// How data relates to a person, the closest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Match {
+    /// It has one of their identifiers.
+    Identifier,
+    /// It has one of their addresses.
+    Address,
+    /// It has one of their values, but perhaps by chance, or beside someone else's identifier.
+    Possible,
+}
+
+impl Match {
+    /// Whether an erasure deletes the data.
+    pub fn is_certain(self) -> bool {
+        self != Match::Possible
+    }
+}
+
+/// The hashes by which a person is recognised.
+#[derive(Clone, Debug, Default)]
+pub struct Person {
+    workspace: String,
+    /// Other people's terms are inverted.
+    terms: BTreeSet<u64>,
+    addresses: BTreeSet<String>,
+}
+
+impl Person {
+    /// A person of whom nothing is known yet.
+    pub fn new(workspace: &str) -> Person {
+        Person {
+            workspace: workspace.to_owned(),
+            ..Person::default()
+        }
+    }
+
+    /// The person whom an erasure removed.
+    pub fn erased_by(erasure: &Erasure) -> Person {
+        let mut person = Person::new(&erasure.workspace);
+        person.extend(&erasure.terms, &erasure.addresses);
+        person
+    }
+
+    /// Adds stored [terms](Person::terms) and hashed addresses.
+    pub fn extend(&mut self, terms: &[u64], addresses: &[String]) {
+        self.terms.extend(terms);
+        self.addresses.extend(addresses.iter().cloned());
+    }
+
+    /// The hashes to store besides those of the addresses.
+    pub fn terms(&self) -> Vec<u64> {
+        self.terms.iter().copied().collect()
+    }
+
+    /// Adds an identifier that leads to this person.
+    pub fn add_identifier(&mut self, identifier: &Identifier) {
+        if let Some(address) = address_of(identifier) {
+            return self.add_address(&address);
+        }
+        self.terms.extend(self.terms_of(identifier));
+        self.add_doubtful(identifier);
+        if fields::stem(&identifier.name).is_some() && !fields::is_thing(&identifier.name) {
+            self.terms
+                .insert(Term::Name.of(&self.workspace, &[&identifier.name]));
+        }
+    }
+
+    /// Adds an identifier that others may have too, such as a company's.
+    pub fn add_doubtful(&mut self, identifier: &Identifier) {
+        if identifier.value.len() >= NOTABLE_BYTES && address_of(identifier).is_none() {
+            self.terms
+                .insert(Term::Loose.of(&self.workspace, &[&identifier.value]));
+        }
+    }
+
+    /// Adds the key of someone else who shares an address with this person.
+    pub fn add_other(&mut self, key: &Identifier) {
+        if address_of(key).is_none() {
+            let terms = self.terms_of(key);
+            self.terms.extend(terms.into_iter().map(|term| !term));
+        }
+    }
+
+    /// Adds a normalised address.
+    pub fn add_address(&mut self, address: &str) {
+        self.addresses
+            .insert(hashed_address(&self.workspace, address));
+        for form in spellings(address) {
+            self.terms.insert(Term::Phone.of(&self.workspace, &[&form]));
+        }
+    }
+
+    fn terms_of(&self, identifier: &Identifier) -> Vec<u64> {
+        let (workspace, value) = (&self.workspace, identifier.value.as_str());
+        // A field that is just called `id` is usually the event's own.
+        let stem = fields::stem(&identifier.name).unwrap_or_else(|| "customer".to_owned());
+        let mut terms = vec![Term::Named.of(workspace, &[&stem, value])];
+        if is_unique(value) {
+            terms.push(Term::Unique.of(workspace, &[value]));
+        } else if value.len() >= NOTABLE_BYTES && !fields::is_thing(&identifier.name) {
+            terms.push(Term::Personal.of(workspace, &[value]));
+        }
+        terms
+    }
+
+    /// Whether and how some data concerns this person.
+    pub fn find_in(&self, content: &Content) -> Option<Match> {
+        let found = if !self.terms.is_disjoint(&content.identifiers) {
+            Match::Identifier
+        } else if content.addresses.values().any(|one| self.has(one)) {
+            Match::Address
+        } else {
+            return (!self.terms.is_disjoint(&content.loose)).then_some(Match::Possible);
+        };
+        let is_named = content
+            .named
+            .iter()
+            .any(|(_, value)| self.terms.contains(value));
+        Some(if is_named || !self.sees_other_key(content) {
+            found
+        } else {
+            Match::Possible
+        })
+    }
+
+    /// Whether some data is free of other people's keys and addresses.
+    pub fn is_alone_in(&self, content: &Content) -> bool {
+        let mut addresses = content.addresses.values();
+        !self.sees_other_key(content) && addresses.all(|one| !one.is_evident || self.has(one))
+    }
+
+    fn has(&self, address: &content::Address) -> bool {
+        self.terms.contains(&address.term)
+            || address
+                .hashes
+                .iter()
+                .any(|hash| self.addresses.contains(hash))
+    }
+
+    fn sees_other_key(&self, content: &Content) -> bool {
+        let is_other =
+            |(name, value): &(u64, u64)| self.terms.contains(name) && !self.terms.contains(value);
+        content.named.iter().any(is_other)
+            || self
+                .terms
+                .iter()
+                .any(|term| content.identifiers.contains(&!term))
+    }
+}
+
+/// The ways to write an international phone number; none for any other address.
+fn spellings(address: &str) -> BTreeSet<String> {
+    match Phone::read(address) {
+        Some(phone @ Phone::International(_)) => dialling::forms(&phone, None),
+        _ => BTreeSet::new(),
+    }
+}
+
+/// Whether a value is too long to be an amount, a date or a word.
+fn is_unique(value: &str) -> bool {
+    let shortest = match (
+        value.contains(char::is_alphabetic),
+        value.contains(char::is_numeric),
+    ) {
+        (true, true) => 6,
+        (false, true) => 9,
+        (_, false) => 14,
+    };
+    value.len() >= shortest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_person_is_found_in_any_spelling_but_not_by_chance() {
+        let mut person = Person::new("default");
+        for (name, value) in [
+            ("member", "7"),
+            ("id", "70412"),
+            ("crm", "K-10077"),
+            ("email", "ann@example.org"),
+            ("phone", "+447700900123"),
+        ] {
+            person.add_identifier(&Identifier::new(name, value).unwrap());
+        }
+        person.add_other(&Identifier::new("user", "U-20088").unwrap());
+        let check = |expected: Option<Match>, texts: &[&str]| {
+            for text in texts {
+                assert_eq!(
+                    person.find_in(&Content::of("default", text)),
+                    expected,
+                    "{text}"
+                );
+            }
+        };
+        check(
+            Some(Match::Identifier),
+            &[
+                r#"{"order":{"memberId":7}}"#,
+                r#"{"member":{"id":"7"}}"#,
+                r#"{"requested_by":70412}"#,
+                r#"{"K-10077":true}"#,
+                "https://crm.example/people/K-10077?tab=1",
+                "a=1&member=7",
+            ],
+        );
+        check(
+            Some(Match::Address),
+            &[
+                r#"{"text":"Write to\n(Ann\u0040Example.org)."}"#,
+                r#"{"seen":{"ann@example.org":1}}"#,
+                "to=ann%40example.org",
+                "Call +44 (0)7700 900-123 2 times!",
+                r#"{"mobile":"07700 900123"}"#,
+                r#"{"from":447700900123}"#,
+            ],
+        );
+        check(
+            Some(Match::Possible),
+            &[
+                r#"{"amount":70412}"#,
+                r#"{"id":70412}"#,
+                r#"{"member":8,"referred_by":"K-10077"}"#,
+                r#"{"member":8,"email":"ann@example.org"}"#,
+                "U-20088 uses ann@example.org",
+            ],
+        );
+        check(
+            None,
+            &[
+                r#"{"quantity":7,"member":{"visits":7}}"#,
+                "K-100770 and K-10077-b",
+                "jo.ann@example.org and ann@example.org.uk",
+                "+33 7700 900123",
+            ],
+        );
+    }
+
+    #[test]
+    fn annotations_and_numbered_fields_are_not_addresses() {
+        for name in ["ann@example.org", r#"seen["+44 7700 900123"].at"#] {
+            assert!(has_address(name), "{name}");
+        }
+        for name in [
+            "@type",
+            "members@odata.count",
+            "members@delta",
+            "+1",
+            "360012345678",
+        ] {
+            assert!(!has_address(name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and free text.
+
+use super::{NOTABLE_BYTES, Term, is_unique, spellings};
+use crate::catalog::address::normalize;
+use crate::erasure::fields::{self, Field, Holder};
+use crate::erasure::hashed_address;
+use serde_json::Value as Json;
+use sojourn_journey::phone::Phone;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How many levels of JSON or forms within strings are decoded.
+const ENCODINGS: usize = 3;
+/// A longer key is not used as a field's name.
+const NAME_BYTES: usize = 128;
+/// The fewest digits of a phone number.
+const PHONE_DIGITS: usize = 7;
+/// The most groups in which they are written.
+const PHONE_GROUPS: usize = 8;
+
+pub(super) struct Address {
+    pub term: u64,
+    /// The hash of each spelling.
+    pub hashes: Vec<String>,
+    /// Whether it is clearly an address, and not a colleague's.
+    pub is_evident: bool,
+}
+
+/// Everything in some data that could identify a person.
+#[derive(Default)]
+pub struct Content {
+    workspace: String,
+    pub(super) identifiers: BTreeSet<u64>,
+    pub(super) loose: BTreeSet<u64>,
+    /// The terms of each field's name, and of its value under that name.
+    pub(super) named: BTreeSet<(u64, u64)>,
+    pub(super) addresses: BTreeMap<String, Address>,
+}
+
+impl Content {
+    /// Reads a text, which may be JSON or a form.
+    pub fn of(workspace: &str, text: &str) -> Content {
+        let mut content = Content {
+            workspace: workspace.to_owned(),
+            ..Content::default()
+        };
+        content.add(text);
+        content
+    }
+
+    /// Reads another part of the same data.
+    pub fn add(&mut self, text: &str) {
+        self.add_encoded(["", ""], text, ENCODINGS);
+    }
+
+    /// `names` are those of the enclosing object and of the field.
+    fn add_encoded(&mut self, names: [&str; 2], text: &str, levels: usize) {
+        let text = text.trim();
+        if levels > 0
+            && text.starts_with(['{', '['])
+            && let Ok(json) = serde_json::from_str(text)
+        {
+            return self.add_json(names, &json, levels - 1);
+        }
+        if levels > 0 && text.contains('=') && !text.contains(char::is_whitespace) {
+            let query = text.split_once('?').map_or(text, |(_, query)| query);
+            for (name, value) in form_urlencoded::parse(query.as_bytes()) {
+                self.add_encoded(["", as_name(&name)], &value, levels - 1);
+            }
+        }
+        if !text.is_empty() {
+            self.add_field(names, text);
+        }
+    }
+
+    fn add_json(&mut self, names: [&str; 2], json: &Json, levels: usize) {
+        match json {
+            Json::Object(object) => {
+                for (key, value) in object {
+                    self.add_text("", key);
+                    self.add_json([names[1], as_name(key)], value, levels);
+                }
+            }
+            Json::Array(items) => items
+                .iter()
+                .for_each(|item| self.add_json(names, item, levels)),
+            Json::String(text) => self.add_encoded(names, text, levels),
+            Json::Number(number) => self.add_field(names, &number.to_string()),
+            Json::Bool(_) | Json::Null => {}
+        }
+    }
+
+    fn add_field(&mut self, [outer, name]: [&str; 2], text: &str) {
+        let workspace = &self.workspace;
+        if let Some(stem) = fields::stem(name).or_else(|| fields::stem(outer)) {
+            let named = Term::Named.of(workspace, &[&stem, text]);
+            self.identifiers.insert(named);
+            if !text.contains(['@', '+', ' ']) {
+                self.named
+                    .insert((Term::Name.of(workspace, &[name]), named));
+            }
+            if fields::is_person(&stem) {
+                self.identifiers
+                    .insert(Term::Personal.of(workspace, &[text]));
+            }
+        }
+        self.add_text(&format!("{outer}.{name}"), text);
+    }
+
+    fn add_text(&mut self, name: &str, whole: &str) {
+        let text = percent_decoded(whole);
+        let words = text.split(|c: char| !c.is_alphanumeric() && !"-_@".contains(c));
+        // An identifier can contain punctuation, as `auth0|5f7c` does.
+        let phrases = text.split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c));
+        let phrases = phrases.map(|one| one.trim_matches(|c: char| !c.is_alphanumeric()));
+        for value in words
+            .chain(phrases)
+            .chain([whole])
+            .filter(|one| one.len() >= NOTABLE_BYTES)
+        {
+            self.loose.insert(Term::Loose.of(&self.workspace, &[value]));
+            if is_unique(value) {
+                self.identifiers
+                    .insert(Term::Unique.of(&self.workspace, &[value]));
+            }
+        }
+        if !text.contains('@') && !has_enough_digits(&text) {
+            return;
+        }
+        let is_staff = fields::holder(name) == Holder::Staff;
+        for address in Field::identifier(name, whole).addresses() {
+            let is_evident = !is_staff && !address.contains('@');
+            self.add_address(address, is_evident);
+        }
+        for address in emails(&text) {
+            self.add_address(address, !is_staff);
+        }
+        for number in numbers(&text) {
+            self.add_address(number, false);
+        }
+    }
+
+    fn add_address(&mut self, address: String, is_evident: bool) {
+        let workspace = &self.workspace;
+        let known = self.addresses.entry(address).or_insert_with_key(|address| {
+            let forms = spellings(address);
+            Address {
+                term: Term::Phone.of(workspace, &[address]),
+                hashes: forms
+                    .iter()
+                    .chain([address])
+                    .map(|form| hashed_address(workspace, form))
+                    .collect(),
+                is_evident,
+            }
+        });
+        known.is_evident |= is_evident;
+    }
+}
+
+/// Whether a text contains an email address or a phone number with a plus sign.
+pub fn has_address(text: &str) -> bool {
+    let text = percent_decoded(text);
+    emails(&text).next().is_some()
+        || (text.contains('+') && numbers(&text).iter().any(|one| one.starts_with('+')))
+}
+
+fn as_name(key: &str) -> &str {
+    if key.len() > NAME_BYTES { "" } else { key }
+}
+
+fn percent_decoded(text: &str) -> Cow<'_, str> {
+    if !text.contains('%') {
+        return text.into();
+    }
+    let form = format!("={}", text.replace('+', "%2B").replace('&', "%26"));
+    let values = form_urlencoded::parse(form.as_bytes()).map(|(_, value)| value);
+    values.collect::<String>().into()
+}
+
+fn has_enough_digits(text: &str) -> bool {
+    text.matches(char::is_numeric).count() >= PHONE_DIGITS
+}
+
+/// The email addresses in a text, whatever surrounds them. OData's annotations only look like addresses.
+fn emails(text: &str) -> impl Iterator<Item = String> {
+    let is_domain = |domain: &str| domain.contains('.') && !domain.starts_with("odata.");
+    text.split(|c: char| !c.is_alphanumeric() && !"@._+-'".contains(c))
+        .filter_map(|word| word.trim_matches(['.', '\'']).split_once('@'))
+        .filter(move |(_, domain)| is_domain(domain))
+        .filter_map(|(local, domain)| {
+            normalize(&format!("{local}@{}", domain.split('\'').next()?)).ok()
+        })
+}
+
+/// The long numbers in a text, read as phone numbers. Another number may follow one, so each space can be its end.
+fn numbers(text: &str) -> Vec<String> {
+    let text = text.replace('+', ",+");
+    let runs = text.split(|c: char| !c.is_numeric() && !" \u{a0}+-.()".contains(c));
+    let mut found = Vec::new();
+    for run in runs.map(str::trim).filter(|run| has_enough_digits(run)) {
+        let spaces = run.match_indices(' ').map(|(at, _)| at).take(PHONE_GROUPS);
+        let phones = spaces
+            .chain([run.len()])
+            .filter_map(|end| Phone::read(&run[..end]));
+        found.extend(
+            phones
+                .map(|phone| phone.to_string())
+                .filter(|one| is_unique(one)),
+        );
+    }
+    found
+}

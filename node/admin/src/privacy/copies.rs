@@ -1,0 +1,111 @@
+//! Erases and verifies the data that belongs to no customer's record: hooks' events and the signal catalogue's field names.
+
+use super::records::Found;
+use super::service::PrivacyService;
+use crate::limits;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::hook_data::covered_until;
+use sojourn_engine::erasure::matcher::{Content, Person};
+use sojourn_journey::feature::Feature;
+use sojourn_node_journeys::executions::reading;
+use sojourn_node_runtime::errors;
+use sojourn_proto::stored::{Erasure, HookDataChanges, catalog_change::Change};
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+use tonic::Status;
+
+/// Adds to an erasure the hashes by which it recognises the person of these records.
+pub(super) fn note_terms(erasure: &mut Erasure, found: &Found, state: &CatalogState) {
+    if Feature::ErasureMatching.is_available_at(state.cluster.level) {
+        let mut person = Person::erased_by(erasure);
+        for record in found
+            .values()
+            .filter(|record| record.erased_at < erasure.at)
+        {
+            person.extend(&record.terms, &[]);
+        }
+        erasure.terms = person.terms();
+    }
+}
+
+/// Deletes the hook events of erased people. Returns how many doubtful events each erasure has left, by its ID.
+pub(super) async fn erase_events(
+    api: &PrivacyService,
+    erasures: Vec<Erasure>,
+) -> Result<BTreeMap<String, u32>, Status> {
+    let state = api.catalog.state();
+    let (changes, doubtful) = reading(move || Ok(state.hook_data.plan_erasure(&erasures))).await?;
+    if !changes.is_empty() {
+        let prepare = |_: &CatalogState| Ok(Some(Change::HookData(HookDataChanges { changes })));
+        let changed = api
+            .catalog
+            .change_unviewed("sojourn", limits::DEADLINE, prepare);
+        changed.await.map_err(errors::not_changed)?;
+    }
+    Ok(doubtful)
+}
+
+fn is_named_after(person: &Person, workspace: &str, field: &v1::SignalField, until: i64) -> bool {
+    field.last_seen <= until
+        && person
+            .find_in(&Content::of(workspace, &field.path))
+            .is_some()
+}
+
+/// Drops the fields that are named after erased people from this node's signal catalogue.
+pub(super) fn forget_fields(api: &PrivacyService, erasures: &[Erasure]) {
+    let mut workspaces = BTreeMap::new();
+    for erasure in erasures {
+        let entry = workspaces.entry(erasure.workspace.as_str());
+        let (people, until) = entry.or_insert_with(|| (Person::new(&erasure.workspace), 0));
+        people.extend(&erasure.terms, &erasure.addresses);
+        *until = erasure.removed_at.max(erasure.erased_at).max(*until);
+    }
+    for (workspace, (people, until)) in workspaces {
+        let is_theirs = |field: &v1::SignalField| is_named_after(&people, workspace, field, until);
+        api.shards.signal_types.forget_fields(workspace, is_theirs);
+    }
+}
+
+/// Adds what remains of an erased person to a node's search. Blocks.
+pub(super) fn verify(
+    state: &CatalogState,
+    types: &[v1::SignalType],
+    erasure: &Erasure,
+    person: &Person,
+    found: &mut v1::ErasureSearch,
+) {
+    let (workspace, until) = (erasure.workspace.as_str(), covered_until(erasure));
+    let mut counts: BTreeMap<(&str, bool), u64> = BTreeMap::new();
+    for kept in state.hook_data.events(workspace) {
+        if let Some(how) = kept.concerns(person) {
+            *counts
+                .entry((kept.hook, how.is_certain() && kept.event.at <= until))
+                .or_default() += 1;
+        }
+    }
+    for ((hook, is_theirs), count) in counts {
+        let (total, what) = match is_theirs {
+            true => (&mut found.remains, "with their data"),
+            false => (
+                &mut found.mentions,
+                "that are newer or may be someone else's",
+            ),
+        };
+        *total += count;
+        found
+            .notes
+            .push(format!("events of hook {hook} {what}: {count}"));
+    }
+    // Nodes clear their catalogues in the background, and have done so by the time of the sweep.
+    for seen in types.iter().filter(|_| erasure.erased_at > 0) {
+        let mut fields = seen.data.iter().chain(&seen.attributes);
+        if fields.any(|field| is_named_after(person, workspace, field, until)) {
+            found.remains += 1;
+            found.notes.push(format!(
+                "a field name of {} in the signal catalogue",
+                seen.r#type
+            ));
+        }
+    }
+}

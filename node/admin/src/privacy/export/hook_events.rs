@@ -1,0 +1,128 @@
+//! Exports a person's waiting and dropped hook events, without the parts that are about other people.
+
+use serde_json::{Value as Json, json};
+use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::erasure::matcher::{Content, Match, Person};
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::KeptEvent;
+
+/// The most bytes of hook events in an export.
+const EXPORTED_BYTES: usize = 1 << 20;
+
+pub(super) struct HookExport {
+    pub workspace: String,
+    pub person: Person,
+    /// Whether other customers have the person's address too.
+    pub is_shared: bool,
+}
+
+impl HookExport {
+    /// The lines, and a note for each hook with events that were left out. Blocks.
+    pub fn run(&self, state: &CatalogState) -> (Vec<String>, Vec<String>) {
+        let (mut lines, mut left_out, mut room) = (Vec::new(), Vec::new(), EXPORTED_BYTES);
+        for kept in state.hook_data.events(&self.workspace) {
+            let Some(how) = kept.concerns(&self.person) else {
+                continue;
+            };
+            // A request can be doubtful as a whole, and still have an item that is clearly theirs.
+            let content = self.content(&kept.event).filter(|part| {
+                self.is_theirs(how) || (kept.event.request.is_some() && self.is_in(part))
+            });
+            let line = content.map(|mut line| {
+                line["kind"] = "hook_event".into();
+                line["hook"] = kept.hook.into();
+                line["state"] = if kept.is_waiting {
+                    "waiting"
+                } else {
+                    "dropped"
+                }
+                .into();
+                line["received_at"] = Time(kept.event.at).to_string().into();
+                line.to_string()
+            });
+            match line.filter(|line| line.len() <= room) {
+                Some(line) => {
+                    room -= line.len();
+                    lines.push(line);
+                }
+                None => left_out.push(kept.hook),
+            }
+        }
+        let notes = left_out.chunk_by(|a, b| a == b).map(|events| {
+            let (hook, count) = (events[0], events.len());
+            format!(
+                "The export leaves out {count} of the matching events of hook {hook}, which may be about other people or \
+                 exceed the size limit. Review them with `sojourn hook events {hook}`."
+            )
+        });
+        (lines, notes.collect())
+    }
+
+    fn is_theirs(&self, how: Match) -> bool {
+        how == Match::Identifier || (how == Match::Address && !self.is_shared)
+    }
+
+    fn read(&self, json: &Json) -> Content {
+        Content::of(&self.workspace, &json.to_string())
+    }
+
+    fn is_in(&self, json: &Json) -> bool {
+        self.person
+            .find_in(&self.read(json))
+            .is_some_and(|how| self.is_theirs(how))
+    }
+
+    /// The person's part of an event; `None` if it cannot be separated from other people's.
+    fn content(&self, event: &KeptEvent) -> Option<Json> {
+        let content = match (&event.request, &event.signal) {
+            (Some(request), _) => {
+                let mut body = parse(&request.body);
+                let has_rows = body.as_str().is_some_and(|text| text.trim().contains('\n'));
+                if !self.narrow(&mut body) && (request.events > 1 || has_rows) {
+                    return None;
+                }
+                json!({ "query": request.query, "body": body })
+            }
+            (None, signal) => {
+                let signal = signal.as_ref()?;
+                let mut data = parse(&signal.data);
+                self.narrow(&mut data);
+                json!({ "id": signal.id, "type": signal.r#type, "data": data, "attributes": parse(&signal.attributes) })
+            }
+        };
+        self.person
+            .is_alone_in(&self.read(&content))
+            .then_some(content)
+    }
+
+    /// Reduces each list that has the person to their items, and drops the lists beside it. Returns whether there was one.
+    fn narrow(&self, json: &mut Json) -> bool {
+        match json {
+            Json::Array(items) if items.iter().any(|item| self.is_in(item)) => {
+                items.retain(|item| self.is_in(item));
+                for item in items {
+                    self.narrow(item);
+                }
+                true
+            }
+            Json::Object(object) => {
+                let mut is_batch = false;
+                for value in object.values_mut() {
+                    is_batch |= self.narrow(value);
+                }
+                object.retain(|_, value| !is_batch || !value.is_array() || self.is_in(value));
+                is_batch
+            }
+            _ => false,
+        }
+    }
+}
+
+fn parse(bytes: &[u8]) -> Json {
+    match bytes {
+        [] => json!({}),
+        _ => {
+            serde_json::from_slice(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Tells apart the people who share an address, by their identifiers.
+
+use sojourn_engine::erasure::is_thing;
+use sojourn_proto::cluster::CarrierIdentity;
+use sojourn_proto::v1::Identifier;
+
+/// A customer who has the address as their own.
+pub(super) struct Member<'a> {
+    pub key: &'a Identifier,
+    /// Whether the address leads to this customer.
+    pub is_named: bool,
+    pub identity: &'a CarrierIdentity,
+}
+
+fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
+    one.iter().any(|identifier| other.contains(identifier))
+}
+
+impl Member<'_> {
+    fn is_linked_with(&self, other: &Member<'_>) -> bool {
+        overlap(&self.identity.stronger, &other.identity.stronger)
+    }
+
+    /// Why linking would not merge two of the customers.
+    fn conflict(&self, other: &Member<'_>, all: &[Member<'_>]) -> Option<String> {
+        let (ours, theirs) = (self.identity, other.identity);
+        if overlap(&ours.apart, &theirs.owned) || overlap(&ours.owned, &theirs.apart) {
+            return Some("linking keeps the records apart".to_owned());
+        }
+        let differs = |one: &&Identifier| {
+            // A manual merge gives one customer both values.
+            let is_merged = |two: &Identifier| {
+                let mut each = all.iter().map(|member| &member.identity.stronger);
+                each.any(|both| both.contains(one) && both.contains(two))
+            };
+            let mut rivals = theirs.stronger.iter().filter(|two| two.name == one.name);
+            rivals.any(|two| two != *one && !is_merged(two))
+        };
+        let name = &ours.stronger.iter().find(differs)?.name;
+        Some(format!("the records differ in {name}"))
+    }
+
+    /// Why this customer counts as a separate person. `has_lost_one` says that another member has been erased.
+    pub fn why_separate(&self, all: &[Member<'_>], has_lost_one: bool) -> Option<String> {
+        let named = all.iter().find(|member| member.is_named);
+        if let Some(named) = named.filter(|named| self.is_linked_with(named)) {
+            return self.conflict(named, all);
+        }
+        let others = || all.iter().filter(|other| other.key != self.key);
+        others()
+            .find_map(|other| self.conflict(other, all))
+            .or_else(|| {
+                // A request for an existing key is about one customer, who can have several orders but not be several members.
+                let name = &self.key.name;
+                let is_one_of_several =
+                    has_lost_one || others().any(|other| other.key.name == *name);
+                (named.is_some()
+                    && is_one_of_several
+                    && !is_thing(name)
+                    && !self.identity.is_keyed_by_address)
+                    .then(|| "separate customers share it".to_owned())
+            })
+    }
+}
