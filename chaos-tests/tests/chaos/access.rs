@@ -10,6 +10,7 @@ mod offboarding;
 pub mod people;
 mod permissions;
 mod proxies;
+mod quotes;
 mod replay;
 mod restrictions;
 mod sandboxes;

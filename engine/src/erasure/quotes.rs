@@ -9,13 +9,18 @@ use std::sync::LazyLock;
 
 /// The last of Sojourn's own words before a quote, with the reply's status.
 static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    Regex::new(r" answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
+    Regex::new(r" answered 3[0-9]{2}( [A-Z][a-z]+)*| answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
 });
 
 /// An error up to the status of the reply that it quotes.
 pub fn without_quote(error: &str) -> &str {
     let found = BEFORE_QUOTE.as_ref().and_then(|words| words.find(error));
     found.map_or(error, |words| &error[..words.end()])
+}
+
+/// Shortens an error to [`without_quote`].
+pub fn remove_quote(error: &mut String) {
+    error.truncate(without_quote(error).len());
 }
 
 /// An endpoint without the quote that earlier releases stored when they disabled it; `None` if it has none.
@@ -49,6 +54,7 @@ mod tests {
                 "smtp://mail:25: RCPT TO was refused: 421",
                 " <ann@example.org>: busy",
             ),
+            ("http://crm answered 303 See Other", " to /ann: redirects"),
             ("DATA got an unexpected reply: 252", " ann"),
             ("connecting failed: Connection refused", ""),
         ] {

@@ -10,6 +10,8 @@ pub(crate) use register::register;
 
 use control::control;
 use sojourn_cluster::NodeId;
+use sojourn_engine::access::EVERYWHERE;
+use sojourn_engine::erasure::quotes::remove_quote;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::actor;
 use sojourn_node_runtime::fields::shard_of;
@@ -121,11 +123,31 @@ impl ClusterService {
 
     pub(crate) async fn get_status(
         &self,
-        _: CallContext,
+        call: CallContext,
         _: v1::GetClusterStatusRequest,
     ) -> Result<v1::ClusterStatus, Status> {
         let membership = &self.api.membership;
-        Ok(sojourn_node_runtime::health::status(membership))
+        let mut status = sojourn_node_runtime::health::status(membership);
+        if !call
+            .caller
+            .may_see_quotes(&self.api.catalog.access(), EVERYWHERE)
+        {
+            for relay in status
+                .nodes
+                .iter_mut()
+                .filter_map(|node| node.relay.as_mut())
+            {
+                remove_quote(&mut relay.error);
+            }
+            for problem in status
+                .problems
+                .iter_mut()
+                .filter(|one| one.kind == "relay_failing")
+            {
+                remove_quote(&mut problem.text);
+            }
+        }
+        Ok(status)
     }
 
     pub(crate) async fn plan(

@@ -6,6 +6,7 @@ pub(super) use replay::replay;
 
 use super::HooksService;
 use super::deliver::Intake;
+use super::quotes;
 use super::records::exchange;
 use super::results::{Delivered, EventResult, shorten};
 use sojourn_engine::catalog::CatalogState;
@@ -131,7 +132,7 @@ fn latest(list: &EventList) -> Vec<v1::KeptHookEvent> {
 /// Handles `HookEvents.Get`.
 pub(super) async fn get(
     api: &HooksService,
-    _: &CallContext,
+    call: &CallContext,
     request: &v1::GetHookEventsRequest,
 ) -> Result<v1::GetHookEventsResponse, Status> {
     let space = workspace(&request.workspace)?;
@@ -140,12 +141,17 @@ pub(super) async fn get(
     let Some(data) = state.hook_data.get(space, &request.name) else {
         return Ok(v1::GetHookEventsResponse::default());
     };
+    let (mut latest_dropped, mut latest_waiting) = (latest(&data.dropped), latest(&data.waiting));
+    if !call.caller.may_see_quotes(&state.access, space) {
+        let all = latest_dropped.iter_mut().chain(&mut latest_waiting);
+        all.for_each(quotes::hide_event);
+    }
     Ok(v1::GetHookEventsResponse {
         dropped: data.dropped.events() as u64,
         waiting: data.waiting.events() as u64,
         records: data.record_count() as u64,
-        latest_dropped: latest(&data.dropped),
-        latest_waiting: latest(&data.waiting),
+        latest_dropped,
+        latest_waiting,
     })
 }
 

@@ -6,6 +6,7 @@ mod dropped;
 mod metrics;
 mod opt_outs;
 mod preview;
+mod quotes;
 pub(crate) mod receive;
 mod records;
 mod register;
@@ -366,6 +367,13 @@ impl HooksService {
             {
                 merge(&mut seen, answer);
             }
+        }
+        if !call
+            .caller
+            .may_see_quotes(&self.api.catalog.access(), space)
+        {
+            let all = seen.deliveries.iter_mut().chain(&mut seen.failures);
+            all.for_each(quotes::hide_delivery);
         }
         let definition = definition(&hook);
         let any_audience = validate::audience_warning(&definition).await;

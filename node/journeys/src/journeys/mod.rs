@@ -35,6 +35,7 @@ use sojourn_engine::actions::email::template::is_layout;
 use sojourn_engine::catalog::view::state_to;
 use sojourn_engine::catalog::{CatalogState, JourneyView, TextKind};
 use sojourn_engine::convert::api::problem_to;
+use sojourn_engine::erasure::quotes::remove_quote;
 use sojourn_journey::compile::{Checked, Journey, Known};
 use sojourn_journey::document;
 use sojourn_journey::problem::Problem;
@@ -391,11 +392,22 @@ impl JourneysService {
         request: v1::ListEndpointsRequest,
     ) -> Result<v1::ListEndpointsResponse, Status> {
         let space = workspace(&request.workspace)?;
-        let states = endpoints::states(&self.api, &call, &request, space).await;
+        let mut states = endpoints::states(&self.api, &call, &request, space).await;
         let view = self.api.catalog.newest();
         let endpoints = view
             .workspace(space)
             .map(|w| w.endpoints.values().cloned().collect());
+        let mut endpoints: Vec<v1::Endpoint> = endpoints.unwrap_or_default();
+        if !call
+            .caller
+            .may_see_quotes(&self.api.catalog.access(), space)
+        {
+            let errors = states.iter_mut().map(|state| &mut state.error);
+            let disabled = endpoints.iter_mut().filter_map(|one| one.disabled.as_mut());
+            errors
+                .chain(disabled.map(|one| &mut one.why))
+                .for_each(remove_quote);
+        }
         let defined = view
             .workspace(space)
             .into_iter()
@@ -404,7 +416,7 @@ impl JourneysService {
             operations: defined
                 .flat_map(|(name, one)| definition::operations(name, one))
                 .collect(),
-            endpoints: endpoints.unwrap_or_default(),
+            endpoints,
             states,
         })
     }

@@ -146,6 +146,12 @@ impl Caller {
         }
     }
 
+    /// Whether the caller may see what other systems have sent or replied, which can contain customer data.
+    pub fn may_see_quotes(&self, state: &AccessState, workspace: &str) -> bool {
+        let held = self.permissions(state, workspace);
+        held.contains(Permission::ExecutionsRead) || held.contains(Permission::SignalsRead)
+    }
+
     /// The places in which the caller has permissions, in order. `*` stands for all workspaces that are not listed.
     pub fn places<'a>(&self, state: &'a AccessState) -> Vec<&'a str> {
         let grants = self.record(state).into_iter().flat_map(|p| &p.grants);

@@ -7,6 +7,7 @@ use super::catalog_change;
 use crate::hooks::deliver::{Intake, Refusal, decode};
 use crate::hooks::deliveries::Outcome;
 use crate::hooks::preview::check_signal;
+use crate::hooks::quotes;
 use crate::hooks::results::{EventResult, shorten};
 use crate::hooks::{HooksService, definition};
 use crate::integrations::outdated;
@@ -100,6 +101,9 @@ pub(in crate::hooks) async fn replay(
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
         let changed = api.catalog.change_unviewed(by, call.left(), prepare);
         changed.await.map_err(not_changed)?;
+    }
+    if response.failed > 0 && !call.caller.may_see_quotes(&api.catalog.access(), space) {
+        response.reasons = vec![quotes::HIDDEN.to_owned()];
     }
     Ok(response)
 }
